@@ -35,8 +35,10 @@ const FILES: &[&str] = &[
 ];
 
 /// Descriptor sets for the reflection of a port, and the folders of `proto/` in them.
-const REFLECTED: [(&str, &[&str]); 2] =
-    [("client_descriptors.bin", &["stampede/v1/"]), ("operator_descriptors.bin", &["stampede/v1/", "stampede/admin/v1/"])];
+const REFLECTED: [(&str, &[&str]); 2] = [
+    ("client_descriptors.bin", &["stampede/v1/"]),
+    ("operator_descriptors.bin", &["stampede/v1/", "stampede/admin/v1/"]),
+];
 
 /// Adds an rpath when `ROCKSDB_LIB_DIR` holds a shared RocksDB. `librocksdb-sys` reads the same two
 /// variables, but only tells the linker where the library is, not the loader.
@@ -44,7 +46,9 @@ fn add_rocksdb_rpath() {
     println!("cargo:rerun-if-env-changed=ROCKSDB_LIB_DIR");
     println!("cargo:rerun-if-env-changed=ROCKSDB_STATIC");
     let Ok(folder) = std::env::var("ROCKSDB_LIB_DIR") else { return };
-    let is_shared = ["librocksdb.so", "librocksdb.dylib"].iter().any(|name| Path::new(&folder).join(name).exists());
+    let is_shared = ["librocksdb.so", "librocksdb.dylib"]
+        .iter()
+        .any(|name| Path::new(&folder).join(name).exists());
     if is_shared && std::env::var_os("ROCKSDB_STATIC").is_none() {
         println!("cargo:rustc-link-arg=-Wl,-rpath,{folder}");
     }
@@ -62,7 +66,8 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         told.file.retain(|file| folders.iter().any(|folder| file.name().starts_with(folder)));
         std::fs::write(out.join(name), told.encode_to_vec())?;
     }
-    let mut builder = tonic_prost_build::configure().bytes(".stampede.storage.v1").bytes(".stampede.raft.v1");
+    let mut builder =
+        tonic_prost_build::configure().bytes(".stampede.storage.v1").bytes(".stampede.raft.v1");
     // These are rare and large, and would otherwise set the size of every reply.
     for field in ["payment_reversed", "entry_corrected", "recovery", "refund"] {
         builder = builder.boxed(format!(".stampede.storage.v1.Reply.outcome.{field}"));

@@ -7,9 +7,12 @@ use std::time::{Duration, Instant};
 
 use stampede::domain::series::SeriesTerms;
 use stampede::domain::{
-    AccountId, Command, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Quantity, Rupiah, SeriesCode, StampNumber,
+    AccountId, Command, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Quantity, Rupiah,
+    SeriesCode, StampNumber,
 };
-use stampede::storage::{CommandBatch, CommittedEntry, EntryBody, LedgerStore, LogPosition, MemoryBudget, RocksLedger};
+use stampede::storage::{
+    CommandBatch, CommittedEntry, EntryBody, LedgerStore, LogPosition, MemoryBudget, RocksLedger,
+};
 use uuid::Uuid;
 
 const FACE_VALUE_IDR: i64 = 10_000;
@@ -24,7 +27,9 @@ fn main() {
         return;
     }
     println!("{:42} {:>12}", "apply, orders placed and then paid", "commands/s");
-    for (label, order_id) in [("time-ordered ids", Uuid::now_v7 as fn() -> Uuid), ("random ids", random_id)] {
+    for (label, order_id) in
+        [("time-ordered ids", Uuid::now_v7 as fn() -> Uuid), ("random ids", random_id)]
+    {
         for commands in [16, 1_000] {
             let per_second = applied_per_second(commands, order_id);
             println!("{:42} {per_second:>12.0}", format!("{commands} commands per entry, {label}"));
@@ -40,9 +45,12 @@ fn random_id() -> Uuid {
 
 fn applied_per_second(commands: u32, order_id: fn() -> Uuid) -> f64 {
     let dir = tempfile::tempdir().expect("a directory");
-    let ledger =
-        RocksLedger::open_with_memory(&dir.path().join("ledger"), &dir.path().join("snapshots"), MemoryBudget::default())
-            .expect("an empty ledger");
+    let ledger = RocksLedger::open_with_memory(
+        &dir.path().join("ledger"),
+        &dir.path().join("snapshots"),
+        MemoryBudget::default(),
+    )
+    .expect("an empty ledger");
     let runtime = tokio::runtime::Builder::new_current_thread().build().expect("a runtime");
     runtime.block_on(async {
         ledger.apply(vec![entry(0, vec![open_series()])]).await.expect("applied");
@@ -77,7 +85,14 @@ fn series_code() -> SeriesCode {
 
 fn open_series() -> Command {
     let first = StampNumber::new(0).expect("a number");
-    let terms = SeriesTerms::new(series_code(), first, 1_000_000_000, FACE_VALUE_IDR, PAYMENT_WINDOW_MS, [7; 8]);
+    let terms = SeriesTerms::new(
+        series_code(),
+        first,
+        1_000_000_000,
+        FACE_VALUE_IDR,
+        PAYMENT_WINDOW_MS,
+        [7; 8],
+    );
     Command::OpenSeries(terms.expect("terms"))
 }
 

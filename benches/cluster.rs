@@ -2,11 +2,16 @@
 //!
 //! An order is PlaceOrder followed by RecordPayment, each durable on a majority. Every result comes
 //! from one run on one machine, so compare only results of the same run. The benchmark never fails
-//! for being slow. It fails if an order is not issued, if a payment is shed, or if it cannot measure.
-//! docs/reference/benchmarks.md describes the parts.
+//! for being slow. It fails if an order is not issued, if a payment is shed, or if it cannot
+//! measure. docs/reference/benchmarks.md describes the parts.
 
 // A failed unwrap is a failed test.
-#![allow(clippy::unwrap_used, clippy::cast_possible_truncation, clippy::cast_sign_loss, unreachable_pub)]
+#![allow(
+    clippy::unwrap_used,
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    unreachable_pub
+)]
 
 mod compare;
 mod growth;

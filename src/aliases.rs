@@ -111,10 +111,17 @@ pub(crate) mod operations_node {
     use crate::operations::exit::{Code, Failure};
     use crate::operations::serial_key::{self, KeyFile};
 
-    #[deprecated(since = "0.3.0", note = "use `read_keys`, which also reads `serials.more_key_files`")]
+    #[deprecated(
+        since = "0.3.0",
+        note = "use `read_keys`, which also reads `serials.more_key_files`"
+    )]
     pub fn read_key(config: &Config) -> Result<KeyFile, Failure> {
         serial_key::read(&config.serials.key_file).map_err(|problem| {
-            Failure::new(Code::Configuration, problem, "see docs/operate/deploy.md for how to generate a key")
+            Failure::new(
+                Code::Configuration,
+                problem,
+                "see docs/operate/deploy.md for how to generate a key",
+            )
         })
     }
 }
@@ -225,7 +232,9 @@ pub(crate) mod transport_gateways_http {
 
     use crate::domain::Rupiah;
     use crate::transport::gateways::http::serve_with_shared_secrets;
-    use crate::transport::gateways::{Gateways, MidtransSettings, SharedSecrets, StatusClient, WebhookMetrics};
+    use crate::transport::gateways::{
+        Gateways, MidtransSettings, SharedSecrets, StatusClient, WebhookMetrics,
+    };
     use crate::transport::{Handler, LedgerNode};
 
     #[deprecated(since = "0.3.0", note = "use `serve_with_shared_secrets`")]
@@ -262,9 +271,18 @@ pub(crate) mod transport_peers_contact {
     use crate::transport::peers::contact::request_admission;
     use crate::transport::security::Dialer;
 
-    #[deprecated(since = "0.3.0", note = "use `request_admission`, which supports TLS and compares the serial keys")]
-    pub async fn present_token(token: &JoinToken, joiner: [u8; 16], at: &ReachedAt) -> Result<Admitted, String> {
-        request_admission(token, joiner, at, &[], &Dialer::Plaintext).await.map_err(|refusal| refusal.message)
+    #[deprecated(
+        since = "0.3.0",
+        note = "use `request_admission`, which supports TLS and compares the serial keys"
+    )]
+    pub async fn present_token(
+        token: &JoinToken,
+        joiner: [u8; 16],
+        at: &ReachedAt,
+    ) -> Result<Admitted, String> {
+        request_admission(token, joiner, at, &[], &Dialer::Plaintext)
+            .await
+            .map_err(|refusal| refusal.message)
     }
 }
 
@@ -286,7 +304,12 @@ pub(crate) mod transport_server {
         on_storage_error: OnStorageError,
         stop: watch::Receiver<bool>,
     ) -> Result<(), ServeError> {
-        serve_peer_service(listener, Peers::new(node, identity, calls, on_storage_error, stop.clone()), stop).await
+        serve_peer_service(
+            listener,
+            Peers::new(node, identity, calls, on_storage_error, stop.clone()),
+            stop,
+        )
+        .await
     }
 }
 
@@ -295,12 +318,15 @@ mod methods {
     use std::path::Path;
     use std::sync::Arc;
 
-    use crate::consensus::{AsyncRuntime, Clock, LogBudget, Node, NodeSettings, PeerLink, Peers, StartError};
+    use crate::consensus::{
+        AsyncRuntime, Clock, LogBudget, Node, NodeSettings, PeerLink, Peers, StartError,
+    };
     use crate::domain::serial_code::SerialKey;
     use crate::domain::serial_keys::KeyRing;
     use crate::operations::disk_floor::DiskFloor;
     use crate::storage::{
-        DataDir, DiskStats, LedgerStore, LogStore, MemoryBudget, RocksLedger, RocksLog, StorageError, StoreStats,
+        DataDir, DiskStats, LedgerStore, LogStore, MemoryBudget, RocksLedger, RocksLog,
+        StorageError, StoreStats,
     };
     use crate::transport::peers::PeerMetrics;
     use crate::transport::{GrpcPeers, Handler, LedgerNode, OnStorageError};
@@ -311,7 +337,10 @@ mod methods {
             self.open_stores_with_memory(MemoryBudget::default())
         }
 
-        #[deprecated(since = "0.3.0", note = "internal to the node, which exports these values as metrics")]
+        #[deprecated(
+            since = "0.3.0",
+            note = "internal to the node, which exports these values as metrics"
+        )]
         pub fn disk_figures(&self) -> Result<DiskStats, StorageError> {
             self.disk_stats()
         }
@@ -325,7 +354,10 @@ mod methods {
     }
 
     impl GrpcPeers {
-        #[deprecated(since = "0.3.0", note = "internal to the node, which exports these values as metrics")]
+        #[deprecated(
+            since = "0.3.0",
+            note = "internal to the node, which exports these values as metrics"
+        )]
         #[must_use]
         pub fn figures(&self) -> Arc<PeerMetrics> {
             self.metrics()
@@ -334,7 +366,11 @@ mod methods {
 
     impl<N: LedgerNode> Handler<N> {
         #[deprecated(since = "0.3.0", note = "use `start_with_keys`")]
-        pub fn start(node: N, key: SerialKey, on_storage_error: OnStorageError) -> std::io::Result<Self> {
+        pub fn start(
+            node: N,
+            key: SerialKey,
+            on_storage_error: OnStorageError,
+        ) -> std::io::Result<Self> {
             Self::start_with_keys(node, KeyRing::new(key), on_storage_error)
         }
     }
@@ -344,7 +380,13 @@ mod methods {
         P::Link: PeerLink<Snapshot = S::Snapshot>,
     {
         #[deprecated(since = "0.3.0", note = "use `start_within`")]
-        pub async fn start(settings: NodeSettings, log: L, ledger: S, peers: P, clock: Clock) -> Result<Self, StartError> {
+        pub async fn start(
+            settings: NodeSettings,
+            log: L,
+            ledger: S,
+            peers: P,
+            clock: Clock,
+        ) -> Result<Self, StartError> {
             Self::start_within(LogBudget::default(), settings, log, ledger, peers, clock).await
         }
     }
@@ -355,14 +397,20 @@ mod methods {
             Self::open_with_memory(dir, snapshots_dir, MemoryBudget::default())
         }
 
-        #[deprecated(since = "0.3.0", note = "internal to the node, which exports these values as metrics")]
+        #[deprecated(
+            since = "0.3.0",
+            note = "internal to the node, which exports these values as metrics"
+        )]
         pub fn figures(&self) -> Result<StoreStats, StorageError> {
             self.stats()
         }
     }
 
     impl RocksLog {
-        #[deprecated(since = "0.3.0", note = "internal to the node, which exports these values as metrics")]
+        #[deprecated(
+            since = "0.3.0",
+            note = "internal to the node, which exports these values as metrics"
+        )]
         pub fn figures(&self) -> Result<StoreStats, StorageError> {
             self.stats()
         }

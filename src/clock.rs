@@ -71,8 +71,9 @@ mod wrong {
 
         #[test]
         fn skewed_clock_applies_offset_and_drift() {
-            let shown =
-                |ahead_ms, gain_ppm, passed_ms: u64| Skew { set_at_ms: 5_000, ahead_ms, gain_ppm }.shown_ms(5_000 + passed_ms);
+            let shown = |ahead_ms, gain_ppm, passed_ms: u64| {
+                Skew { set_at_ms: 5_000, ahead_ms, gain_ppm }.shown_ms(5_000 + passed_ms)
+            };
             assert_eq!(shown(3_600_000, 0, 10), 3_605_010);
             assert_eq!(shown(-2_000, 0, 10), 3_010);
             assert_eq!(shown(-9_000, 0, 10), 0, "before 1970");

@@ -58,7 +58,8 @@ impl Default for Histogram {
 impl Histogram {
     /// Adds a last bucket for everything above `bounds`.
     fn with_bounds(bounds: impl IntoIterator<Item = u64>) -> Self {
-        let buckets = bounds.into_iter().chain([u64::MAX]).map(|bound| (bound, AtomicU64::new(0))).collect();
+        let buckets =
+            bounds.into_iter().chain([u64::MAX]).map(|bound| (bound, AtomicU64::new(0))).collect();
         Self { buckets, sum: AtomicU64::new(0) }
     }
 
@@ -72,7 +73,8 @@ impl Histogram {
         self.record(u64::try_from(duration.as_micros()).unwrap_or(u64::MAX));
     }
 
-    /// Returns each bucket's upper bound (`u64::MAX` for the last) and its own count, not cumulative.
+    /// Returns each bucket's upper bound (`u64::MAX` for the last) and its own count, not
+    /// cumulative.
     pub fn buckets(&self) -> impl Iterator<Item = (u64, u64)> + '_ {
         self.buckets.iter().map(|(bound, count)| (*bound, count.load(Relaxed)))
     }
@@ -83,7 +85,8 @@ impl Histogram {
     }
 }
 
-/// Histogram of request latencies. Two of its bounds are the SLOs: 250 ms for writes, 5 s for stamps.
+/// Histogram of request latencies. Two of its bounds are the SLOs: 250 ms for writes, 5 s for
+/// stamps.
 #[derive(Debug)]
 pub struct Latencies(Histogram);
 
@@ -118,7 +121,8 @@ pub(crate) fn quantile(share: f64, before: &[(f64, f64)], now: &[(f64, f64)]) ->
     let came: Vec<(f64, f64)> = now
         .iter()
         .map(|(bound, count)| {
-            let earlier = before.iter().find(|(known, _)| known == bound).map_or(0.0, |(_, count)| *count);
+            let earlier =
+                before.iter().find(|(known, _)| known == bound).map_or(0.0, |(_, count)| *count);
             (*bound, (count - earlier).max(0.0))
         })
         .collect();
@@ -163,7 +167,10 @@ mod tests {
         let [one, other]: [(Counter, Gauge); 2] = Default::default();
         one.0.add(3);
         one.1.set_u64(1 << 53);
-        assert_eq!([one, other].map(|(counter, gauge)| (counter.get(), gauge.get())), [(3, 1 << 53), (0, 0)]);
+        assert_eq!(
+            [one, other].map(|(counter, gauge)| (counter.get(), gauge.get())),
+            [(3, 1 << 53), (0, 0)]
+        );
     }
 
     #[test]
@@ -179,7 +186,9 @@ mod tests {
         ];
         for (before, now, expected) in table {
             let found = quantile(0.99, &before, &now);
-            let is_near = found.zip(expected).map_or(found == expected, |(a, b): (f64, f64)| (a - b).abs() < 1e-9);
+            let is_near = found
+                .zip(expected)
+                .map_or(found == expected, |(a, b): (f64, f64)| (a - b).abs() < 1e-9);
             assert!(is_near, "{before:?} {now:?}: {found:?}");
         }
     }

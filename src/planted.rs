@@ -141,8 +141,8 @@ impl RestoreBug {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[repr(u8)]
 pub(crate) enum RefundBug {
-    /// Sends the request of an attempt again, or that of a new one, without looking at the gateway's
-    /// refunds.
+    /// Sends the request of an attempt again, or that of a new one, without looking at the
+    /// gateway's refunds.
     SendWithoutLookUp = 44,
 }
 
@@ -245,8 +245,13 @@ pub fn chosen() -> Option<u8> {
     static CHOSEN: std::sync::OnceLock<Option<u8>> = std::sync::OnceLock::new();
     *CHOSEN.get_or_init(|| {
         let text = std::env::var_os(VARIABLE)?;
-        let number = text.to_str().and_then(|text| text.parse().ok()).filter(|number| (FIRST..=LAST).contains(number));
-        Some(number.unwrap_or_else(|| panic!("{VARIABLE} must be a number from {FIRST} to {LAST}, not {}", text.display())))
+        let number = text
+            .to_str()
+            .and_then(|text| text.parse().ok())
+            .filter(|number| (FIRST..=LAST).contains(number));
+        Some(number.unwrap_or_else(|| {
+            panic!("{VARIABLE} must be a number from {FIRST} to {LAST}, not {}", text.display())
+        }))
     })
 }
 

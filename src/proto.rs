@@ -37,6 +37,8 @@ pub use stampede::v1;
 
 /// File descriptors for gRPC reflection on the client port. They exclude the operator, peer and
 /// storage protos.
-pub const CLIENT_DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/client_descriptors.bin"));
+pub const CLIENT_DESCRIPTORS: &[u8] =
+    include_bytes!(concat!(env!("OUT_DIR"), "/client_descriptors.bin"));
 /// File descriptors for gRPC reflection on the operator port.
-pub const OPERATOR_DESCRIPTORS: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/operator_descriptors.bin"));
+pub const OPERATOR_DESCRIPTORS: &[u8] =
+    include_bytes!(concat!(env!("OUT_DIR"), "/operator_descriptors.bin"));

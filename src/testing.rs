@@ -11,19 +11,22 @@ pub use crate::domain::payment::key::{attempt_of_key, link_key, link_of_key, ref
 pub use crate::domain::payment::method::{PaymentMethod, RefundSupport};
 pub use crate::domain::payment::obstacle::{Obstacle, Remedy};
 pub use crate::domain::payment::payout::{Attempt, AttemptState, Channel, Claim, PaidPart, Payout};
-pub use crate::domain::payment::refund_command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
+pub use crate::domain::payment::refund_command::{
+    PaidOut, RefundCommand, RefundOutcome, RefundStep,
+};
 pub use crate::domain::payment::refund_policy::{Payouts, RefundPolicy};
 pub use crate::domain::payment::status::{Payer, RefundContext, RefundState, RefundStatus};
 pub use crate::domain::payment::waits::Waits;
 pub use crate::domain::portal::command::{DeliveryReport, EndpointChange, PortalCommand};
 pub use crate::domain::portal::endpoint::{
-    DeliveryProblem, DeliveryProgress, Endpoint, EndpointState, EndpointTarget, FailedDelivery, FeedPosition, SecretSeed,
+    DeliveryProblem, DeliveryProgress, Endpoint, EndpointState, EndpointTarget, FailedDelivery,
+    FeedPosition, SecretSeed,
 };
 pub use crate::domain::portal::name::PortalName;
 pub use crate::domain::portal::quota::{Limit, Quota, QuotaHolder, QuotaSetting, QuotaTerms};
 pub use crate::domain::recovery::{
-    LeaseChange, LostSale, LostStamping, OpenRecovery, Recovery, RecoveryCommand, RecoveryCounts, RecoveryOutcome,
-    RecoveryTerms, SaleEffects, SerialLeases,
+    LeaseChange, LostSale, LostStamping, OpenRecovery, Recovery, RecoveryCommand, RecoveryCounts,
+    RecoveryOutcome, RecoveryTerms, SaleEffects, SerialLeases,
 };
 pub use crate::domain::series::recovery::SeriesRecovery;
 pub use crate::domain::stamping::command::{DocumentCommand, StampSource};
@@ -50,8 +53,11 @@ pub fn portal_events(
     drill: Option<crate::domain::DrillId>,
     page_size: usize,
 ) -> Result<Vec<crate::proto::v1::Event>, StorageError> {
-    let reader =
-        crate::transport::portals::events::Reader { feed: std::sync::Arc::default(), view: view.of_ledger(drill), drill };
+    let reader = crate::transport::portals::events::Reader {
+        feed: std::sync::Arc::default(),
+        view: view.of_ledger(drill),
+        drill,
+    };
     let mut events = Vec::new();
     let mut from = Some(FeedPosition::start_of(0));
     while let Some(page) = from.map(|from| reader.page(from, page_size, |_| true)).transpose()? {
@@ -73,7 +79,10 @@ pub fn index_faults(scan: &LedgerScan) -> Result<Vec<String>, StorageError> {
 ///
 /// # Errors
 /// The reason for a refusal.
-pub fn set_drained_by_drill<RT, L, S, P>(node: &crate::consensus::Node<RT, L, S, P>, drained: bool) -> Result<(), String>
+pub fn set_drained_by_drill<RT, L, S, P>(
+    node: &crate::consensus::Node<RT, L, S, P>,
+    drained: bool,
+) -> Result<(), String>
 where
     RT: crate::consensus::AsyncRuntime,
     L: crate::storage::LogStore,

@@ -40,7 +40,9 @@ pub struct Etcd {
 fn program() -> Command {
     let mut command = Command::new(settings::path("BENCH_ETCD").unwrap_or_else(|| "etcd".into()));
     // etcd takes its flags from variables too.
-    for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("ETCD_")) {
+    for (name, _) in
+        std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("ETCD_"))
+    {
         command.env_remove(name);
     }
     command
@@ -53,7 +55,11 @@ pub async fn version() -> Result<String, BenchError> {
 impl Etcd {
     pub async fn start(flags: &[&str]) -> Result<Self, BenchError> {
         let ports = machine::free_ports(6);
-        let mut etcd = Self { members: Vec::new(), client_ports: ports[..3].to_vec(), folder: TempDir::new()? };
+        let mut etcd = Self {
+            members: Vec::new(),
+            client_ports: ports[..3].to_vec(),
+            folder: TempDir::new()?,
+        };
         let url = |index: usize| format!("http://127.0.0.1:{}", ports[index]);
         let cluster = [0, 1, 2].map(|member| format!("m{member}={}", url(3 + member))).join(",");
         let log_path = etcd.folder.path().join("log");
@@ -63,30 +69,55 @@ impl Etcd {
             let client = url(member);
             let peer = url(3 + member);
             let mut command = program();
-            command.args(["--name", &name, "--initial-cluster", &cluster, "--data-dir"]).arg(etcd.folder.path().join(&name));
+            command
+                .args(["--name", &name, "--initial-cluster", &cluster, "--data-dir"])
+                .arg(etcd.folder.path().join(&name));
             command.args(["--listen-client-urls", &client, "--advertise-client-urls", &client]);
             command.args(["--listen-peer-urls", &peer, "--initial-advertise-peer-urls", &peer]);
             command.args(["--logger=zap", "--log-level=error"]).args(flags);
-            etcd.members.push(command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log.try_clone()?).spawn()?);
+            etcd.members.push(
+                command
+                    .stdin(Stdio::null())
+                    .stdout(Stdio::null())
+                    .stderr(log.try_clone()?)
+                    .spawn()?,
+            );
         }
-        let with_log = |error| BenchError::failed("starting etcd", format!("{error}\n{}", process::log_tail(&log_path)));
+        let with_log = |error| {
+            BenchError::failed(
+                "starting etcd",
+                format!("{error}\n{}", process::log_tail(&log_path)),
+            )
+        };
         etcd.leader().await.map_err(with_log)?;
         Ok(etcd)
     }
 
     async fn connect(&self, member: usize) -> Result<Connection, BenchError> {
-        let opened = Connection::open(&format!("127.0.0.1:{}", self.client_ports[member]), &Dialer::Plaintext).await;
+        let opened = Connection::open(
+            &format!("127.0.0.1:{}", self.client_ports[member]),
+            &Dialer::Plaintext,
+        )
+        .await;
         opened.map_err(|status| BenchError::failed("connecting to etcd", status))
     }
 
     async fn statuses(&self) -> Result<Vec<StatusResponse>, BenchError> {
-        let all = try_join_all((0..3).map(async |member| call(&self.connect(member).await?, STATUS, &()).await));
-        tokio::time::timeout(STATUS_TIMEOUT, all).await.map_err(|error| BenchError::failed("etcd's status", error))?
+        let all = try_join_all(
+            (0..3).map(async |member| call(&self.connect(member).await?, STATUS, &()).await),
+        );
+        tokio::time::timeout(STATUS_TIMEOUT, all)
+            .await
+            .map_err(|error| BenchError::failed("etcd's status", error))?
     }
 
     async fn leader(&self) -> Result<usize, BenchError> {
         eventually(async || {
-            let leader = self.statuses().await?.iter().position(|status| status.header.member_id == status.leader);
+            let leader = self
+                .statuses()
+                .await?
+                .iter()
+                .position(|status| status.header.member_id == status.leader);
             leader.ok_or_else(|| BenchError::failed("etcd's election", "there is no leader"))
         })
         .await
@@ -122,14 +153,25 @@ impl Servers for Etcd {
         .await
     }
 
-    async fn read(&self, callers: usize, numbers: &Range<u64>, plan: Plan) -> Result<Window, BenchError> {
+    async fn read(
+        &self,
+        callers: usize,
+        numbers: &Range<u64>,
+        plan: Plan,
+    ) -> Result<Window, BenchError> {
         let connections = self.at_leader(callers).await?;
         closed_loop(callers, 1, plan, |caller| {
             let connection = &connections[caller % connections.len()];
             let mut random = SmallRng::seed_from_u64(caller as u64);
             async move || {
-                let read = RangeRequest { key: key(ORDERS, random.random_range(numbers.clone())), ..RangeRequest::default() };
-                BenchError::check_issued(1, call::<RangeResponse>(connection, RANGE, &read).await?.count)
+                let read = RangeRequest {
+                    key: key(ORDERS, random.random_range(numbers.clone())),
+                    ..RangeRequest::default()
+                };
+                BenchError::check_issued(
+                    1,
+                    call::<RangeResponse>(connection, RANGE, &read).await?.count,
+                )
             }
         })
         .await
@@ -138,14 +180,18 @@ impl Servers for Etcd {
     async fn settle(&self) -> Result<(), BenchError> {
         eventually(async || {
             let statuses = self.statuses().await?;
-            let is_level = statuses.iter().all(|status| status.header.revision == statuses[0].header.revision);
-            is_level.then_some(()).ok_or_else(|| BenchError::failed("etcd's replication", "a member is behind"))
+            let is_level =
+                statuses.iter().all(|status| status.header.revision == statuses[0].header.revision);
+            is_level
+                .then_some(())
+                .ok_or_else(|| BenchError::failed("etcd's replication", "a member is behind"))
         })
         .await
     }
 
     async fn count_issued(&self) -> Result<u64, BenchError> {
-        let all = RangeRequest { key: vec![PAYMENTS], range_end: vec![PAYMENTS + 1], count_only: true };
+        let all =
+            RangeRequest { key: vec![PAYMENTS], range_end: vec![PAYMENTS + 1], count_only: true };
         Ok(call::<RangeResponse>(&self.connect(0).await?, RANGE, &all).await?.count)
     }
 }
@@ -163,11 +209,23 @@ fn kill(member: &mut Child) {
 pub async fn failover_pause() -> Result<Duration, BenchError> {
     let mut etcd = Etcd::start(&FAILOVER_TIMING).await?;
     let leader = etcd.leader().await?;
-    let followers = try_join_all((0..3).filter(|member| *member != leader).map(|member| etcd.connect(member))).await?;
-    failover::pause(&followers, PUT, || put(ORDERS, orders::reserve(1).start), || kill(&mut etcd.members[leader])).await
+    let followers =
+        try_join_all((0..3).filter(|member| *member != leader).map(|member| etcd.connect(member)))
+            .await?;
+    failover::pause(
+        &followers,
+        PUT,
+        || put(ORDERS, orders::reserve(1).start),
+        || kill(&mut etcd.members[leader]),
+    )
+    .await
 }
 
-async fn call<R: Message + Default>(to: &Connection, method: &'static str, request: &impl Message) -> Result<R, BenchError> {
+async fn call<R: Message + Default>(
+    to: &Connection,
+    method: &'static str,
+    request: &impl Message,
+) -> Result<R, BenchError> {
     to.call(method, request).await.map_err(|status| BenchError::call("a call to etcd", &status))
 }
 

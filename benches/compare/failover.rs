@@ -23,7 +23,10 @@ pub async fn pause<M: Message>(
     mut kill_leader: impl FnMut(),
 ) -> Result<Duration, BenchError> {
     let write = async |nth: usize, is_after_kill: bool| {
-        followers[nth % followers.len()].call::<()>(method, &new_write()).await.map(|()| is_after_kill)
+        followers[nth % followers.len()]
+            .call::<()>(method, &new_write())
+            .await
+            .map(|()| is_after_kill)
     };
     let mut arrivals = tokio::time::interval(ARRIVAL);
     let mut in_flight = FuturesUnordered::new();

@@ -9,7 +9,8 @@ use clap::ValueEnum;
 use serde::{Serialize, Serializer};
 use stampede::limits::BATCH_COMMANDS_MAX;
 
-pub const REALISTIC: &str = "sale-1 sale-64 sale-256 sale-4x1000 rest-256 rest-4x1000 stamp-64 stamp-256 lookup-64";
+pub const REALISTIC: &str =
+    "sale-1 sale-64 sale-256 sale-4x1000 rest-256 rest-4x1000 stamp-64 stamp-256 lookup-64";
 pub const UNARY: &str = "unary-1 unary-16 unary-64 unary-256";
 pub const BATCHES: &str = "batch-2x1000 batch-4x1000 stream-4x1000 random-4x1000";
 pub const READS: &str = "read-64";
@@ -63,7 +64,11 @@ impl Load {
         let number = |text: &str| text.parse().ok().map(NonZeroUsize::get);
         let (kind, shape) = name.split_once('-').unwrap_or((name, "1"));
         let (callers, size) = shape.split_once('x').unwrap_or((shape, "1"));
-        let load = Self { kind: Kind::from_str(kind, false).ok()?, callers: number(callers)?, size: number(size)? };
+        let load = Self {
+            kind: Kind::from_str(kind, false).ok()?,
+            callers: number(callers)?,
+            size: number(size)?,
+        };
         (load.size <= BATCH_COMMANDS_MAX && load.to_string() == name).then_some(load)
     }
 }
@@ -74,8 +79,8 @@ impl FromStr for Load {
     fn from_str(name: &str) -> Result<Self, String> {
         Self::parse(name).ok_or_else(|| {
             format!(
-                "expected sale-N, sale-NxM, rest-N, rest-NxM, stamp-N, lookup-N, unary-N, read-N, batch-NxM, stream-NxM, \
-                 random-NxM or failover, with M up to {BATCH_COMMANDS_MAX}"
+                "expected sale-N, sale-NxM, rest-N, rest-NxM, stamp-N, lookup-N, unary-N, read-N, \
+                 batch-NxM, stream-NxM, random-NxM or failover, with M up to {BATCH_COMMANDS_MAX}"
             )
         })
     }
@@ -86,8 +91,12 @@ impl fmt::Display for Load {
         let kind = format!("{:?}", self.kind).to_lowercase();
         f.pad(&match self.kind {
             Kind::Failover => kind,
-            Kind::Batch | Kind::Stream | Kind::Random => format!("{kind}-{}x{}", self.callers, self.size),
-            Kind::Sale | Kind::Rest if self.size > 1 => format!("{kind}-{}x{}", self.callers, self.size),
+            Kind::Batch | Kind::Stream | Kind::Random => {
+                format!("{kind}-{}x{}", self.callers, self.size)
+            }
+            Kind::Sale | Kind::Rest if self.size > 1 => {
+                format!("{kind}-{}x{}", self.callers, self.size)
+            }
             _ => format!("{kind}-{}", self.callers),
         })
     }

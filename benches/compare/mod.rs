@@ -42,9 +42,13 @@ pub async fn run(name: &str, systems: &str, loads: &str) -> Result<(), BenchErro
     let systems: Vec<System> = settings::list("BENCH_SYSTEMS", systems)?;
     let loads: Vec<Load> = settings::list("BENCH_LOADS", loads)?;
     let rounds = settings::value("BENCH_ROUNDS")?.map_or(ROUNDS, NonZeroUsize::get);
-    let length = settings::value::<NonZeroU32>("BENCH_SECONDS")?.map(|seconds| Duration::from_secs(seconds.get().into()));
+    let length = settings::value::<NonZeroU32>("BENCH_SECONDS")?
+        .map(|seconds| Duration::from_secs(seconds.get().into()));
     if !loads.iter().any(|load| systems.iter().any(|system| system.runs(load.kind))) {
-        return Err(BenchError::Setting { name: "BENCH_LOADS", cause: "none of the systems runs any of these loads".into() });
+        return Err(BenchError::Setting {
+            name: "BENCH_LOADS",
+            cause: "none of the systems runs any of these loads".into(),
+        });
     }
     let mut report = Report::new();
     for system in &systems {
@@ -60,7 +64,8 @@ pub async fn run(name: &str, systems: &str, loads: &str) -> Result<(), BenchErro
         for load in &loads {
             let turns: Vec<_> = systems.iter().filter(|system| system.runs(load.kind)).collect();
             for system in turns.iter().cycle().skip(round).take(turns.len()) {
-                take_turn(&mut report, **system, *load, length.unwrap_or(load.default_length())).await?;
+                take_turn(&mut report, **system, *load, length.unwrap_or(load.default_length()))
+                    .await?;
                 plot::save(name, &report)?;
             }
         }
@@ -70,10 +75,19 @@ pub async fn run(name: &str, systems: &str, loads: &str) -> Result<(), BenchErro
     results::print_paths(name)
 }
 
-async fn take_turn(report: &mut Report, system: System, load: Load, length: Duration) -> Result<(), BenchError> {
+async fn take_turn(
+    report: &mut Report,
+    system: System,
+    load: Load,
+    length: Duration,
+) -> Result<(), BenchError> {
     if load.kind == Kind::Failover {
         for _ in 0..KILLS_PER_ROUND {
-            let pause = if system == System::Etcd { etcd::failover_pause().await } else { nodes::failover_pause().await };
+            let pause = if system == System::Etcd {
+                etcd::failover_pause().await
+            } else {
+                nodes::failover_pause().await
+            };
             report.add_pause(system, pause?);
         }
         return Ok(());

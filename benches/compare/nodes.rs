@@ -24,7 +24,11 @@ impl Servers for Cluster {
         Ok(first..orders::next_number())
     }
 
-    async fn write(&self, Load { kind, callers, size }: Load, plan: Plan) -> Result<Window, BenchError> {
+    async fn write(
+        &self,
+        Load { kind, callers, size }: Load,
+        plan: Plan,
+    ) -> Result<Window, BenchError> {
         let buyers = self.buyers(connections_for(callers)).await?;
         match kind {
             Kind::Batch => buyers.batches(callers, size, Ids::Ordered, plan).await,
@@ -34,7 +38,12 @@ impl Servers for Cluster {
         }
     }
 
-    async fn read(&self, callers: usize, numbers: &Range<u64>, plan: Plan) -> Result<Window, BenchError> {
+    async fn read(
+        &self,
+        callers: usize,
+        numbers: &Range<u64>,
+        plan: Plan,
+    ) -> Result<Window, BenchError> {
         self.buyers(connections_for(callers)).await?.reads(callers, numbers, plan).await
     }
 
@@ -55,7 +64,12 @@ impl Ledger for Cluster {
         self.buyers(1).await?.place_unpaid().await
     }
 
-    async fn sell(&self, unpaid: &Unpaid, Load { kind, callers, size }: Load, plan: Plan) -> Result<Window, BenchError> {
+    async fn sell(
+        &self,
+        unpaid: &Unpaid,
+        Load { kind, callers, size }: Load,
+        plan: Plan,
+    ) -> Result<Window, BenchError> {
         let api = if kind == Kind::Rest { Api::Rest } else { Api::Grpc };
         self.buyers(connections_for(callers)).await?.sales(unpaid, api, callers, size, plan).await
     }
@@ -64,12 +78,21 @@ impl Ledger for Cluster {
         self.buyers(1).await?.fill(orders).await
     }
 
-    async fn stamp(&self, callers: usize, issued: &Range<u64>, plan: Plan) -> Result<Window, BenchError> {
+    async fn stamp(
+        &self,
+        callers: usize,
+        issued: &Range<u64>,
+        plan: Plan,
+    ) -> Result<Window, BenchError> {
         self.buyers(connections_for(callers)).await?.stampings(issued, callers, plan).await
     }
 
     async fn count_stampings(&self) -> Result<u64, BenchError> {
-        Ok(self.status(self.leader().await).await.and_then(|status| status.totals).map_or(0, |totals| totals.stampings))
+        Ok(self
+            .status(self.leader().await)
+            .await
+            .and_then(|status| status.totals)
+            .map_or(0, |totals| totals.stampings))
     }
 }
 
@@ -81,5 +104,6 @@ pub async fn failover_pause() -> Result<Duration, BenchError> {
     for node in cluster.nodes().filter(|node| *node != leader) {
         followers.extend(cluster.connections(node, "portal", 1).await?);
     }
-    failover::pause(&followers, orders::PLACE_ORDER, orders::new_order, || cluster.kill(leader)).await
+    failover::pause(&followers, orders::PLACE_ORDER, orders::new_order, || cluster.kill(leader))
+        .await
 }

@@ -26,28 +26,46 @@ pub fn save(name: &str, report: &Report) -> Result<(), BenchError> {
     results::save(name, report, height + FOOTER_HEIGHT, |area| {
         let (grid, footer) = area.split_vertically(height);
         let Machine { cpu, cores, .. } = &report.machine;
-        let note = format!("Bars are medians, lines are ranges. Three servers and the client share {cores} cores ({cpu}).");
+        let note = format!(
+            "Bars are medians, lines are ranges. Three servers and the client share {cores} cores \
+             ({cpu})."
+        );
         footer.draw_text(&note, &LABEL.into(), (16, 6))?;
-        grid.split_evenly((rows, COLUMNS)).iter().zip(&panels).try_for_each(|(area, panel)| draw(area, panel))
+        grid.split_evenly((rows, COLUMNS))
+            .iter()
+            .zip(&panels)
+            .try_for_each(|(area, panel)| draw(area, panel))
     })
 }
 
 fn panels(report: &Report) -> Vec<Panel> {
     let rates = GROUPS.iter().map(|group| {
         let of = |system: &System| {
-            Some((*system, report.best(*system, group)?.rounds.iter().map(|round| round.per_second).collect()))
+            Some((
+                *system,
+                report.best(*system, group)?.rounds.iter().map(|round| round.per_second).collect(),
+            ))
         };
-        Panel { title: format!("{} ({})", group.name, group.unit), samples: report.versions.keys().filter_map(of).collect() }
+        Panel {
+            title: format!("{} ({})", group.name, group.unit),
+            samples: report.versions.keys().filter_map(of).collect(),
+        }
     });
-    let samples = report.failover.iter().map(|(system, pauses)| (*system, pauses.pauses_ms.clone())).collect();
+    let samples = report
+        .failover
+        .iter()
+        .map(|(system, pauses)| (*system, pauses.pauses_ms.clone()))
+        .collect();
     let pauses = Panel { title: "failover pause (ms, shorter is better)".into(), samples };
     rates.chain([pauses]).filter(|panel| !panel.samples.is_empty()).collect()
 }
 
 fn draw(area: &Area, panel: &Panel) -> Drawn {
     area.draw_text(&panel.title, &TITLE.into_font().style(FontStyle::Bold).into(), (16, 16))?;
-    let longest = panel.samples.iter().flat_map(|(_, samples)| samples).copied().fold(1.0, f64::max);
-    let chart = ChartBuilder::on(&area.margin(40, 10, 105, 75)).build_cartesian_2d(0.0..longest, 2.5..-0.5)?;
+    let longest =
+        panel.samples.iter().flat_map(|(_, samples)| samples).copied().fold(1.0, f64::max);
+    let chart = ChartBuilder::on(&area.margin(40, 10, 105, 75))
+        .build_cartesian_2d(0.0..longest, 2.5..-0.5)?;
     let plot = chart.plotting_area();
     let label = |side| TextStyle::from(LABEL).pos(Pos::new(side, VPos::Center));
     for (y, (system, samples)) in (0..).map(f64::from).zip(&panel.samples) {
@@ -55,10 +73,17 @@ fn draw(area: &Area, panel: &Panel) -> Drawn {
         let least = values().fold(longest, f64::min);
         let middle = median(values()).unwrap_or_default();
         let most = values().fold(0.0, f64::max);
-        plot.draw(&Rectangle::new([(0.0, y - 0.38), (middle, y + 0.38)], COLOURS[*system as usize].filled()))?;
+        plot.draw(&Rectangle::new(
+            [(0.0, y - 0.38), (middle, y + 0.38)],
+            COLOURS[*system as usize].filled(),
+        ))?;
         plot.draw(&PathElement::new([(least, y), (most, y)], BLACK))?;
-        plot.draw(&(EmptyElement::at((0.0, y)) + Text::new(system.name(), (-8, 0), label(HPos::Right))))?;
-        plot.draw(&(EmptyElement::at((most, y)) + Text::new(grouped(middle), (8, 0), label(HPos::Left))))?;
+        plot.draw(
+            &(EmptyElement::at((0.0, y)) + Text::new(system.name(), (-8, 0), label(HPos::Right))),
+        )?;
+        plot.draw(
+            &(EmptyElement::at((most, y)) + Text::new(grouped(middle), (8, 0), label(HPos::Left))),
+        )?;
     }
     Ok(())
 }

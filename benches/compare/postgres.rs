@@ -44,8 +44,8 @@ const SETTINGS: [&str; 14] = [
     "jit=off",
 ];
 /// True when both standbys count towards the quorum, and no other client is connected.
-const IS_IDLE: &str =
-    "SELECT count(*) = 2 AND (SELECT count(*) FROM pg_stat_activity WHERE backend_type = 'client backend') = 1
+const IS_IDLE: &str = "SELECT count(*) = 2 AND (SELECT count(*) FROM pg_stat_activity WHERE \
+                       backend_type = 'client backend') = 1
     FROM pg_stat_replication WHERE sync_state = 'quorum'";
 
 pub struct Postgres {
@@ -57,15 +57,29 @@ pub struct Postgres {
 
 /// Debian keeps the programs of each major version outside the `PATH`.
 fn newest_of_debian() -> Option<PathBuf> {
-    let versions = fs::read_dir("/usr/lib/postgresql").ok()?.flatten().filter(|entry| entry.path().join("bin/initdb").exists());
-    Some(versions.max_by_key(|entry| entry.file_name().to_string_lossy().parse::<u32>().ok())?.path().join("bin"))
+    let versions = fs::read_dir("/usr/lib/postgresql")
+        .ok()?
+        .flatten()
+        .filter(|entry| entry.path().join("bin/initdb").exists());
+    Some(
+        versions
+            .max_by_key(|entry| entry.file_name().to_string_lossy().parse::<u32>().ok())?
+            .path()
+            .join("bin"),
+    )
 }
 
 fn program(name: &str) -> Command {
-    let mut command =
-        Command::new(settings::path("BENCH_POSTGRES_BIN").or_else(newest_of_debian).unwrap_or_default().join(name));
+    let mut command = Command::new(
+        settings::path("BENCH_POSTGRES_BIN")
+            .or_else(newest_of_debian)
+            .unwrap_or_default()
+            .join(name),
+    );
     // A developer's variables could point a client at another database.
-    for (name, _) in std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("PG")) {
+    for (name, _) in
+        std::env::vars_os().filter(|(name, _)| name.to_string_lossy().starts_with("PG"))
+    {
         command.env_remove(name);
     }
     command
@@ -82,22 +96,38 @@ impl Postgres {
         if is_root {
             std::os::unix::fs::chown(folder.path(), Some(NOBODY), Some(NOBODY))?;
         }
-        let mut postgres = Self { servers: Vec::new(), ports: machine::free_ports(3), is_root, folder };
+        let mut postgres =
+            Self { servers: Vec::new(), ports: machine::free_ports(3), is_root, folder };
         postgres.create_data().await?;
         let log_path = postgres.folder.path().join("log");
         let log = File::create(&log_path)?;
-        let with_log = |error| BenchError::failed("starting PostgreSQL", format!("{error}\n{}", process::log_tail(&log_path)));
+        let with_log = |error| {
+            BenchError::failed(
+                "starting PostgreSQL",
+                format!("{error}\n{}", process::log_tail(&log_path)),
+            )
+        };
         for (server, name) in SERVERS.into_iter().enumerate() {
             let port = postgres.ports[server].to_string();
             let connections = (callers + SPARE_CONNECTIONS).to_string();
-            let mut command = postgres.as_owner(program("postgres"), &["-D", name, "-p", &port, "-N", &connections]);
-            command.arg(format!("--primary_conninfo={} application_name={name}", postgres.address(0)));
+            let mut command = postgres
+                .as_owner(program("postgres"), &["-D", name, "-p", &port, "-N", &connections]);
+            command
+                .arg(format!("--primary_conninfo={} application_name={name}", postgres.address(0)));
             command.args(SETTINGS.map(|setting| format!("--{setting}")));
-            postgres.servers.push(command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log.try_clone()?).spawn()?);
+            postgres.servers.push(
+                command
+                    .stdin(Stdio::null())
+                    .stdout(Stdio::null())
+                    .stderr(log.try_clone()?)
+                    .spawn()?,
+            );
             postgres.until(server, "SELECT true").await.map_err(with_log)?;
         }
         postgres.settle().await.map_err(with_log)?;
-        postgres.query(0, if kind.is_realistic() { sql::realistic::SCHEMA } else { sql::SCHEMA }).await?;
+        postgres
+            .query(0, if kind.is_realistic() { sql::realistic::SCHEMA } else { sql::SCHEMA })
+            .await?;
         Ok(postgres)
     }
 
@@ -121,17 +151,31 @@ impl Postgres {
     }
 
     fn address(&self, server: usize) -> String {
-        format!("host=127.0.0.1 port={} user=bench dbname=postgres sslmode=disable gssencmode=disable", self.ports[server])
+        format!(
+            "host=127.0.0.1 port={} user=bench dbname=postgres sslmode=disable gssencmode=disable",
+            self.ports[server]
+        )
     }
 
     async fn query(&self, server: usize, statement: &str) -> Result<String, BenchError> {
         let mut psql = program("psql");
-        psql.args(["--no-psqlrc", "--no-align", "--tuples-only", "--quiet", "--command", statement, &self.address(server)]);
+        psql.args([
+            "--no-psqlrc",
+            "--no-align",
+            "--tuples-only",
+            "--quiet",
+            "--command",
+            statement,
+            &self.address(server),
+        ]);
         Ok(process::run(psql).await?.stdout.trim().to_owned())
     }
 
     async fn count(&self, statement: &str) -> Result<u64, BenchError> {
-        self.query(0, statement).await?.parse().map_err(|error| BenchError::failed("counting PostgreSQL's rows", error))
+        self.query(0, statement)
+            .await?
+            .parse()
+            .map_err(|error| BenchError::failed("counting PostgreSQL's rows", error))
     }
 
     async fn until(&self, server: usize, condition: &str) -> Result<(), BenchError> {
@@ -142,16 +186,33 @@ impl Postgres {
         .await
     }
 
-    async fn pgbench(&self, script: &str, callers: usize, size: usize, plan: Plan) -> Result<Window, BenchError> {
+    async fn pgbench(
+        &self,
+        script: &str,
+        callers: usize,
+        size: usize,
+        plan: Plan,
+    ) -> Result<Window, BenchError> {
         let script_path = self.folder.path().join("script.sql");
         let logs = TempDir::new()?;
         fs::write(&script_path, script)?;
         let limit = match plan {
-            Plan::Time { .. } => format!("--time={}", plan.length().as_secs() + callers as u64 / CONNECTS_PER_SECOND),
-            Plan::Orders(orders) => format!("--transactions={}", orders.div_ceil((callers * size) as u64)),
+            Plan::Time { .. } => {
+                format!("--time={}", plan.length().as_secs() + callers as u64 / CONNECTS_PER_SECOND)
+            }
+            Plan::Orders(orders) => {
+                format!("--transactions={}", orders.div_ceil((callers * size) as u64))
+            }
         };
         let mut pgbench = program("pgbench");
-        pgbench.args(["--no-vacuum", "--protocol=prepared", "--define=pass=0", &limit, "--client", &callers.to_string()]);
+        pgbench.args([
+            "--no-vacuum",
+            "--protocol=prepared",
+            "--define=pass=0",
+            &limit,
+            "--client",
+            &callers.to_string(),
+        ]);
         pgbench
             .args(["--log", "--log-prefix"])
             .arg(logs.path().join("log"))
@@ -159,9 +220,12 @@ impl Postgres {
             .arg(script_path)
             .arg(self.address(0));
         process::run(pgbench).await?;
-        let log = fs::read_dir(logs.path())?.map(|file| fs::read_to_string(file?.path())).collect::<Result<String, _>>()?;
-        let passes =
-            passes(&log).ok_or_else(|| BenchError::failed("pgbench", "its log is empty or has a failed transaction"))?;
+        let log = fs::read_dir(logs.path())?
+            .map(|file| fs::read_to_string(file?.path()))
+            .collect::<Result<String, _>>()?;
+        let passes = passes(&log).ok_or_else(|| {
+            BenchError::failed("pgbench", "its log is empty or has a failed transaction")
+        })?;
         Ok(Window::of(&passes, size, plan.warm_up()))
     }
 }
@@ -186,14 +250,22 @@ impl Servers for Postgres {
     }
 
     async fn preload(&self, count: u64) -> Result<Range<u64>, BenchError> {
-        Ok(0..self.write(Load { kind: Kind::Batch, callers: 1, size: 100 }, Plan::Orders(count)).await?.completed)
+        Ok(0..self
+            .write(Load { kind: Kind::Batch, callers: 1, size: 100 }, Plan::Orders(count))
+            .await?
+            .completed)
     }
 
     async fn write(&self, load: Load, plan: Plan) -> Result<Window, BenchError> {
         self.pgbench(&sql::write_script(load), load.callers, load.size, plan).await
     }
 
-    async fn read(&self, callers: usize, numbers: &Range<u64>, plan: Plan) -> Result<Window, BenchError> {
+    async fn read(
+        &self,
+        callers: usize,
+        numbers: &Range<u64>,
+        plan: Plan,
+    ) -> Result<Window, BenchError> {
         self.pgbench(&sql::read_script(numbers.start, numbers.end - 1), callers, 1, plan).await
     }
 
@@ -215,7 +287,9 @@ impl Ledger for Postgres {
     type Unpaid = ();
 
     async fn place_unpaid(&self, load: Load) -> Result<(), BenchError> {
-        self.query(0, &sql::realistic::place_first(sql::realistic::unpaid_orders(load))).await.map(drop)
+        self.query(0, &sql::realistic::place_first(sql::realistic::unpaid_orders(load)))
+            .await
+            .map(drop)
     }
 
     async fn sell(&self, (): &(), load: Load, plan: Plan) -> Result<Window, BenchError> {
@@ -224,13 +298,20 @@ impl Ledger for Postgres {
 
     async fn fill(&self, orders: u64) -> Result<Range<u64>, BenchError> {
         // The vacuum removes the rows and index entries that paying left dead.
-        for statement in [&sql::realistic::place_first(orders), &sql::realistic::pay_first(orders), "VACUUM"] {
+        for statement in
+            [&sql::realistic::place_first(orders), &sql::realistic::pay_first(orders), "VACUUM"]
+        {
             self.query(0, statement).await?;
         }
         Ok(0..orders)
     }
 
-    async fn stamp(&self, callers: usize, _issued: &Range<u64>, plan: Plan) -> Result<Window, BenchError> {
+    async fn stamp(
+        &self,
+        callers: usize,
+        _issued: &Range<u64>,
+        plan: Plan,
+    ) -> Result<Window, BenchError> {
         self.pgbench(&sql::realistic::stamp_script(callers), callers, 1, plan).await
     }
 
@@ -241,7 +322,8 @@ impl Ledger for Postgres {
 
 impl Drop for Postgres {
     fn drop(&mut self) {
-        // Immediate shutdown. Unlike SIGKILL, it ends the server's children and frees shared memory.
+        // Immediate shutdown. Unlike SIGKILL, it ends the server's children and frees shared
+        // memory.
         for server in &mut self.servers {
             if process::signal(server.id(), "QUIT") {
                 server.wait().expect("a child can be waited for");

@@ -19,14 +19,34 @@ pub struct Group {
     target: Option<f64>,
 }
 
-const fn group(name: &'static str, unit: &'static str, contains: fn(Load) -> bool, target: Option<f64>) -> Group {
+const fn group(
+    name: &'static str,
+    unit: &'static str,
+    contains: fn(Load) -> bool,
+    target: Option<f64>,
+) -> Group {
     Group { name, unit, contains, target }
 }
 
 pub const GROUPS: [Group; 10] = [
-    group("realistic, one client", "orders/s", |it| it.kind == Kind::Sale && it.callers == 1 && it.size == 1, Some(1.0)),
-    group("realistic, best unary", "orders/s", |it| it.kind == Kind::Sale && it.callers > 1 && it.size == 1, Some(3.0)),
-    group("realistic, best batch", "orders/s", |it| it.kind == Kind::Sale && it.size > 1, Some(1.5)),
+    group(
+        "realistic, one client",
+        "orders/s",
+        |it| it.kind == Kind::Sale && it.callers == 1 && it.size == 1,
+        Some(1.0),
+    ),
+    group(
+        "realistic, best unary",
+        "orders/s",
+        |it| it.kind == Kind::Sale && it.callers > 1 && it.size == 1,
+        Some(3.0),
+    ),
+    group(
+        "realistic, best batch",
+        "orders/s",
+        |it| it.kind == Kind::Sale && it.size > 1,
+        Some(1.5),
+    ),
     group("stampings", "stampings/s", |it| it.kind == Kind::Stamp, Some(2.0)),
     group("reads of old orders", "reads/s", |it| it.kind == Kind::Lookup, Some(1.2)),
     group("one client", "orders/s", |it| it.kind == Kind::Unary && it.callers == 1, None),
@@ -37,8 +57,11 @@ pub const GROUPS: [Group; 10] = [
 ];
 /// Kinds that are compared with another of stampede's own in the same shape, and the lowest
 /// acceptable ratio.
-const OWN_TARGETS: [(Kind, Kind, f64); 3] =
-    [(Kind::Rest, Kind::Sale, 0.6), (Kind::Stream, Kind::Batch, 1.0), (Kind::Random, Kind::Batch, 2.0 / 3.0)];
+const OWN_TARGETS: [(Kind, Kind, f64); 3] = [
+    (Kind::Rest, Kind::Sale, 0.6),
+    (Kind::Stream, Kind::Batch, 1.0),
+    (Kind::Random, Kind::Batch, 2.0 / 3.0),
+];
 
 #[derive(Serialize)]
 pub struct Report {
@@ -81,14 +104,28 @@ impl Ratio {
         let against_per_second = other.median.per_second;
         let ratio = per_second / against_per_second;
         let met = target.map(|target| ratio >= target);
-        Self { name: name.into(), against: against.into(), per_second, against_per_second, ratio, target, met }
+        Self {
+            name: name.into(),
+            against: against.into(),
+            per_second,
+            against_per_second,
+            ratio,
+            target,
+            met,
+        }
     }
 }
 
 impl Report {
     pub fn new() -> Self {
         let machine = Machine::this();
-        Self { machine, versions: BTreeMap::new(), results: Vec::new(), failover: BTreeMap::new(), ratios: Vec::new() }
+        Self {
+            machine,
+            versions: BTreeMap::new(),
+            results: Vec::new(),
+            failover: BTreeMap::new(),
+            ratios: Vec::new(),
+        }
     }
 
     pub fn add(&mut self, system: System, load: Load, length: Duration, stats: Stats) {
@@ -98,7 +135,13 @@ impl Report {
                 row.rounds.push(stats);
                 row.median = medians(&row.rounds);
             }
-            None => self.results.push(Row { system, load, seconds: length.as_secs(), median: stats, rounds: vec![stats] }),
+            None => self.results.push(Row {
+                system,
+                load,
+                seconds: length.as_secs(),
+                median: stats,
+                rounds: vec![stats],
+            }),
         }
         self.ratios = self.ratios();
     }
@@ -111,7 +154,8 @@ impl Report {
     }
 
     pub fn best(&self, system: System, group: &Group) -> Option<&Row> {
-        let rows = self.results.iter().filter(|row| row.system == system && (group.contains)(row.load));
+        let rows =
+            self.results.iter().filter(|row| row.system == system && (group.contains)(row.load));
         rows.max_by(|a, b| a.median.per_second.total_cmp(&b.median.per_second))
     }
 
@@ -132,8 +176,15 @@ impl Report {
         let ours = || self.results.iter().filter(|row| row.system == System::Stampede);
         for (kind, against, target) in OWN_TARGETS {
             ratios.extend(ours().filter(|row| row.load.kind == kind).filter_map(|row| {
-                let other = ours().find(|other| other.load == Load { kind: against, ..row.load })?;
-                Some(Ratio::new(&row.load.to_string(), &other.load.to_string(), row, other, Some(target)))
+                let other =
+                    ours().find(|other| other.load == Load { kind: against, ..row.load })?;
+                Some(Ratio::new(
+                    &row.load.to_string(),
+                    &other.load.to_string(),
+                    row,
+                    other,
+                    Some(target),
+                ))
             }));
         }
         ratios
@@ -143,24 +194,38 @@ impl Report {
         if !self.results.is_empty() {
             print_header("medians");
             self.results.iter().for_each(|row| print_row(row.system, row.load, &row.median));
-            println!("CPU time and bytes written are per order, stamping or read, for three servers together\n");
+            println!(
+                "CPU time and bytes written are per order, stamping or read, for three servers \
+                 together\n"
+            );
         }
-        for Ratio { name, against, per_second, against_per_second, ratio, target, met } in &self.ratios {
+        for Ratio { name, against, per_second, against_per_second, ratio, target, met } in
+            &self.ratios
+        {
             let verdict = if *met == Some(true) { "met" } else { "missed" };
-            let target = target.map(|target| format!(" (target {target:.2}: {verdict})")).unwrap_or_default();
-            println!("{name:24} {per_second:>7.0}/s, {against:12} {against_per_second:>7.0}/s: ratio {ratio:.2}{target}");
+            let target = target
+                .map(|target| format!(" (target {target:.2}: {verdict})"))
+                .unwrap_or_default();
+            println!(
+                "{name:24} {per_second:>7.0}/s, {against:12} {against_per_second:>7.0}/s: ratio \
+                 {ratio:.2}{target}"
+            );
         }
         for (system, Pauses { median_ms, pauses_ms }) in &self.failover {
             let name = system.name();
             let kills = pauses_ms.len();
             let max = pauses_ms.iter().copied().fold(0.0, f64::max);
-            println!("failover pause of {name}: median {median_ms:.0} ms, maximum of {kills} kills {max:.0} ms");
+            println!(
+                "failover pause of {name}: median {median_ms:.0} ms, maximum of {kills} kills \
+                 {max:.0} ms"
+            );
         }
     }
 }
 
 fn medians(rounds: &[Stats]) -> Stats {
-    let of = |statistic: fn(&Stats) -> f64| median(rounds.iter().map(statistic)).unwrap_or_default();
+    let of =
+        |statistic: fn(&Stats) -> f64| median(rounds.iter().map(statistic)).unwrap_or_default();
     Stats {
         per_second: of(|round| round.per_second),
         p50_ms: of(|round| round.p50_ms),
@@ -177,10 +242,11 @@ pub fn print_header(title: &str) {
 }
 
 fn print_row(system: System, load: Load, stats: &Stats) {
-    let Stats { per_second, p50_ms, p99_ms, server_cpu_us, client_cpu_us, bytes_written, retries } = stats;
+    let Stats { per_second, p50_ms, p99_ms, server_cpu_us, client_cpu_us, bytes_written, retries } =
+        stats;
     println!(
-        "{load:14} {:10} {per_second:>10.0} {p50_ms:>8.2} {p99_ms:>8.2} {server_cpu_us:>10.1} {client_cpu_us:>10.1} \
-         {bytes_written:>8.0} {retries:>8.0}",
+        "{load:14} {:10} {per_second:>10.0} {p50_ms:>8.2} {p99_ms:>8.2} {server_cpu_us:>10.1} \
+         {client_cpu_us:>10.1} {bytes_written:>8.0} {retries:>8.0}",
         system.name()
     );
 }

@@ -65,7 +65,12 @@ pub trait Servers {
     /// Issues orders for reads, and returns their numbers.
     async fn preload(&self, orders: u64) -> Result<Range<u64>, BenchError>;
     async fn write(&self, load: Load, plan: Plan) -> Result<Window, BenchError>;
-    async fn read(&self, callers: usize, numbers: &Range<u64>, plan: Plan) -> Result<Window, BenchError>;
+    async fn read(
+        &self,
+        callers: usize,
+        numbers: &Range<u64>,
+        plan: Plan,
+    ) -> Result<Window, BenchError>;
     /// Waits until every server has applied all writes.
     async fn settle(&self) -> Result<(), BenchError>;
     /// Counts the issued orders in the servers' own data.
@@ -78,10 +83,20 @@ pub trait Ledger: Servers {
     type Unpaid;
 
     async fn place_unpaid(&self, load: Load) -> Result<Self::Unpaid, BenchError>;
-    async fn sell(&self, unpaid: &Self::Unpaid, load: Load, plan: Plan) -> Result<Window, BenchError>;
+    async fn sell(
+        &self,
+        unpaid: &Self::Unpaid,
+        load: Load,
+        plan: Plan,
+    ) -> Result<Window, BenchError>;
     /// Issues orders of many accounts, and returns their numbers.
     async fn fill(&self, orders: u64) -> Result<Range<u64>, BenchError>;
-    async fn stamp(&self, callers: usize, issued: &Range<u64>, plan: Plan) -> Result<Window, BenchError>;
+    async fn stamp(
+        &self,
+        callers: usize,
+        issued: &Range<u64>,
+        plan: Plan,
+    ) -> Result<Window, BenchError>;
     async fn count_stampings(&self) -> Result<u64, BenchError>;
 }
 
@@ -99,40 +114,59 @@ pub struct Stats {
 
 /// Runs a simple load on new servers, and checks that they hold every order that was counted.
 pub async fn measure(servers: impl Servers, load: Load, plan: Plan) -> Result<Stats, BenchError> {
-    let preloaded = if load.kind == Kind::Read { Some(servers.preload(READ_ORDERS).await?) } else { None };
+    let preloaded =
+        if load.kind == Kind::Read { Some(servers.preload(READ_ORDERS).await?) } else { None };
     let (stats, completed) = match &preloaded {
-        Some(numbers) => with_costs(&servers, load, servers.read(load.callers, numbers, plan)).await?,
+        Some(numbers) => {
+            with_costs(&servers, load, servers.read(load.callers, numbers, plan)).await?
+        }
         None => with_costs(&servers, load, servers.write(load, plan)).await?,
     };
-    BenchError::check_issued(preloaded.map_or(completed, |_| READ_ORDERS), servers.count_issued().await?)?;
+    BenchError::check_issued(
+        preloaded.map_or(completed, |_| READ_ORDERS),
+        servers.count_issued().await?,
+    )?;
     Ok(stats)
 }
 
 /// As [`measure`], for any load.
-pub async fn measure_ledger(servers: impl Ledger, load: Load, plan: Plan) -> Result<Stats, BenchError> {
+pub async fn measure_ledger(
+    servers: impl Ledger,
+    load: Load,
+    plan: Plan,
+) -> Result<Stats, BenchError> {
     let old_orders = OLD_ORDERS.max(OLD_ORDERS_PER_SECOND * plan.length().as_secs());
     let (stats, issued, stampings) = match load.kind {
         Kind::Sale | Kind::Rest => {
             let unpaid = servers.place_unpaid(load).await?;
-            let (stats, completed) = with_costs(&servers, load, servers.sell(&unpaid, load, plan)).await?;
+            let (stats, completed) =
+                with_costs(&servers, load, servers.sell(&unpaid, load, plan)).await?;
             (stats, completed, 0)
         }
         Kind::Stamp => {
             let issued = servers.fill(old_orders).await?;
-            let (stats, completed) = with_costs(&servers, load, servers.stamp(load.callers, &issued, plan)).await?;
+            let (stats, completed) =
+                with_costs(&servers, load, servers.stamp(load.callers, &issued, plan)).await?;
             (stats, old_orders, completed)
         }
         Kind::Lookup => {
             let first = servers.fill(OLD_ORDERS).await?.start;
             let oldest = first..first + OLD_ORDERS / 2;
-            (with_costs(&servers, load, servers.read(load.callers, &oldest, plan)).await?.0, OLD_ORDERS, 0)
+            (
+                with_costs(&servers, load, servers.read(load.callers, &oldest, plan)).await?.0,
+                OLD_ORDERS,
+                0,
+            )
         }
         _ => return measure(servers, load, plan).await,
     };
     BenchError::check_issued(issued, servers.count_issued().await?)?;
     match servers.count_stampings().await? {
         stored if stored == stampings => Ok(stats),
-        stored => Err(BenchError::failed("stamping", format!("{stampings} were acknowledged, but the servers hold {stored}"))),
+        stored => Err(BenchError::failed(
+            "stamping",
+            format!("{stampings} were acknowledged, but the servers hold {stored}"),
+        )),
     }
 }
 
@@ -155,7 +189,10 @@ async fn with_costs(
     let server = server_cpu().saturating_sub(server_before);
     let bytes = machine::bytes_written() - bytes_before;
     if window.per_second().is_nan() {
-        return Err(BenchError::Setting { name: "BENCH_SECONDS", cause: format!("{load} ended during its warm-up") });
+        return Err(BenchError::Setting {
+            name: "BENCH_SECONDS",
+            cause: format!("{load} ended during its warm-up"),
+        });
     }
     let each = |total: f64| total / window.completed as f64;
     let stats = Stats {
@@ -171,7 +208,9 @@ async fn with_costs(
 }
 
 /// Repeats an attempt until it succeeds, and otherwise returns its last error.
-pub async fn eventually<T>(attempt: impl AsyncFn() -> Result<T, BenchError>) -> Result<T, BenchError> {
+pub async fn eventually<T>(
+    attempt: impl AsyncFn() -> Result<T, BenchError>,
+) -> Result<T, BenchError> {
     let start = Instant::now();
     loop {
         match attempt().await {

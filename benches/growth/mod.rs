@@ -38,15 +38,18 @@ struct Growth {
 
 pub async fn run() -> Result<(), BenchError> {
     let total = settings::value("BENCH_ORDERS")?.map_or(ORDERS, NonZeroU64::get);
-    let marks: Vec<u64> = settings::list("BENCH_MARKS", MARKS)?.into_iter().map(NonZeroU64::get).collect();
-    let mut stops: Vec<u64> = marks.iter().copied().filter(|mark| *mark < total).chain([total]).collect();
+    let marks: Vec<u64> =
+        settings::list("BENCH_MARKS", MARKS)?.into_iter().map(NonZeroU64::get).collect();
+    let mut stops: Vec<u64> =
+        marks.iter().copied().filter(|mark| *mark < total).chain([total]).collect();
     stops.sort_unstable();
     stops.dedup();
     let report = Report::new(cluster::version().await?);
     // The profile of the deployment samples. Three nodes compact on one disk, which can stall.
     let cluster = Cluster::start_with("[raft]\nprofile = \"zone\"\n").await;
     let unpaid = cluster.buyers(1).await?.place_unpaid().await?;
-    let mut growth = Growth { cluster, unpaid, report, step: stops[0].div_ceil(SAMPLES_TO_FIRST_MARK) };
+    let mut growth =
+        Growth { cluster, unpaid, report, step: stops[0].div_ceil(SAMPLES_TO_FIRST_MARK) };
     operations::open_small_account(&growth.cluster).await?;
     for stop in stops {
         if !growth.attempt("filling", async |growth| growth.fill(stop).await).await? {
@@ -64,8 +67,8 @@ pub async fn run() -> Result<(), BenchError> {
 }
 
 impl Growth {
-    /// Runs a measurement, and saves its result or its failure with the nodes' logs. Returns whether
-    /// it succeeded.
+    /// Runs a measurement, and saves its result or its failure with the nodes' logs. Returns
+    /// whether it succeeded.
     async fn attempt(
         &mut self,
         what: &'static str,
@@ -73,25 +76,32 @@ impl Growth {
     ) -> Result<bool, BenchError> {
         // `Cluster` panics when a node exits or a wait times out.
         let outcome = AssertUnwindSafe(measure(self)).catch_unwind().await;
-        let outcome = outcome.unwrap_or_else(|_| Err(BenchError::failed("the cluster", "see the nodes' logs")));
+        let outcome = outcome
+            .unwrap_or_else(|_| Err(BenchError::failed("the cluster", "see the nodes' logs")));
         if let Err(error) = &outcome {
             eprintln!("{what}: {error}");
             self.report.failures.push(format!("{what}: {error}"));
         }
         plot::save(&self.report)?;
         for node in self.cluster.nodes() {
-            std::fs::copy(self.cluster.log_file(node), settings::output(&format!("growth-node-{node}.log"))?)?;
+            std::fs::copy(
+                self.cluster.log_file(node),
+                settings::output(&format!("growth-node-{node}.log"))?,
+            )?;
         }
         Ok(outcome.is_ok())
     }
 
     async fn fill(&mut self, until: u64) -> Result<(), BenchError> {
-        println!("    orders   orders/s    p50 ms    p99 ms  memory MiB  disk MiB (of the largest node)");
+        println!(
+            "    orders   orders/s    p50 ms    p99 ms  memory MiB  disk MiB (of the largest node)"
+        );
         while self.report.orders() < until {
             let cluster = &self.cluster;
             let before = self.report.orders();
             let window = self.sell(self.step.min(until - before)).await?;
-            let memory: Vec<_> = cluster.nodes().map(|node| process::memory(cluster.pid(node))).collect();
+            let memory: Vec<_> =
+                cluster.nodes().map(|node| process::memory(cluster.pid(node))).collect();
             let sample = Sample {
                 orders: before + window.completed,
                 added: window.completed,
@@ -102,7 +112,10 @@ impl Growth {
                 memory_peak_mib: memory.iter().map(|node| node.resident_mib_max).max().unwrap_or(0),
                 disk_mib: operations::disk_mib(cluster).await?,
             };
-            println!("{:>10} {window} {:>11} {:>9}", sample.orders, sample.memory_mib, sample.disk_mib);
+            println!(
+                "{:>10} {window} {:>11} {:>9}",
+                sample.orders, sample.memory_mib, sample.disk_mib
+            );
             self.report.samples.push(sample);
             plot::save(&self.report)?;
         }
@@ -120,12 +133,14 @@ impl Growth {
         let index = self.report.marks.len();
         self.report.marks.push(Mark::after(&self.report.samples));
         let list = async |growth: &mut Self| {
-            growth.report.marks[index].list_seconds = Some(operations::list_small_account(&growth.cluster).await?);
+            growth.report.marks[index].list_seconds =
+                Some(operations::list_small_account(&growth.cluster).await?);
             Ok(())
         };
         self.attempt("order list", list).await?;
         let check = async |growth: &mut Self| {
-            growth.report.marks[index].check = Some(operations::check_invariants(&growth.cluster).await?);
+            growth.report.marks[index].check =
+                Some(operations::check_invariants(&growth.cluster).await?);
             Ok(())
         };
         if checks_invariants {
@@ -167,6 +182,10 @@ impl Growth {
     }
 
     async fn sell(&self, orders: u64) -> Result<Window, BenchError> {
-        self.cluster.buyers(1).await?.sales(&self.unpaid, Api::Grpc, CALLERS, BATCH_ORDERS, Plan::Orders(orders)).await
+        self.cluster
+            .buyers(1)
+            .await?
+            .sales(&self.unpaid, Api::Grpc, CALLERS, BATCH_ORDERS, Plan::Orders(orders))
+            .await
     }
 }

@@ -39,7 +39,8 @@ pub async fn disk_mib(cluster: &Cluster) -> Result<u64, BenchError> {
     // Its exit code is ignored, because files vanish while it runs.
     let output = tokio::process::Command::new("du").arg("-sm").args(folders).output().await?;
     let sizes = String::from_utf8_lossy(&output.stdout);
-    let largest = sizes.lines().filter_map(|line| line.split_whitespace().next()?.parse().ok()).max();
+    let largest =
+        sizes.lines().filter_map(|line| line.split_whitespace().next()?.parse().ok()).max();
     largest.ok_or_else(|| BenchError::failed("du", String::from_utf8_lossy(&output.stderr)))
 }
 
@@ -58,8 +59,12 @@ pub async fn list_small_account(cluster: &Cluster) -> Result<f64, BenchError> {
     let start = Instant::now();
     let mut seconds = Vec::new();
     while seconds.len() < LISTS && start.elapsed() < LISTS_TIME {
-        let list = process::run(command(cluster, &["order", "list", "--account", SMALL_ACCOUNT])).await?;
-        BenchError::check_issued(SMALL_ACCOUNT_ORDERS, list.json()?.as_array().map_or(0, Vec::len) as u64)?;
+        let list =
+            process::run(command(cluster, &["order", "list", "--account", SMALL_ACCOUNT])).await?;
+        BenchError::check_issued(
+            SMALL_ACCOUNT_ORDERS,
+            list.json()?.as_array().map_or(0, Vec::len) as u64,
+        )?;
         seconds.push(list.took.as_secs_f64());
     }
     Ok(median(seconds).expect("one list at least"))
@@ -106,17 +111,35 @@ pub async fn replace_follower(cluster: &mut Cluster) -> Result<Replace, BenchErr
     };
     let (took, during) = tokio::try_join!(replacing, selling)?;
     cluster.caught_up().await;
-    BenchError::check_issued(cluster.orders_issued(cluster.leader().await).await, cluster.orders_issued(node).await)?;
-    let by_snapshot = cluster.status(node).await.is_some_and(|status| status.installed_snapshot_index > 0);
-    Ok(Replace { seconds: took.as_secs_f64(), by_snapshot, before: (&before).into(), during: (&during).into() })
+    BenchError::check_issued(
+        cluster.orders_issued(cluster.leader().await).await,
+        cluster.orders_issued(node).await,
+    )?;
+    let by_snapshot =
+        cluster.status(node).await.is_some_and(|status| status.installed_snapshot_index > 0);
+    Ok(Replace {
+        seconds: took.as_secs_f64(),
+        by_snapshot,
+        before: (&before).into(),
+        during: (&during).into(),
+    })
 }
 
 /// Runs `member replace`, starts the new node with the token that it prints, and waits until that
 /// node votes and has applied the log.
 async fn replace(cluster: &mut Cluster, node: u64) -> Result<(), BenchError> {
-    let arguments = ["member", "replace", &node.to_string(), "--with", &cluster.peer_address(node), "--confirm", "bench"];
+    let arguments = [
+        "member",
+        "replace",
+        &node.to_string(),
+        "--with",
+        &cluster.peer_address(node),
+        "--confirm",
+        "bench",
+    ];
     let mut command = tokio::process::Command::from(command(cluster, &arguments));
-    let mut child = command.stdout(Stdio::null()).stderr(Stdio::piped()).kill_on_drop(true).spawn()?;
+    let mut child =
+        command.stdout(Stdio::null()).stderr(Stdio::piped()).kill_on_drop(true).spawn()?;
     let mut lines = BufReader::new(child.stderr.take().expect("piped")).lines();
     let mut messages = Vec::new();
     loop {

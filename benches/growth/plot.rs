@@ -13,7 +13,9 @@ pub fn save(report: &Report) -> Result<(), BenchError> {
     results::save("growth", report, HEIGHT, |area| {
         let panels = area.split_evenly((3, 1));
         draw(&panels[0], "batch throughput (orders/s)", report, |sample| sample.per_second)?;
-        draw(&panels[1], "resident memory of a node (MiB)", report, |sample| sample.memory_mib as f64)?;
+        draw(&panels[1], "resident memory of a node (MiB)", report, |sample| {
+            sample.memory_mib as f64
+        })?;
         draw(&panels[2], "data directory of a node (MiB)", report, |sample| sample.disk_mib as f64)
     })
 }

@@ -68,7 +68,11 @@ pub struct Service {
 
 impl From<&Window> for Service {
     fn from(window: &Window) -> Self {
-        Self { per_second: window.per_second(), p99_ms: window.latency_ms(99), retries: window.retries }
+        Self {
+            per_second: window.per_second(),
+            p99_ms: window.latency_ms(99),
+            retries: window.retries,
+        }
     }
 }
 
@@ -79,7 +83,12 @@ impl Mark {
         let recent = || samples.iter().rev().take(MARK_SAMPLES_MIN.max(samples.len() / 4));
         let seconds: f64 = recent().map(|sample| sample.added as f64 / sample.per_second).sum();
         let per_second = recent().map(|sample| sample.added as f64).sum::<f64>() / seconds;
-        Self { orders: samples.last().map_or(0, |sample| sample.orders), per_second, list_seconds: None, check: None }
+        Self {
+            orders: samples.last().map_or(0, |sample| sample.orders),
+            per_second,
+            list_seconds: None,
+            check: None,
+        }
     }
 }
 
@@ -92,7 +101,8 @@ impl fmt::Display for Mark {
         if let Some(Check { seconds, memory_peak_mib }) = self.check {
             write!(
                 f,
-                "; check invariants {seconds:.1} s and {memory_peak_mib} MiB (target: at most {CHECK_MEMORY_TARGET_MIB})"
+                "; check invariants {seconds:.1} s and {memory_peak_mib} MiB (target: at most \
+                 {CHECK_MEMORY_TARGET_MIB})"
             )?;
         }
         Ok(())
@@ -112,16 +122,26 @@ impl Report {
 
     pub fn print(&self) {
         if let Some(Replace { seconds, by_snapshot, before, during }) = &self.replace {
-            println!("replace: {seconds:.1}s, from {}", if *by_snapshot { "a snapshot" } else { "the log" });
-            for (when, Service { per_second, p99_ms, retries }) in [("before", before), ("during", during)] {
-                println!("  {when}: {per_second:.0} orders/s, p99 {p99_ms:.1} ms, {retries} retries");
+            println!(
+                "replace: {seconds:.1}s, from {}",
+                if *by_snapshot { "a snapshot" } else { "the log" }
+            );
+            for (when, Service { per_second, p99_ms, retries }) in
+                [("before", before), ("during", during)]
+            {
+                println!(
+                    "  {when}: {per_second:.0} orders/s, p99 {p99_ms:.1} ms, {retries} retries"
+                );
             }
         }
         let Some((first, later)) = self.marks.split_first() else { return };
         println!("\n{first}");
         for mark in later {
             let percent = 100.0 * mark.per_second / first.per_second;
-            println!("{mark}\n  {percent:.0} % of the first throughput (target: at least {THROUGHPUT_TARGET_PERCENT} %)");
+            println!(
+                "{mark}\n  {percent:.0} % of the first throughput (target: at least \
+                 {THROUGHPUT_TARGET_PERCENT} %)"
+            );
         }
     }
 }

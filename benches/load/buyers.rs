@@ -44,8 +44,11 @@ impl Buyers {
             let mut payment = orders::payment("");
             async move || {
                 Ids::Ordered.assign(orders::reserve(1).start, &mut order, &mut payment);
-                self.retry("an order", async || portal.call(orders::PLACE_ORDER, &order).await).await?;
-                let pay = async || clerk.call::<PaymentResponse>(orders::RECORD_PAYMENT, &payment).await?.check();
+                self.retry("an order", async || portal.call(orders::PLACE_ORDER, &order).await)
+                    .await?;
+                let pay = async || {
+                    clerk.call::<PaymentResponse>(orders::RECORD_PAYMENT, &payment).await?.check()
+                };
                 self.retry("a payment", pay).await
             }
         });
@@ -53,15 +56,31 @@ impl Buyers {
     }
 
     /// `size` orders are placed in one call, then paid in one call.
-    pub async fn batches(&self, callers: usize, size: usize, ids: Ids, plan: Plan) -> Result<Window, BenchError> {
-        self.submit(callers, size, ids, plan, async |connection, batch| connection.call(orders::SUBMIT_BATCH, batch).await)
-            .await
+    pub async fn batches(
+        &self,
+        callers: usize,
+        size: usize,
+        ids: Ids,
+        plan: Plan,
+    ) -> Result<Window, BenchError> {
+        self.submit(callers, size, ids, plan, async |connection, batch| {
+            connection.call(orders::SUBMIT_BATCH, batch).await
+        })
+        .await
     }
 
     /// Like [`Self::batches`], with all callers on one stream.
-    pub async fn stream(&self, callers: usize, size: usize, plan: Plan) -> Result<Window, BenchError> {
-        let stream = BatchStream::open(&self.portal[0]).await.map_err(|status| BenchError::call("a stream", &status))?;
-        self.submit(callers, size, Ids::Ordered, plan, async |_, batch| stream.submit(batch).await).await
+    pub async fn stream(
+        &self,
+        callers: usize,
+        size: usize,
+        plan: Plan,
+    ) -> Result<Window, BenchError> {
+        let stream = BatchStream::open(&self.portal[0])
+            .await
+            .map_err(|status| BenchError::call("a stream", &status))?;
+        self.submit(callers, size, Ids::Ordered, plan, async |_, batch| stream.submit(batch).await)
+            .await
     }
 
     async fn submit(
@@ -78,23 +97,42 @@ impl Buyers {
             let mut batches = Batches::new(caller, size, self.account);
             async move || {
                 batches.renew(ids);
-                self.retry("a batch of orders", async || send(portal, &batches.orders).await?.check(size)).await?;
-                self.retry("a batch of payments", async || send(clerk, &batches.payments).await?.check(size)).await
+                self.retry("a batch of orders", async || {
+                    send(portal, &batches.orders).await?.check(size)
+                })
+                .await?;
+                self.retry("a batch of payments", async || {
+                    send(clerk, &batches.payments).await?.check(size)
+                })
+                .await
             }
         });
         Ok(self.with_retries(load.await?))
     }
 
     /// Linearizable reads of issued orders, picked at random from `numbers`.
-    pub async fn reads(&self, callers: usize, numbers: &Range<u64>, plan: Plan) -> Result<Window, BenchError> {
+    pub async fn reads(
+        &self,
+        callers: usize,
+        numbers: &Range<u64>,
+        plan: Plan,
+    ) -> Result<Window, BenchError> {
         let load = closed_loop(callers, 1, plan, |caller| {
             let portal = self.connections(caller).0;
             let mut random = SmallRng::seed_from_u64(caller as u64);
-            let mut read =
-                v1::GetOrderRequest { order_id: String::new(), consistency: v1::ReadConsistency::Linearizable.into() };
+            let mut read = v1::GetOrderRequest {
+                order_id: String::new(),
+                consistency: v1::ReadConsistency::Linearizable.into(),
+            };
             async move || {
-                orders::write_id(&mut read.order_id, Ids::Ordered.of_order(random.random_range(numbers.clone())));
-                self.retry("a read", async || portal.call::<OrderResponse>(orders::GET_ORDER, &read).await?.check()).await
+                orders::write_id(
+                    &mut read.order_id,
+                    Ids::Ordered.of_order(random.random_range(numbers.clone())),
+                );
+                self.retry("a read", async || {
+                    portal.call::<OrderResponse>(orders::GET_ORDER, &read).await?.check()
+                })
+                .await
             }
         });
         Ok(self.with_retries(load.await?))
@@ -110,11 +148,21 @@ impl Buyers {
     }
 
     /// Repeats a call that was shed or has an unknown outcome, with the same ids.
-    pub(super) async fn retry(&self, what: &'static str, call: impl AsyncFn() -> Result<(), Status>) -> Result<(), BenchError> {
+    pub(super) async fn retry(
+        &self,
+        what: &'static str,
+        call: impl AsyncFn() -> Result<(), Status>,
+    ) -> Result<(), BenchError> {
         let mut first_failure = None;
         while let Err(status) = call().await {
-            let is_transient = matches!(status.code(), Code::Unavailable | Code::ResourceExhausted | Code::DeadlineExceeded);
-            if !is_transient || first_failure.get_or_insert_with(std::time::Instant::now).elapsed() > RETRY_TIME_MAX {
+            let is_transient = matches!(
+                status.code(),
+                Code::Unavailable | Code::ResourceExhausted | Code::DeadlineExceeded
+            );
+            if !is_transient
+                || first_failure.get_or_insert_with(std::time::Instant::now).elapsed()
+                    > RETRY_TIME_MAX
+            {
                 return Err(BenchError::call(what, &status));
             }
             self.retries.set(self.retries.get() + 1);

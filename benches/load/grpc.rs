@@ -33,14 +33,20 @@ impl Connection {
         let host = tcp.peer_addr()?.ip().to_string();
         let stream = dialer.secure(tcp, &host, true).await.map_err(broken)?;
         let mut builder = h2::client::Builder::new();
-        builder.initial_window_size(WINDOW_BYTES).initial_connection_window_size(WINDOW_BYTES).max_frame_size(WINDOW_BYTES);
+        builder
+            .initial_window_size(WINDOW_BYTES)
+            .initial_connection_window_size(WINDOW_BYTES)
+            .max_frame_size(WINDOW_BYTES);
         let (requests, driver) = builder.handshake(stream).await.map_err(broken)?;
         tokio::spawn(driver);
         Ok(Self(requests))
     }
 
     /// Sends the headers of a call. `method` is a whole URL, whose host the servers ignore.
-    pub async fn begin(&self, method: &'static str) -> Result<(ResponseFuture, SendStream<Bytes>), h2::Error> {
+    pub async fn begin(
+        &self,
+        method: &'static str,
+    ) -> Result<(ResponseFuture, SendStream<Bytes>), h2::Error> {
         let request = Request::post(Uri::from_static(method))
             .header(CONTENT_TYPE, const { HeaderValue::from_static("application/grpc") })
             .header(TE, const { HeaderValue::from_static("trailers") });
@@ -63,11 +69,19 @@ impl Connection {
     }
 
     /// Returns the status and the body of the response.
-    pub async fn post_json(&self, url: &'static str, json: Bytes) -> Result<(StatusCode, Vec<u8>), h2::Error> {
-        let request =
-            Request::post(Uri::from_static(url)).header(CONTENT_TYPE, const { HeaderValue::from_static("application/json") });
-        let (response, mut body) =
-            self.0.clone().ready().await?.send_request(request.body(()).expect("valid headers"), false)?;
+    pub async fn post_json(
+        &self,
+        url: &'static str,
+        json: Bytes,
+    ) -> Result<(StatusCode, Vec<u8>), h2::Error> {
+        let request = Request::post(Uri::from_static(url))
+            .header(CONTENT_TYPE, const { HeaderValue::from_static("application/json") });
+        let (response, mut body) = self
+            .0
+            .clone()
+            .ready()
+            .await?
+            .send_request(request.body(()).expect("valid headers"), false)?;
         body.send_data(json, true)?;
         let (head, mut body) = response.await?.into_parts();
         let mut bytes = Vec::new();
@@ -78,12 +92,21 @@ impl Connection {
         Ok((head.status, bytes))
     }
 
-    pub async fn call<R: Message + Default>(&self, method: &'static str, request: &impl Message) -> Result<R, Status> {
+    pub async fn call<R: Message + Default>(
+        &self,
+        method: &'static str,
+        request: &impl Message,
+    ) -> Result<R, Status> {
         match self.exchange(method, request).await.map_err(broken)? {
-            (Some(message), end) if end.get(Status::GRPC_STATUS).is_some_and(|code| code == "0") => {
+            (Some(message), end)
+                if end.get(Status::GRPC_STATUS).is_some_and(|code| code == "0") =>
+            {
                 R::decode(message).map_err(broken)
             }
-            (_, end) => Err(Status::from_header_map(&end).unwrap_or_else(|| broken("a response has no status"))),
+            (_, end) => {
+                Err(Status::from_header_map(&end)
+                    .unwrap_or_else(|| broken("a response has no status")))
+            }
         }
     }
 }
@@ -115,14 +138,21 @@ impl Messages {
 
     pub async fn next(&mut self) -> Result<Option<Bytes>, h2::Error> {
         loop {
-            let end = self.unread.get(1..PREFIX_BYTES).map(|mut length| PREFIX_BYTES + length.get_u32() as usize);
+            let end = self
+                .unread
+                .get(1..PREFIX_BYTES)
+                .map(|mut length| PREFIX_BYTES + length.get_u32() as usize);
             if let Some(end) = end.filter(|end| *end <= self.unread.len()) {
                 return Ok(Some(self.unread.split_to(end).slice(PREFIX_BYTES..)));
             }
             let Some(piece) = self.body.data().await.transpose()? else { return Ok(None) };
             self.body.flow_control().release_capacity(piece.len())?;
             // Frames are large, so a message seldom comes in pieces.
-            self.unread = if self.unread.is_empty() { piece } else { [&self.unread[..], &piece].concat().into() };
+            self.unread = if self.unread.is_empty() {
+                piece
+            } else {
+                [&self.unread[..], &piece].concat().into()
+            };
         }
     }
 }

@@ -49,12 +49,23 @@ impl Ids {
         if self == Self::Random {
             return Builder::from_random_bytes(random.random::<u128>().to_le_bytes()).into_uuid();
         }
-        let id = Uuid::from_u64_pair(((FIRST_ID_MS + number / IDS_PER_MS) << 16) | (number % IDS_PER_MS), random.random());
-        Builder::from_u128(id.as_u128()).with_version(uuid::Version::SortRand).with_variant(uuid::Variant::RFC4122).into_uuid()
+        let id = Uuid::from_u64_pair(
+            ((FIRST_ID_MS + number / IDS_PER_MS) << 16) | (number % IDS_PER_MS),
+            random.random(),
+        );
+        Builder::from_u128(id.as_u128())
+            .with_version(uuid::Version::SortRand)
+            .with_variant(uuid::Variant::RFC4122)
+            .into_uuid()
     }
 
     /// Overwrites the ids of two requests, without allocating.
-    pub fn assign(self, number: u64, order: &mut v1::PlaceOrderRequest, payment: &mut v1::RecordPaymentRequest) {
+    pub fn assign(
+        self,
+        number: u64,
+        order: &mut v1::PlaceOrderRequest,
+        payment: &mut v1::RecordPaymentRequest,
+    ) {
         write_id(&mut order.order_id, self.of_order(number));
         payment.order_id.clone_from(&order.order_id);
         match self {
@@ -71,11 +82,19 @@ pub fn write_id(text: &mut String, id: Uuid) {
 
 /// Returns an order without an id.
 pub fn template(account: &str) -> v1::PlaceOrderRequest {
-    v1::PlaceOrderRequest { order_id: String::new(), account_id: account.into(), series_code: "BEN".into(), quantity: 2 }
+    v1::PlaceOrderRequest {
+        order_id: String::new(),
+        account_id: account.into(),
+        series_code: "BEN".into(),
+        quantity: 2,
+    }
 }
 
 pub fn new_order() -> v1::PlaceOrderRequest {
-    v1::PlaceOrderRequest { order_id: Ids::Ordered.of_order(reserve(1).start).to_string(), ..template(ACCOUNT) }
+    v1::PlaceOrderRequest {
+        order_id: Ids::Ordered.of_order(reserve(1).start).to_string(),
+        ..template(ACCOUNT)
+    }
 }
 
 pub fn payment(order_id: &str) -> v1::RecordPaymentRequest {
@@ -100,12 +119,17 @@ impl Batches {
             batch_id: caller as u64,
             commands: vec![v1::Command { command: Some(command) }; size],
         };
-        Self { orders: of(Command::PlaceOrder(template(account))), payments: of(Command::RecordPayment(payment(""))) }
+        Self {
+            orders: of(Command::PlaceOrder(template(account))),
+            payments: of(Command::RecordPayment(payment(""))),
+        }
     }
 
     pub fn renew(&mut self, ids: Ids) {
         let numbers = reserve(self.orders.commands.len() as u64);
-        for (number, (order, payment)) in numbers.zip(self.orders.commands.iter_mut().zip(&mut self.payments.commands)) {
+        for (number, (order, payment)) in
+            numbers.zip(self.orders.commands.iter_mut().zip(&mut self.payments.commands))
+        {
             if let (Some(Command::PlaceOrder(order)), Some(Command::RecordPayment(payment))) =
                 (&mut order.command, &mut payment.command)
             {
@@ -152,10 +176,16 @@ pub struct BatchResponse {
 impl BatchResponse {
     pub fn check(&self, size: usize) -> Result<(), Status> {
         if self.results.len() != size {
-            return Err(Status::internal(format!("{size} commands got {} results", self.results.len())));
+            return Err(Status::internal(format!(
+                "{size} commands got {} results",
+                self.results.len()
+            )));
         }
         self.results.iter().try_for_each(|result| match &result.error {
-            Some(error) => Err(Status::new(Code::from_i32(error.code), format!("{} {}", error.reason, error.message))),
+            Some(error) => Err(Status::new(
+                Code::from_i32(error.code),
+                format!("{} {}", error.reason, error.message),
+            )),
             None => result.record_payment.as_ref().map_or(Ok(()), PaymentResponse::check),
         })
     }

@@ -1,5 +1,5 @@
-//! The realistic load: many accounts, the gateways' random payment ids, payments that come thousands
-//! of orders later, and two stampings for each order.
+//! The realistic load: many accounts, the gateways' random payment ids, payments that come
+//! thousands of orders later, and two stampings for each order.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -36,7 +36,8 @@ pub struct Unpaid(RefCell<VecDeque<u64>>);
 
 fn write_account(text: &mut String, number: u64) {
     text.clear();
-    write!(text, "bench.{}", SmallRng::seed_from_u64(number).random_range(0..ACCOUNTS)).expect("a string grows");
+    write!(text, "bench.{}", SmallRng::seed_from_u64(number).random_range(0..ACCOUNTS))
+        .expect("a string grows");
 }
 
 /// Overwrites the ids of a batch's requests, without allocating.
@@ -57,14 +58,23 @@ fn assign(batch: &mut v1::SubmitBatchRequest, numbers: impl Iterator<Item = u64>
 }
 
 /// A batch of one goes as a call of its own.
-async fn send(connection: &Connection, api: Api, batch: &v1::SubmitBatchRequest) -> Result<(), Status> {
+async fn send(
+    connection: &Connection,
+    api: Api,
+    batch: &v1::SubmitBatchRequest,
+) -> Result<(), Status> {
     match (api, &batch.commands[..]) {
         (Api::Rest, commands) => rest::submit(connection, commands).await,
-        (_, [v1::Command { command: Some(Command::PlaceOrder(order)) }]) => connection.call(orders::PLACE_ORDER, order).await,
+        (_, [v1::Command { command: Some(Command::PlaceOrder(order)) }]) => {
+            connection.call(orders::PLACE_ORDER, order).await
+        }
         (_, [v1::Command { command: Some(Command::RecordPayment(payment)) }]) => {
             connection.call::<PaymentResponse>(orders::RECORD_PAYMENT, payment).await?.check()
         }
-        (_, commands) => connection.call::<BatchResponse>(orders::SUBMIT_BATCH, batch).await?.check(commands.len()),
+        (_, commands) => connection
+            .call::<BatchResponse>(orders::SUBMIT_BATCH, batch)
+            .await?
+            .check(commands.len()),
     }
 }
 
@@ -82,7 +92,8 @@ impl Buyers {
     /// Issues `count` orders, and returns their numbers.
     pub async fn fill(&self, count: u64) -> Result<Range<u64>, BenchError> {
         let first = orders::next_number();
-        self.sales(&Unpaid::default(), Api::Grpc, 2, FILL_BATCH_ORDERS, Plan::Orders(count)).await?;
+        self.sales(&Unpaid::default(), Api::Grpc, 2, FILL_BATCH_ORDERS, Plan::Orders(count))
+            .await?;
         Ok(first..orders::next_number())
     }
 
@@ -122,7 +133,12 @@ impl Buyers {
     }
 
     /// Stamps new documents from the accounts of the `issued` orders, one stamp of each in turn.
-    pub async fn stampings(&self, issued: &Range<u64>, callers: usize, plan: Plan) -> Result<Window, BenchError> {
+    pub async fn stampings(
+        &self,
+        issued: &Range<u64>,
+        callers: usize,
+        plan: Plan,
+    ) -> Result<Window, BenchError> {
         let next = &Cell::new(0);
         let load = closed_loop(callers, 1, plan, |caller| {
             let portal = self.connections(caller).0;
@@ -132,7 +148,8 @@ impl Buyers {
                 write_account(&mut stamp.account_id, issued.start + number / STAMPS_PER_ORDER);
                 stamp.document_sha256.resize(32, 0);
                 SmallRng::seed_from_u64(number).fill(&mut stamp.document_sha256[..]);
-                self.retry("a stamping", async || portal.call(STAMP_FROM_ACCOUNT, &stamp).await).await
+                self.retry("a stamping", async || portal.call(STAMP_FROM_ACCOUNT, &stamp).await)
+                    .await
             }
         });
         Ok(self.with_retries(load.await?))

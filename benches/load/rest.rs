@@ -1,5 +1,5 @@
-//! Orders and payments as REST calls. They use the HTTP/2 connections of the gRPC loads, so that the
-//! two differ only in what the node does.
+//! Orders and payments as REST calls. They use the HTTP/2 connections of the gRPC loads, so that
+//! the two differ only in what the node does.
 
 use std::fmt::Write as _;
 
@@ -28,7 +28,9 @@ fn write_body(json: &mut String, command: &Command) {
 /// Sends orders or payments: one on its own route, and several as a batch.
 pub async fn submit(connection: &Connection, commands: &[v1::Command]) -> Result<(), Status> {
     let (kind, route, success) = match commands[0].command {
-        Some(Command::PlaceOrder(_)) => ("place_order", "http://localhost/v1/orders", r#""expires_at_ms":"#),
+        Some(Command::PlaceOrder(_)) => {
+            ("place_order", "http://localhost/v1/orders", r#""expires_at_ms":"#)
+        }
         _ => ("record_payment", "http://localhost/v1/payments", r#""outcome":"applied""#),
     };
     let mut json = String::with_capacity(200 * commands.len());
@@ -47,6 +49,7 @@ pub async fn submit(connection: &Connection, commands: &[v1::Command]) -> Result
         return Ok(());
     }
     let text = format!("{status}: {}", body.chars().take(500).collect::<String>());
-    let is_transient = [r#""effect":"retry""#, r#""effect":"unknown""#].iter().any(|effect| body.contains(effect));
+    let is_transient =
+        [r#""effect":"retry""#, r#""effect":"unknown""#].iter().any(|effect| body.contains(effect));
     Err(if is_transient { Status::unavailable(text) } else { broken(text) })
 }

@@ -34,7 +34,8 @@ impl BatchStream {
             while let Ok(Some(message)) = messages.next().await
                 && let Ok(response) = BatchResponse::decode(message)
             {
-                let caller = callers.lock().as_mut().and_then(|callers| callers.remove(&response.batch_id));
+                let caller =
+                    callers.lock().as_mut().and_then(|callers| callers.remove(&response.batch_id));
                 if caller.is_none_or(|caller| caller.send(response).is_err()) {
                     break;
                 }

@@ -71,7 +71,9 @@ impl Window {
     }
 
     pub fn latency_ms(&self, percentile: usize) -> f64 {
-        self.latencies.get(self.latencies.len() * percentile / 100).map_or(0.0, |latency| latency.as_secs_f64() * 1e3)
+        self.latencies
+            .get(self.latencies.len() * percentile / 100)
+            .map_or(0.0, |latency| latency.as_secs_f64() * 1e3)
     }
 
     pub fn extend(&mut self, other: Self) {
@@ -87,7 +89,13 @@ impl Window {
 
 impl fmt::Display for Window {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:>10.0} {:>9.2} {:>9.2}", self.per_second(), self.latency_ms(50), self.latency_ms(99))?;
+        write!(
+            f,
+            "{:>10.0} {:>9.2} {:>9.2}",
+            self.per_second(),
+            self.latency_ms(50),
+            self.latency_ms(99)
+        )?;
         if self.retries > 0 { write!(f, " ({} retries)", self.retries) } else { Ok(()) }
     }
 }

@@ -40,7 +40,10 @@ pub async fn backup_and_restore() -> Result<(), BenchError> {
     let backup = finished.json()?;
     without.extend(buyers.unary(IN_FLIGHT, Plan::lasting(BASELINE)).await?);
     let gib = backup["size_bytes"].as_f64().unwrap_or_default() / f64::from(1 << 30);
-    println!("backup of {} orders, {gib:.1} GiB, at the default rate: {took:.0?}", orders(&cluster).await);
+    println!(
+        "backup of {} orders, {gib:.1} GiB, at the default rate: {took:.0?}",
+        orders(&cluster).await
+    );
     println!("backup again: {:.0?}", run(&create).await?.took);
     println!("{:34} {:>10} {:>9} {:>9}", "", "orders/s", "p50 ms", "p99 ms");
     println!("{:34} {without}\n{:34} {during}", "before and after the backup", "during the backup");
@@ -51,7 +54,10 @@ pub async fn backup_and_restore() -> Result<(), BenchError> {
 
     cluster.nodes().for_each(|node| cluster.lose_disk(node));
     let config = cluster.path("node-1.toml");
-    println!("restore: {:.0?}", run(&["backup", "restore", &target, "--config", &config]).await?.took);
+    println!(
+        "restore: {:.0?}",
+        run(&["backup", "restore", &target, "--config", &config]).await?.took
+    );
     let begun = Instant::now();
     cluster.form().await;
     cluster.caught_up().await;

@@ -1,4 +1,5 @@
-//! Three `stampede node` processes with a data directory each. They are killed when this is dropped.
+//! Three `stampede node` processes with a data directory each. They are killed when this is
+//! dropped.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
@@ -9,7 +10,9 @@ use std::time::{Duration, Instant};
 use futures_util::future::try_join_all;
 use hyper_util::client::legacy::connect::HttpConnector;
 use stampede::proto::admin::admin_service_client::AdminServiceClient;
-use stampede::proto::admin::{GetStatusRequest, GetStatusResponse, InitRequest, NodeRole, OpenSeriesRequest};
+use stampede::proto::admin::{
+    GetStatusRequest, GetStatusResponse, InitRequest, NodeRole, OpenSeriesRequest,
+};
 use stampede::transport::security::{Connector, Dialer, KeyPair, read_certificates};
 use tempfile::TempDir;
 use tonic::transport::{Channel, Endpoint};
@@ -59,25 +62,41 @@ impl Cluster {
         let cert = |arguments: &[&str]| {
             let mut command = settings::stampede();
             command.arg("cert").args(arguments).arg("--dir").arg(&certs);
-            assert!(command.stdout(Stdio::null()).status().expect("stampede starts").success(), "cert {arguments:?}");
+            assert!(
+                command.stdout(Stdio::null()).status().expect("stampede starts").success(),
+                "cert {arguments:?}"
+            );
         };
         cert(&["create-ca", "bench"]);
         cert(&["create-node", "localhost"]);
         let dialers = ["portal", "clerk", "admin"].map(|role| {
             cert(&["create-client", role, "bench"]);
-            let read = |name| fs::read_to_string(certs.join(format!("{role}-bench/{name}"))).expect("a client's file");
+            let read = |name| {
+                fs::read_to_string(certs.join(format!("{role}-bench/{name}")))
+                    .expect("a client's file")
+            };
             let pair = KeyPair::from_pem(&read("tls.crt"), &read("tls.key")).expect("a key pair");
-            (role, Dialer::of_client(&read_certificates(&read("ca.crt")).expect("a CA"), Some(&pair)).expect("a dialer"))
+            (
+                role,
+                Dialer::of_client(&read_certificates(&read("ca.crt")).expect("a CA"), Some(&pair))
+                    .expect("a dialer"),
+            )
         });
         let sections = format!("[security]\ntls_dir = \"{}/localhost\"\n", certs.display());
         Self::start_in(folder, &sections, dialers.into()).await
     }
 
-    async fn start_in(folder: TempDir, sections: &str, dialers: BTreeMap<&'static str, Dialer>) -> Self {
+    async fn start_in(
+        folder: TempDir,
+        sections: &str,
+        dialers: BTreeMap<&'static str, Dialer>,
+    ) -> Self {
         fs::write(folder.path().join("serials.key"), "07".repeat(32)).expect("key file");
-        let mut cluster = Self { folder, ports: free_ports(), processes: vec![None, None, None], dialers };
+        let mut cluster =
+            Self { folder, ports: free_ports(), processes: vec![None, None, None], dialers };
         for node in cluster.nodes() {
-            fs::write(cluster.config_file(node), cluster.config(node) + sections).expect("configuration file");
+            fs::write(cluster.config_file(node), cluster.config(node) + sections)
+                .expect("configuration file");
         }
         cluster.form().await;
         let leader = cluster.leader().await;
@@ -106,11 +125,12 @@ impl Cluster {
         fs::remove_dir_all(self.data_dir(node)).expect("a data directory");
     }
 
-    /// Starts a new member in the place of a node that lost its disk. It gets a new id, but is still
-    /// `node` here.
+    /// Starts a new member in the place of a node that lost its disk. It gets a new id, but is
+    /// still `node` here.
     pub fn join(&mut self, node: u64, token: &str) {
         let config = fs::read_to_string(self.config_file(node)).expect("configuration file");
-        fs::write(self.config_file(node), config.replace(&format!("\nid = {node}\n"), "\n")).expect("configuration file");
+        fs::write(self.config_file(node), config.replace(&format!("\nid = {node}\n"), "\n"))
+            .expect("configuration file");
         self.spawn(node, &["--join", token]);
     }
 
@@ -160,15 +180,19 @@ impl Cluster {
             .nodes()
             .map(|id| {
                 let Ports { client, peer, admin, .. } = self.ports(id);
-                format!("{{ id = {id}, client = \"127.0.0.1:{client}\", peer = \"127.0.0.1:{peer}\", admin = \"127.0.0.1:{admin}\" }}")
+                format!(
+                    "{{ id = {id}, client = \"127.0.0.1:{client}\", peer = \"127.0.0.1:{peer}\", \
+                     admin = \"127.0.0.1:{admin}\" }}"
+                )
             })
             .collect();
         let Ports { client, peer, admin, metrics } = self.ports(node);
         let folder = self.folder.path().display();
         format!(
-            "[node]\nid = {node}\ndata_dir = \"{folder}/data-{node}\"\n\n[cluster]\nname = \"bench\"\nmembers = [{}]\n\n\
-             [listen]\nclient = \"127.0.0.1:{client}\"\npeer = \"127.0.0.1:{peer}\"\nadmin = \"127.0.0.1:{admin}\"\n\
-             metrics = \"127.0.0.1:{metrics}\"\n\n[serials]\nkey_file = \"{folder}/serials.key\"\n",
+            "[node]\nid = {node}\ndata_dir = \"{folder}/data-{node}\"\n\n[cluster]\nname = \
+             \"bench\"\nmembers = [{}]\n\n[listen]\nclient = \"127.0.0.1:{client}\"\npeer = \
+             \"127.0.0.1:{peer}\"\nadmin = \"127.0.0.1:{admin}\"\nmetrics = \
+             \"127.0.0.1:{metrics}\"\n\n[serials]\nkey_file = \"{folder}/serials.key\"\n",
             members.join(", ")
         )
     }
@@ -205,7 +229,12 @@ impl Cluster {
         self.channel(&self.client_address(node), "portal")
     }
 
-    pub async fn connections(&self, node: u64, role: &str, count: usize) -> Result<Vec<Connection>, BenchError> {
+    pub async fn connections(
+        &self,
+        node: u64,
+        role: &str,
+        count: usize,
+    ) -> Result<Vec<Connection>, BenchError> {
         let address = self.client_address(node);
         let dialer = self.dialer(role);
         let opened = try_join_all((0..count).map(|_| Connection::open(&address, &dialer))).await;
@@ -228,7 +257,10 @@ impl Cluster {
     }
 
     pub async fn orders_issued(&self, node: u64) -> u64 {
-        self.status(node).await.and_then(|status| status.totals).map_or(0, |totals| totals.orders_issued)
+        self.status(node)
+            .await
+            .and_then(|status| status.totals)
+            .map_or(0, |totals| totals.orders_issued)
     }
 
     /// # Panics
@@ -267,17 +299,25 @@ impl Cluster {
 
     pub async fn leader_other_than(&self, not: u64) -> u64 {
         let leader = Cell::new(0);
-        self.until("there is a leader", async || self.leader_now(not).await.inspect(|node| leader.set(*node)).is_some()).await;
+        self.until("there is a leader", async || {
+            self.leader_now(not).await.inspect(|node| leader.set(*node)).is_some()
+        })
+        .await;
         leader.get()
     }
 
     /// All three run and have applied what the leader had when asked.
     pub async fn caught_up(&self) {
         let leader = self.leader().await;
-        let target = self.status(leader).await.map_or(0, |status| status.committed_index.max(status.applied_index));
+        let target = self
+            .status(leader)
+            .await
+            .map_or(0, |status| status.committed_index.max(status.applied_index));
         for node in self.nodes() {
             assert!(self.processes[index(node)].is_some(), "node {node} is stopped");
-            let caught_up = async || self.status(node).await.is_some_and(|status| status.applied_index >= target);
+            let caught_up = async || {
+                self.status(node).await.is_some_and(|status| status.applied_index >= target)
+            };
             self.until(&format!("node {node} has caught up"), caught_up).await;
         }
     }
@@ -293,7 +333,8 @@ impl Cluster {
     pub async fn terminate(&mut self, node: u64) {
         let Some(mut child) = self.processes[index(node)].take() else { return };
         assert!(process::signal(child.id(), "TERM"), "node {node} got no signal");
-        let status = tokio::task::spawn_blocking(move || child.wait()).await.expect("join").expect("wait");
+        let status =
+            tokio::task::spawn_blocking(move || child.wait()).await.expect("join").expect("wait");
         assert!(status.success(), "node {node} exited with {status}");
     }
 
@@ -305,7 +346,8 @@ impl Cluster {
 
     pub async fn restart(&mut self, node: u64) {
         self.spawn(node, &[]);
-        self.until(&format!("node {node} answers"), async || self.status(node).await.is_some()).await;
+        self.until(&format!("node {node} answers"), async || self.status(node).await.is_some())
+            .await;
     }
 
     /// # Panics
@@ -333,5 +375,8 @@ fn index(node: u64) -> usize {
 
 fn free_ports() -> Vec<Ports> {
     let ports = machine::free_ports(3 * 4);
-    ports.chunks(4).map(|four| Ports { client: four[0], peer: four[1], admin: four[2], metrics: four[3] }).collect()
+    ports
+        .chunks(4)
+        .map(|four| Ports { client: four[0], peer: four[1], admin: four[2], metrics: four[3] })
+        .collect()
 }

@@ -47,14 +47,19 @@ pub async fn beside_pyhanko() -> Result<(), BenchError> {
 }
 
 async fn measure() -> Result<(), BenchError> {
-    let rounds: u32 = settings::value::<std::num::NonZeroU32>("BENCH_ROUNDS")?.map_or(3, Into::into);
-    let seconds: u64 = settings::value::<std::num::NonZeroU64>("BENCH_SECONDS")?.map_or(3, Into::into);
+    let rounds: u32 =
+        settings::value::<std::num::NonZeroU32>("BENCH_ROUNDS")?.map_or(3, Into::into);
+    let seconds: u64 =
+        settings::value::<std::num::NonZeroU64>("BENCH_SECONDS")?.map_or(3, Into::into);
     let cluster = Cluster::start().await;
     let folder = cluster.path("documents");
     command(&cluster, &["cert", "signing", "--name", "Benchmark", "--out", &folder]).await?;
     peer(&["generate", &folder]).await?;
     let sealer = Sealer::start(&cluster, &folder).await?;
-    println!("documents a second on one core, as medians of {rounds} rounds (target: {RATIO_TARGET} times pyHanko)");
+    println!(
+        "documents a second on one core, as medians of {rounds} rounds (target: {RATIO_TARGET} \
+         times pyHanko)"
+    );
     for name in FILES {
         let path = format!("{folder}/{name}.pdf");
         let file = Bytes::from(fs::read(&path)?);
@@ -63,12 +68,19 @@ async fn measure() -> Result<(), BenchError> {
             buy(&cluster, WARM_UP.as_secs() + seconds).await?;
             sealer.window(&file, WARM_UP).await?;
             let (rate, cpu_ms) = sealer.window(&file, Duration::from_secs(seconds)).await?;
-            let peer_rate = peer(&["rate", &folder, &path, &seconds.to_string()]).await?.json()?.as_f64();
-            windows.push([rate, cpu_ms, peer_rate.ok_or_else(|| BenchError::failed("pyHanko", "it printed no rate"))?]);
+            let peer_rate =
+                peer(&["rate", &folder, &path, &seconds.to_string()]).await?.json()?.as_f64();
+            windows.push([
+                rate,
+                cpu_ms,
+                peer_rate.ok_or_else(|| BenchError::failed("pyHanko", "it printed no rate"))?,
+            ]);
         }
-        let [rate, cpu_ms, peer_rate] = [0, 1, 2].map(|at| median(windows.iter().map(|window| window[at])).unwrap());
+        let [rate, cpu_ms, peer_rate] =
+            [0, 1, 2].map(|at| median(windows.iter().map(|window| window[at])).unwrap());
         println!(
-            "  {name} of {} bytes: the sealer {} ({cpu_ms:.2} ms of CPU each), pyHanko {peer_rate:.1}: {:.1} times",
+            "  {name} of {} bytes: the sealer {} ({cpu_ms:.2} ms of CPU each), pyHanko \
+             {peer_rate:.1}: {:.1} times",
             grouped(file.len() as f64),
             grouped(rate),
             rate / peer_rate
@@ -83,10 +95,17 @@ async fn measure() -> Result<(), BenchError> {
     let before: u64 = sealer.processes().map(|pid| process::memory(pid).resident_mib).sum();
     buy(&cluster, 1).await?;
     sealer.stamp(&file).await?;
-    let peaks: Vec<u64> = sealer.processes().map(|pid| process::memory(pid).resident_mib_max).collect();
+    let peaks: Vec<u64> =
+        sealer.processes().map(|pid| process::memory(pid).resident_mib_max).collect();
     let peer_memory = peer(&["memory", &folder, &path]).await?.json()?;
-    println!("resident MiB before and at the peak of one scan of {} bytes", grouped(file.len() as f64));
-    println!("  the sealer and its workers: {before} and {} (each: {peaks:?})", peaks.iter().sum::<u64>());
+    println!(
+        "resident MiB before and at the peak of one scan of {} bytes",
+        grouped(file.len() as f64)
+    );
+    println!(
+        "  the sealer and its workers: {before} and {} (each: {peaks:?})",
+        peaks.iter().sum::<u64>()
+    );
     println!("  pyHanko, from file to file: {} and {}\n", peer_memory[0], peer_memory[1]);
     Ok(())
 }
@@ -99,7 +118,9 @@ fn on_first_core(program: &OsStr) -> Command {
 
 async fn peer(arguments: &[&str]) -> Result<process::Finished, BenchError> {
     let mut python = on_first_core("python3".as_ref());
-    python.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/benches/support/documents.py")).args(arguments);
+    python
+        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/benches/support/documents.py"))
+        .args(arguments);
     process::run(python).await
 }
 
@@ -117,9 +138,20 @@ async fn command(cluster: &Cluster, arguments: &[&str]) -> Result<process::Finis
 
 async fn buy(cluster: &Cluster, orders: u64) -> Result<(), BenchError> {
     for _ in 0..orders {
-        let place = ["order", "place", "--series", "BEN", "--account", ACCOUNT, "--quantity", ORDER_STAMPS];
+        let place =
+            ["order", "place", "--series", "BEN", "--account", ACCOUNT, "--quantity", ORDER_STAMPS];
         let order = command(cluster, &place).await?.json()?;
-        command(cluster, &["order", "pay", order["order_id"].as_str().unwrap_or_default(), "--gateway", "manual"]).await?;
+        command(
+            cluster,
+            &[
+                "order",
+                "pay",
+                order["order_id"].as_str().unwrap_or_default(),
+                "--gateway",
+                "manual",
+            ],
+        )
+        .await?;
     }
     Ok(())
 }
@@ -137,18 +169,40 @@ impl Sealer {
         let [address, metrics] = [0, 1].map(|at| format!("127.0.0.1:{}", ports[at]));
         let mut command = on_first_core(settings::stampede().get_program());
         let log = cluster.path("sealer.log");
-        command.args(["sealer", "--server", &servers(cluster).await, "--public-url", "https://meterai.example"]);
-        command.args(["--signing-cert", &format!("{folder}/signing.crt"), "--signing-key", &format!("{folder}/signing.key")]);
+        command.args([
+            "sealer",
+            "--server",
+            &servers(cluster).await,
+            "--public-url",
+            "https://meterai.example",
+        ]);
+        command.args([
+            "--signing-cert",
+            &format!("{folder}/signing.crt"),
+            "--signing-key",
+            &format!("{folder}/signing.key"),
+        ]);
         command.args(["--listen", &address, "--metrics-listen", &metrics]);
-        let child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(fs::File::create(&log)?).spawn()?;
+        let child = command
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(fs::File::create(&log)?)
+            .spawn()?;
         let mut tcp = HttpConnector::new();
         tcp.set_nodelay(true);
         let url = format!("http://{address}/v1/accounts/{ACCOUNT}/documents");
         let sealer = Self { child, url, client: Client::builder(TokioExecutor::new()).build(tcp) };
         let has_exited = || process::has_exited(sealer.child.id());
-        cluster.until("the sealer is ready", async || has_exited() || get(&metrics, "/readyz").await.is_some()).await;
+        cluster
+            .until("the sealer is ready", async || {
+                has_exited() || get(&metrics, "/readyz").await.is_some()
+            })
+            .await;
         if has_exited() {
-            return Err(BenchError::Program { program: "stampede sealer".to_owned(), cause: process::log_tail(&log) });
+            return Err(BenchError::Program {
+                program: "stampede sealer".to_owned(),
+                cause: process::log_tail(&log),
+            });
         }
         Ok(sealer)
     }
@@ -160,14 +214,26 @@ impl Sealer {
     /// Stamps `file` under a new reference, so that it uses a new stamp.
     async fn stamp(&self, file: &Bytes) -> Result<(), BenchError> {
         let failed = |cause: String| BenchError::failed("stamping a document", cause);
-        let request = hyper::Request::post(format!("{}?document_ref={}", self.url, uuid::Uuid::now_v7()));
-        let request = request.header("content-type", "application/pdf").body(Full::new(file.clone())).unwrap();
-        let (head, body) = self.client.request(request).await.map_err(|error| failed(error.to_string()))?.into_parts();
+        let request =
+            hyper::Request::post(format!("{}?document_ref={}", self.url, uuid::Uuid::now_v7()));
+        let request = request
+            .header("content-type", "application/pdf")
+            .body(Full::new(file.clone()))
+            .unwrap();
+        let (head, body) = self
+            .client
+            .request(request)
+            .await
+            .map_err(|error| failed(error.to_string()))?
+            .into_parts();
         let body = body.collect().await.map_err(|error| failed(error.to_string()))?.to_bytes();
         if !head.status.is_success() {
             return Err(failed(format!("{}: {}", head.status, String::from_utf8_lossy(&body))));
         }
-        if head.headers.contains_key("stampede-code") && body.len() > file.len() && body.starts_with(file) {
+        if head.headers.contains_key("stampede-code")
+            && body.len() > file.len()
+            && body.starts_with(file)
+        {
             Ok(())
         } else {
             Err(failed("the response is not the file with a stamp".to_owned()))

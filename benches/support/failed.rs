@@ -4,7 +4,10 @@ use tonic::{Code, Status};
 
 #[derive(Debug, thiserror::Error)]
 pub enum BenchError {
-    #[error("the cluster lost its leader during the benchmark (a disk stall of one second can cause this): {what}: {cause}")]
+    #[error(
+        "the cluster lost its leader during the benchmark (a disk stall of one second can cause \
+         this): {what}: {cause}"
+    )]
     LeaderLost { what: &'static str, cause: String },
     #[error("{what} failed during the benchmark: {cause}")]
     Call { what: &'static str, cause: String },
@@ -16,7 +19,10 @@ pub enum BenchError {
     Setting { name: &'static str, cause: String },
     #[error("{program} failed: {cause}")]
     Program { program: String, cause: String },
-    #[error("a file or process of the benchmark failed: {0}; check TMPDIR and BENCH_OUTPUT for space and permissions")]
+    #[error(
+        "a file or process of the benchmark failed: {0}; check TMPDIR and BENCH_OUTPUT for space \
+         and permissions"
+    )]
     Io(#[from] std::io::Error),
     #[error("the benchmark was interrupted")]
     Interrupted,

@@ -16,7 +16,8 @@ const HANDOVERS: usize = 10;
 /// acknowledgements.
 struct Acknowledgements {
     stop: Arc<AtomicBool>,
-    /// Nanoseconds since `start` of the last acknowledgement, and the longest gap since the last reset.
+    /// Nanoseconds since `start` of the last acknowledgement, and the longest gap since the last
+    /// reset.
     last_ns: Arc<AtomicU64>,
     longest_gap_ns: Arc<AtomicU64>,
     not_ok: Arc<AtomicU64>,
@@ -51,11 +52,15 @@ impl Acknowledgements {
                     let order = orders::new_order();
                     // The same order id until it is acknowledged: that is what the id is for.
                     while !stop.load(Ordering::Relaxed) {
-                        let mut client = v1::issuance_service_client::IssuanceServiceClient::new(clients[at].clone());
-                        let call = tokio::time::timeout(Self::ATTEMPT, client.place_order(order.clone()));
+                        let mut client = v1::issuance_service_client::IssuanceServiceClient::new(
+                            clients[at].clone(),
+                        );
+                        let call =
+                            tokio::time::timeout(Self::ATTEMPT, client.place_order(order.clone()));
                         let answer = call.await;
                         if matches!(answer, Ok(Ok(_))) {
-                            let now = u64::try_from(start.elapsed().as_nanos()).expect("a run of minutes");
+                            let now = u64::try_from(start.elapsed().as_nanos())
+                                .expect("a run of minutes");
                             let gap = now.saturating_sub(last_ns.fetch_max(now, Ordering::Relaxed));
                             longest.fetch_max(gap, Ordering::Relaxed);
                             break;
@@ -115,6 +120,9 @@ pub async fn handover(cluster: &mut Cluster) {
     pauses.sort_by(f64::total_cmp);
     let median = pauses[HANDOVERS / 2];
     let max = pauses[HANDOVERS - 1];
-    println!("SIGTERM of the leader: writes pause for {median:.0} ms (median), {max:.0} ms (maximum of {HANDOVERS})");
+    println!(
+        "SIGTERM of the leader: writes pause for {median:.0} ms (median), {max:.0} ms (maximum of \
+         {HANDOVERS})"
+    );
     println!("requests rejected or with unknown outcome: {failed}\n");
 }

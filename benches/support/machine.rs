@@ -32,9 +32,10 @@ fn file_system() -> Option<String> {
         _ => None,
     });
     let (device, _, kind) = holding.max_by_key(|(_, path, _)| path.len())?;
-    let journal_task = fs::canonicalize(device)
-        .ok()
-        .and_then(|device| fs::read_to_string(format!("/sys/fs/ext4/{}/journal_task", device.file_name()?.display())).ok());
+    let journal_task = fs::canonicalize(device).ok().and_then(|device| {
+        fs::read_to_string(format!("/sys/fs/ext4/{}/journal_task", device.file_name()?.display()))
+            .ok()
+    });
     Some(match journal_task.as_deref().map(str::trim) {
         Some("<none>") => format!("{kind} without a journal"),
         Some(_) => format!("{kind} with a journal"),
@@ -44,7 +45,12 @@ fn file_system() -> Option<String> {
 
 fn field(file: &str, name: &str) -> Option<String> {
     let text = fs::read_to_string(file).ok()?;
-    Some(text.lines().find_map(|line| line.strip_prefix(name))?.trim_start_matches([' ', '\t', ':']).to_owned())
+    Some(
+        text.lines()
+            .find_map(|line| line.strip_prefix(name))?
+            .trim_start_matches([' ', '\t', ':'])
+            .to_owned(),
+    )
 }
 
 /// Flushes the page cache, and returns the bytes written to all block devices since boot. The
@@ -56,6 +62,7 @@ pub fn bytes_written() -> u64 {
 
 pub fn free_ports(count: usize) -> Vec<u16> {
     // All are bound at once, so that they differ; they are free again when the listeners drop.
-    let listeners: Vec<_> = (0..count).map(|_| TcpListener::bind("127.0.0.1:0").expect("a free port")).collect();
+    let listeners: Vec<_> =
+        (0..count).map(|_| TcpListener::bind("127.0.0.1:0").expect("a free port")).collect();
     listeners.iter().map(|listener| listener.local_addr().expect("bound").port()).collect()
 }

@@ -40,15 +40,23 @@ const GOODPUT_TARGET_PERCENT: f64 = 90.0;
 pub async fn overload() -> Result<(), BenchError> {
     let last = std::thread::available_parallelism().map_or(0, |cores| cores.get() - 1);
     if last == 0 || !pin(std::process::id(), &format!("0-{last}")) {
-        println!("overload: skipped, because taskset cannot give the nodes and the client separate cores\n");
+        println!(
+            "overload: skipped, because taskset cannot give the nodes and the client separate \
+             cores\n"
+        );
         return Ok(());
     }
     let mut held_back = Vec::new();
     let mut deaf = Vec::new();
     for _ in 0..ROUNDS {
-        for (manners, percents) in [(BackoffPolicy::HoldsBack, &mut held_back), (BackoffPolicy::Deaf, &mut deaf)] {
+        for (manners, percents) in
+            [(BackoffPolicy::HoldsBack, &mut held_back), (BackoffPolicy::Deaf, &mut deaf)]
+        {
             let cluster = Cluster::start().await;
-            assert!(pin(std::process::id(), &format!("1-{last}")) && cluster.nodes().all(|node| pin(cluster.pid(node), "0")));
+            assert!(
+                pin(std::process::id(), &format!("1-{last}"))
+                    && cluster.nodes().all(|node| pin(cluster.pid(node), "0"))
+            );
             percents.push(round(&cluster, manners).await?);
             pin(std::process::id(), &format!("0-{last}"));
         }
@@ -71,7 +79,10 @@ async fn round(cluster: &Cluster, manners: BackoffPolicy) -> Result<f64, BenchEr
     let seen = rush(portals, &gateway, TIMES_THE_PEAK * before, RUSH_WINDOW, manners).await;
     let busy = begun.busy_percents();
     let after = peak(&buyers).await?;
-    println!("peak {before:.0} orders/s before, {after:.0} after; offered load is {TIMES_THE_PEAK} times the peak:");
+    println!(
+        "peak {before:.0} orders/s before, {after:.0} after; offered load is {TIMES_THE_PEAK} \
+         times the peak:"
+    );
     let percent = print_round(manners, f64::midpoint(before, after), &seen);
     println!("  CPU use per core: {busy:?} % (the nodes' core is first)");
     println!(
@@ -91,7 +102,10 @@ async fn peak(buyers: &Buyers) -> Result<f64, BenchError> {
     // A peak that is too low would flatter the goodput.
     match window.retries {
         0 => Ok(window.per_second()),
-        retries => Err(BenchError::failed("measuring the peak", format!("{retries} calls were shed or lost"))),
+        retries => Err(BenchError::failed(
+            "measuring the peak",
+            format!("{retries} calls were shed or lost"),
+        )),
     }
 }
 
@@ -117,7 +131,8 @@ fn print_median(who: &str, percents: &mut [f64]) {
     let median = percents[percents.len() / 2];
     let most = percents[percents.len() - 1];
     println!(
-        "portals {who}: median of {ROUNDS} rounds {median:.0} % of the peak ({least:.0} to {most:.0}); the target is {GOODPUT_TARGET_PERCENT:.0} %"
+        "portals {who}: median of {ROUNDS} rounds {median:.0} % of the peak ({least:.0} to \
+         {most:.0}); the target is {GOODPUT_TARGET_PERCENT:.0} %"
     );
 }
 
@@ -129,7 +144,12 @@ impl CoreTimes {
     fn now() -> Self {
         let of_core = |line: &str| {
             // proc_stat(5): user, nice, system, idle, iowait, irq, softirq, steal.
-            let ticks: Vec<u64> = line.split(' ').skip(1).take(8).map(|ticks| ticks.parse().expect("a count")).collect();
+            let ticks: Vec<u64> = line
+                .split(' ')
+                .skip(1)
+                .take(8)
+                .map(|ticks| ticks.parse().expect("a count"))
+                .collect();
             (ticks[3] + ticks[4], ticks.iter().sum())
         };
         let stat = std::fs::read_to_string("/proc/stat").unwrap_or_default();

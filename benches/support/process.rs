@@ -25,7 +25,8 @@ pub struct Finished {
 
 impl Finished {
     pub fn json(&self) -> Result<Value, BenchError> {
-        serde_json::from_str(&self.stdout).map_err(|error| BenchError::failed("reading a command's output", error))
+        serde_json::from_str(&self.stdout)
+            .map_err(|error| BenchError::failed("reading a command's output", error))
     }
 }
 
@@ -47,25 +48,41 @@ pub async fn run(command: Command) -> Result<Finished, BenchError> {
         }
     };
     if !output.status.success() {
-        return Err(failed(format!("{}: {}", output.status, String::from_utf8_lossy(&output.stderr).trim())));
+        return Err(failed(format!(
+            "{}: {}",
+            output.status,
+            String::from_utf8_lossy(&output.stderr).trim()
+        )));
     }
-    Ok(Finished { stdout: String::from_utf8_lossy(&output.stdout).into_owned(), took: begun.elapsed(), resident_mib_max })
+    Ok(Finished {
+        stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
+        took: begun.elapsed(),
+        resident_mib_max,
+    })
 }
 
 /// Returns the first line of a program's `--version`. `setting` is the variable that locates it.
 pub async fn version(mut command: Command, setting: &'static str) -> Result<String, BenchError> {
     command.arg("--version");
-    let finished = run(command).await.map_err(|error| BenchError::Setting { name: setting, cause: error.to_string() })?;
+    let finished = run(command)
+        .await
+        .map_err(|error| BenchError::Setting { name: setting, cause: error.to_string() })?;
     Ok(finished.stdout.lines().next().unwrap_or_default().to_owned())
 }
 
 pub fn signal(pid: u32, name: &str) -> bool {
-    Command::new("kill").args(["-s", name, &pid.to_string()]).status().is_ok_and(|status| status.success())
+    Command::new("kill")
+        .args(["-s", name, &pid.to_string()])
+        .status()
+        .is_ok_and(|status| status.success())
 }
 
 /// Confines all threads of a process, and its later children, to these cores.
 pub fn pin(pid: u32, cores: &str) -> bool {
-    Command::new("taskset").args(["-acp", cores, &pid.to_string()]).output().is_ok_and(|output| output.status.success())
+    Command::new("taskset")
+        .args(["-acp", cores, &pid.to_string()])
+        .output()
+        .is_ok_and(|output| output.status.success())
 }
 
 pub fn log_tail(path: impl AsRef<Path>) -> String {
@@ -81,8 +98,8 @@ pub struct Memory {
 
 /// Returns zeros for a process that has exited.
 pub fn memory(pid: u32) -> Memory {
-    let (now, peak) =
-        Status::from_file(format!("/proc/{pid}/status")).map_or((None, None), |status| (status.vmrss, status.vmhwm));
+    let (now, peak) = Status::from_file(format!("/proc/{pid}/status"))
+        .map_or((None, None), |status| (status.vmrss, status.vmhwm));
     Memory { resident_mib: now.unwrap_or(0) / 1024, resident_mib_max: peak.unwrap_or(0) / 1024 }
 }
 
@@ -97,7 +114,8 @@ pub fn has_exited(pid: u32) -> bool {
 
 /// Returns the user and system time of a process, and of its children that have exited.
 pub fn cpu_time(pid: u32) -> Duration {
-    let ticks = stat(pid).map_or(0, |stat| stat.utime + stat.stime + (stat.cutime + stat.cstime).unsigned_abs());
+    let ticks = stat(pid)
+        .map_or(0, |stat| stat.utime + stat.stime + (stat.cutime + stat.cstime).unsigned_abs());
     Duration::from_millis(ticks * TICK_MS)
 }
 
@@ -108,7 +126,11 @@ pub fn cpu_time_with_children(pids: &[u32]) -> Duration {
 
 /// Returns the processes, and then their running children.
 pub fn with_children(pids: &[u32]) -> Vec<u32> {
-    let all = fs::read_dir("/proc").into_iter().flatten().filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
-    let children = all.filter(|pid| stat(*pid).is_some_and(|stat| pids.contains(&stat.ppid.unsigned_abs())));
+    let all = fs::read_dir("/proc")
+        .into_iter()
+        .flatten()
+        .filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
+    let children =
+        all.filter(|pid| stat(*pid).is_some_and(|stat| pids.contains(&stat.ppid.unsigned_abs())));
     pids.iter().copied().chain(children).collect()
 }

@@ -75,7 +75,12 @@ impl Balancer {
             match Client::new(channel.clone()).place_order(orders::new_order()).await {
                 Ok(_) => return Ok(()),
                 Err(status) if was_never_sent(&status) => {}
-                Err(status) => return Err(BenchError::Call { what: "an order", cause: format!("node {node}: {status:?}") }),
+                Err(status) => {
+                    return Err(BenchError::Call {
+                        what: "an order",
+                        cause: format!("node {node}: {status:?}"),
+                    });
+                }
             }
         }
         Err(BenchError::Call { what: "an order", cause: "no node accepted it".to_owned() })
@@ -86,7 +91,8 @@ impl Balancer {
 /// A call failed.
 pub async fn rolling(cluster: &mut Cluster) -> Result<(), BenchError> {
     let nodes = cluster.nodes().map(|node| (node, cluster.client_channel(node))).collect();
-    let balancer = Arc::new(Balancer { nodes, away: AtomicU64::new(0), is_over: AtomicBool::new(false) });
+    let balancer =
+        Arc::new(Balancer { nodes, away: AtomicU64::new(0), is_over: AtomicBool::new(false) });
     let selling = tokio::spawn(balancer.clone().sell());
     let mut steps = Vec::new();
     for _ in 0..ROUNDS {
@@ -95,12 +101,19 @@ pub async fn rolling(cluster: &mut Cluster) -> Result<(), BenchError> {
     }
     let mut other = Cluster::start().await;
     for _ in 0..ROUNDS {
-        steps.extend(during_restarts(&mut other, async || {}).await.map(|impact| (Step::NothingBeside, impact)));
         steps.extend(
-            during_restarts(&mut other, async || hand_over(cluster).await).await.map(|impact| (Step::HandOverBeside, impact)),
+            during_restarts(&mut other, async || {})
+                .await
+                .map(|impact| (Step::NothingBeside, impact)),
+        );
+        steps.extend(
+            during_restarts(&mut other, async || hand_over(cluster).await)
+                .await
+                .map(|impact| (Step::HandOverBeside, impact)),
         );
         for node in cluster.nodes() {
-            let step = if cluster.leader().await == node { Step::StopLeader } else { Step::StopFollower };
+            let step =
+                if cluster.leader().await == node { Step::StopLeader } else { Step::StopFollower };
             let stop = async {
                 cluster.terminate(node).await;
                 balancer.away.store(node, Ordering::Relaxed);
@@ -120,11 +133,18 @@ pub async fn rolling(cluster: &mut Cluster) -> Result<(), BenchError> {
 }
 
 async fn hand_over(cluster: &Cluster) {
-    cluster.admin(cluster.leader().await).transfer_leader(TransferLeaderRequest::default()).await.expect("a hand-over");
+    cluster
+        .admin(cluster.leader().await)
+        .transfer_leader(TransferLeaderRequest::default())
+        .await
+        .expect("a hand-over");
 }
 
 /// `step` with each stop and each start of the nodes of `other`.
-async fn during_restarts(other: &mut Cluster, step: impl AsyncFn()) -> std::vec::IntoIter<Range<Instant>> {
+async fn during_restarts(
+    other: &mut Cluster,
+    step: impl AsyncFn(),
+) -> std::vec::IntoIter<Range<Instant>> {
     let mut steps = Vec::new();
     for node in other.nodes() {
         steps.push(step_window(join(step(), other.terminate(node))).await);
@@ -153,11 +173,15 @@ fn print_steps(steps: &[(Step, Range<Instant>)], buyers: &[(Instant, Duration)])
         ("  SIGTERM of a follower", &[Step::StopFollower]),
         ("  a start", &[Step::Start]),
     ] {
-        let counts = |came| steps.iter().any(|(step, impact)| wanted.contains(step) && impact.contains(came));
-        let mut waits: Vec<Duration> = buyers.iter().filter(|(came, _)| counts(came)).map(|(_, waited)| *waited).collect();
+        let counts = |came| {
+            steps.iter().any(|(step, impact)| wanted.contains(step) && impact.contains(came))
+        };
+        let mut waits: Vec<Duration> =
+            buyers.iter().filter(|(came, _)| counts(came)).map(|(_, waited)| *waited).collect();
         waits.sort_unstable();
-        let [p50, p99, max] =
-            [50, 99, 100].map(|percent| waits.get(waits.len().saturating_sub(1) * percent / 100).copied().unwrap_or_default());
+        let [p50, p99, max] = [50, 99, 100].map(|percent| {
+            waits.get(waits.len().saturating_sub(1) * percent / 100).copied().unwrap_or_default()
+        });
         println!("{what:34} {p50:>9.1?} {p99:>9.1?} {max:>9.1?}");
     }
     println!();
@@ -202,7 +226,8 @@ pub async fn with_a_million_orders(cluster: &mut Cluster) -> Result<(), BenchErr
         }
         took.sort_unstable();
         println!(
-            "after {how} with up to {orders} orders, a node serves again in {:.2?} (median), {:.2?} (maximum)",
+            "after {how} with up to {orders} orders, a node serves again in {:.2?} (median), \
+             {:.2?} (maximum)",
             took[STARTS / 2],
             took[STARTS - 1]
         );
@@ -212,6 +237,10 @@ pub async fn with_a_million_orders(cluster: &mut Cluster) -> Result<(), BenchErr
 
 /// Sells for one second, and returns the total number of issued orders.
 async fn sell_for_a_second(cluster: &Cluster) -> Result<u64, BenchError> {
-    cluster.buyers(1).await?.batches(1, 1_000, Ids::Ordered, Plan::lasting(Duration::from_secs(1))).await?;
+    cluster
+        .buyers(1)
+        .await?
+        .batches(1, 1_000, Ids::Ordered, Plan::lasting(Duration::from_secs(1)))
+        .await?;
     Ok(cluster.orders_issued(cluster.leader().await).await)
 }

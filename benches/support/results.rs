@@ -13,15 +13,24 @@ pub type Area<'a> = DrawingArea<SVGBackend<'a>, Shift>;
 pub type Drawn = Result<(), DrawingAreaErrorKind<std::io::Error>>;
 
 /// From the Okabe-Ito palette, which colour-blind readers can tell apart.
-pub const COLOURS: [RGBColor; 3] = [RGBColor(0, 114, 178), RGBColor(230, 159, 0), RGBColor(0, 158, 115)];
+pub const COLOURS: [RGBColor; 3] =
+    [RGBColor(0, 114, 178), RGBColor(230, 159, 0), RGBColor(0, 158, 115)];
 pub const TITLE: (&str, u32) = ("sans-serif", 19);
 pub const LABEL: (&str, u32) = ("sans-serif", 16);
 pub const PLOT_WIDTH: u32 = 960;
 
 /// Writes `NAME.json` and `NAME.svg`.
-pub fn save(name: &str, report: &impl Serialize, height: u32, draw: impl FnOnce(&Area) -> Drawn) -> Result<(), BenchError> {
+pub fn save(
+    name: &str,
+    report: &impl Serialize,
+    height: u32,
+    draw: impl FnOnce(&Area) -> Drawn,
+) -> Result<(), BenchError> {
     let path = settings::output(name)?;
-    fs::write(path.with_extension("json"), serde_json::to_string_pretty(report).expect("a report is JSON") + "\n")?;
+    fs::write(
+        path.with_extension("json"),
+        serde_json::to_string_pretty(report).expect("a report is JSON") + "\n",
+    )?;
     let path = path.with_extension("svg");
     let area = SVGBackend::new(&path, (PLOT_WIDTH, height)).into_drawing_area();
     area.fill(&WHITE)

@@ -76,7 +76,8 @@ impl Portal {
         if self.policy == BackoffPolicy::Deaf {
             return;
         }
-        let retry_delay = Status::from_header_map(headers).and_then(|status| status.get_details_retry_info()?.retry_delay);
+        let retry_delay = Status::from_header_map(headers)
+            .and_then(|status| status.get_details_retry_info()?.retry_delay);
         let mut breaker = self.breaker.lock().expect("no panic");
         match retry_delay {
             Some(delay) => *breaker = Breaker::TrippedUntil(Instant::now() + delay),
@@ -97,7 +98,8 @@ pub async fn rush(
     manners: BackoffPolicy,
 ) -> Arc<Rush> {
     const TICK: Duration = Duration::from_millis(5);
-    let portals: Vec<_> = portals.into_iter().map(|connection| Portal::new(connection, manners)).collect();
+    let portals: Vec<_> =
+        portals.into_iter().map(|connection| Portal::new(connection, manners)).collect();
     let seen = Arc::new(Rush::default());
     let start = Instant::now();
     let mut buyers = tokio::task::JoinSet::new();
@@ -123,7 +125,8 @@ pub async fn rush(
     }
     if let Some((since, before)) = at_quarter {
         let issued = seen.issued.load(Ordering::Relaxed) - before;
-        *seen.goodput.lock().expect("no panic") = issued as f64 / (start.elapsed() - since).as_secs_f64();
+        *seen.goodput.lock().expect("no panic") =
+            issued as f64 / (start.elapsed() - since).as_secs_f64();
     }
     while buyers.join_next().await.is_some() {}
     seen
@@ -132,7 +135,8 @@ pub async fn rush(
 async fn buy_once(portal: Portal, gateway: Connection, seen: Arc<Rush>) {
     const PAYMENT_TRIES_MAX: usize = 20;
     let order = orders::new_order();
-    let (_, headers) = portal.connection.exchange(orders::PLACE_ORDER, &order).await.unwrap_or_default();
+    let (_, headers) =
+        portal.connection.exchange(orders::PLACE_ORDER, &order).await.unwrap_or_default();
     portal.record_response(&headers);
     match headers.get(Status::GRPC_STATUS).map(|code| Code::from_bytes(code.as_bytes())) {
         Some(Code::Ok) => {}

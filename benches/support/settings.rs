@@ -12,7 +12,9 @@ fn text(name: &str) -> Option<String> {
 }
 
 pub fn parse<T: FromStr<Err: Display>>(name: &'static str, value: &str) -> Result<T, BenchError> {
-    value.parse().map_err(|error: T::Err| BenchError::Setting { name, cause: format!("{value:?}: {error}") })
+    value
+        .parse()
+        .map_err(|error: T::Err| BenchError::Setting { name, cause: format!("{value:?}: {error}") })
 }
 
 pub fn value<T: FromStr<Err: Display>>(name: &'static str) -> Result<Option<T>, BenchError> {
@@ -20,8 +22,17 @@ pub fn value<T: FromStr<Err: Display>>(name: &'static str) -> Result<Option<T>, 
 }
 
 /// Reads a list that is separated by spaces or commas.
-pub fn list<T: FromStr<Err: Display>>(name: &'static str, default: &str) -> Result<Vec<T>, BenchError> {
-    text(name).as_deref().unwrap_or(default).replace(',', " ").split_whitespace().map(|item| parse(name, item)).collect()
+pub fn list<T: FromStr<Err: Display>>(
+    name: &'static str,
+    default: &str,
+) -> Result<Vec<T>, BenchError> {
+    text(name)
+        .as_deref()
+        .unwrap_or(default)
+        .replace(',', " ")
+        .split_whitespace()
+        .map(|item| parse(name, item))
+        .collect()
 }
 
 pub fn path(name: &str) -> Option<PathBuf> {
@@ -30,15 +41,20 @@ pub fn path(name: &str) -> Option<PathBuf> {
 
 /// Returns a command for the program under test.
 pub fn stampede() -> Command {
-    let mut command = Command::new(path("BENCH_PROGRAM").unwrap_or_else(|| env!("CARGO_BIN_EXE_stampede").into()));
+    let mut command = Command::new(
+        path("BENCH_PROGRAM").unwrap_or_else(|| env!("CARGO_BIN_EXE_stampede").into()),
+    );
     command.env("STAMPEDE_CONTEXT", "none").stdin(Stdio::null());
     command
 }
 
 /// Creates the folder for results, and returns the path of a file in it.
 pub fn output(file: &str) -> Result<PathBuf, BenchError> {
-    let folder = path("BENCH_OUTPUT").unwrap_or_else(|| Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("results"));
-    std::fs::create_dir_all(&folder)
-        .map_err(|error| BenchError::Setting { name: "BENCH_OUTPUT", cause: format!("{}: {error}", folder.display()) })?;
+    let folder = path("BENCH_OUTPUT")
+        .unwrap_or_else(|| Path::new(env!("CARGO_TARGET_TMPDIR")).with_file_name("results"));
+    std::fs::create_dir_all(&folder).map_err(|error| BenchError::Setting {
+        name: "BENCH_OUTPUT",
+        cause: format!("{}: {error}", folder.display()),
+    })?;
     Ok(folder.join(file))
 }

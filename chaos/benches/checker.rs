@@ -50,15 +50,21 @@ fn main() {
 }
 
 fn in_a_process(what: &str, folder: &Path) {
-    let status = Command::new(std::env::current_exe().unwrap()).arg(what).arg(folder).status().unwrap();
+    let status =
+        Command::new(std::env::current_exe().unwrap()).arg(what).arg(folder).status().unwrap();
     assert!(status.success(), "{what}: {status}");
 }
 
 fn make(folder: &Path) {
     let calls = std::env::var("CHECKER_BENCH_CALLS").map_or(CALLS, |calls| calls.parse().unwrap());
     let orders = calls / CALLS_OF_TEN_ORDERS * 10;
-    let mut shape =
-        Shape { orders, per_round: PER_ROUND, capacity: 1_000_000_000, plain_percent: PLAIN_PERCENT, audit_rounds: usize::MAX };
+    let mut shape = Shape {
+        orders,
+        per_round: PER_ROUND,
+        capacity: 1_000_000_000,
+        plain_percent: PLAIN_PERCENT,
+        audit_rounds: usize::MAX,
+    };
     shape.audit_rounds = shape.rounds() / AUDITS;
     let started = Instant::now();
     write_clean(1, shape, folder);
@@ -74,7 +80,8 @@ fn check(folder: &Path) {
     println!("took     {:.1} s, including the reports", started.elapsed().as_secs_f64());
     let CheckDurations { reading, replaying, lots: shards, whole } = verdict.judging_ms;
     println!(
-        "of them  {reading} ms to read and sort, {replaying} to replay the log, {shards} for the shards, {whole} for the whole-run checks"
+        "of them  {reading} ms to read and sort, {replaying} to replay the log, {shards} for the \
+         shards, {whole} for the whole-run checks"
     );
     println!("memory   {} MiB peak", peak_kib() / 1024);
     assert_eq!(verdict.verdict, Ruling::Held, "{:?}", verdict.invariants);

@@ -60,17 +60,23 @@ fn main() -> ExitCode {
 fn execute(command: Command) -> anyhow::Result<Exit> {
     match command {
         Command::Run(arguments) => cli::run::run(&arguments),
-        Command::Scenarios { output } => print_output(&cli::scenarios::render(output.output)?).map(|()| Exit::Held),
-        Command::Recheck { run, gate } => outcome::recheck_failing_on(gate.fail_on, runs::find(&run)?.root()),
+        Command::Scenarios { output } => {
+            print_output(&cli::scenarios::render(output.output)?).map(|()| Exit::Held)
+        }
+        Command::Recheck { run, gate } => {
+            outcome::recheck_failing_on(gate.fail_on, runs::find(&run)?.root())
+        }
         Command::Show { run, output } => {
             let folder = run.map_or_else(runs::newest, |run| runs::find(&run));
             print_runs([folder], |[run]| runs::show::render(run, output.output))
         }
         Command::List { folder, output } => list(&folder, output.output),
-        Command::Diff { a, b, output } => {
-            print_runs([runs::find(&a), runs::find(&b)], |[a, b]| runs::diff::render(a, b, output.output))
+        Command::Diff { a, b, output } => print_runs([runs::find(&a), runs::find(&b)], |[a, b]| {
+            runs::diff::render(a, b, output.output)
+        }),
+        Command::Export { run } => {
+            runs::find(&run).map_or_else(|error| Ok(usage(&error)), |run| cli::export::run(&run))
         }
-        Command::Export { run } => runs::find(&run).map_or_else(|error| Ok(usage(&error)), |run| cli::export::run(&run)),
         Command::Shrink(arguments) => shrink_run(arguments),
         Command::Plan { scenario, seed } => match Scenario::load(&scenario) {
             Ok((scenario, _)) => {
@@ -79,12 +85,21 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
             }
             Err(error) => Ok(usage(&error)),
         },
-        Command::PlantedBugs { planted_binary, node_binary, only, seeds, clean_runs, finds, table } => {
+        Command::PlantedBugs {
+            planted_binary,
+            node_binary,
+            only,
+            seeds,
+            clean_runs,
+            finds,
+            table,
+        } => {
             let tool = std::env::current_exe()?;
             let node = find_node_binary(node_binary.as_deref(), &tool)?;
             let planted = find_node_binary(Some(&planted_binary), &tool)?;
             let sound = Binaries::sound(node, tool);
-            let options = planted::Options { planted, sound, only, seeds, clean_runs, finds, table };
+            let options =
+                planted::Options { planted, sound, only, seeds, clean_runs, finds, table };
             planted::run(&options, &Interrupt::listen()?)
         }
         Command::Suite { scenarios, seeds, first_seed, jobs, node_binary, gate } => {
@@ -96,9 +111,12 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
             suite::run_failing_on(gate.fail_on, &options, &Interrupt::listen()?)
         }
         Command::Doctor { node_binary, target } => examine(node_binary.as_deref(), &target),
-        Command::Heal { folder, cluster, force, target } => heal_runs(&folder, cluster.as_deref(), &target, force),
+        Command::Heal { folder, cluster, force, target } => {
+            heal_runs(&folder, cluster.as_deref(), &target, force)
+        }
         Command::Discover { target } => match target.discover(&std::env::current_exe()?, false) {
-            Ok(found) => print_output(&found.map(|found| found.text).unwrap_or_default()).map(|()| Exit::Held),
+            Ok(found) => print_output(&found.map(|found| found.text).unwrap_or_default())
+                .map(|()| Exit::Held),
             Err(error) => Ok(usage(&error)),
         },
         Command::KubernetesLink(link) => link.change().map(|()| Exit::Held),
@@ -108,7 +126,12 @@ fn execute(command: Command) -> anyhow::Result<Exit> {
             Ok(Exit::Held)
         }
         Command::Watchdog { run, cluster } => {
-            watchdog::run(stdin().lock(), stdout().lock(), &run, &load_confirmed_commands(cluster.as_deref())?)?;
+            watchdog::run(
+                stdin().lock(),
+                stdout().lock(),
+                &run,
+                &load_confirmed_commands(cluster.as_deref())?,
+            )?;
             Ok(Exit::Held)
         }
     }
@@ -122,12 +145,19 @@ fn load_confirmed_commands(cluster: Option<&Path>) -> anyhow::Result<ConfirmedCo
 fn examine(node_binary: Option<&Path>, target: &Target) -> anyhow::Result<Exit> {
     match DrilledCluster::find(None, target) {
         Ok(Some(cluster)) => cluster.examine(),
-        Ok(None) => doctor::examine_and_print(&find_node_binary(node_binary, &std::env::current_exe()?)?),
+        Ok(None) => {
+            doctor::examine_and_print(&find_node_binary(node_binary, &std::env::current_exe()?)?)
+        }
         Err(error) => Ok(usage(&error)),
     }
 }
 
-fn heal_runs(folder: &Path, cluster: Option<&Path>, target: &Target, is_forced: bool) -> anyhow::Result<Exit> {
+fn heal_runs(
+    folder: &Path,
+    cluster: Option<&Path>,
+    target: &Target,
+    is_forced: bool,
+) -> anyhow::Result<Exit> {
     match DrilledCluster::find(cluster, target) {
         Ok(Some(cluster)) => cluster.heal(folder, is_forced),
         Ok(None) => heal::heal_and_print(folder, &ConfirmedCommands::default()),
@@ -136,15 +166,23 @@ fn heal_runs(folder: &Path, cluster: Option<&Path>, target: &Target, is_forced: 
 }
 
 fn shrink_run(arguments: ShrinkArguments) -> anyhow::Result<Exit> {
-    let failed = match runs::find(&arguments.run).and_then(PastRun::read).and_then(|run| FailedRun::read(&run)) {
+    let failed = match runs::find(&arguments.run)
+        .and_then(PastRun::read)
+        .and_then(|run| FailedRun::read(&run))
+    {
         Ok(failed) => failed,
         Err(error) => return Ok(usage(&error)),
     };
     let tool = std::env::current_exe()?;
     let node = find_node_binary(arguments.node_binary.as_deref(), &tool)?;
     let ShrinkArguments { repeat: repeats, runs_max, out, .. } = arguments;
-    let options =
-        shrink::Options { binaries: Binaries::sound(node, tool), repeats, runs_max, time_max: arguments.time_max.get(), out };
+    let options = shrink::Options {
+        binaries: Binaries::sound(node, tool),
+        repeats,
+        runs_max,
+        time_max: arguments.time_max.get(),
+        out,
+    };
     shrink::shrink(&failed, &options, &Interrupt::listen()?)
 }
 
@@ -182,7 +220,9 @@ fn list(folder: &Path, output: Format) -> anyhow::Result<Exit> {
 /// fails it.
 fn print_output(text: &str) -> anyhow::Result<()> {
     match stdout().write_all(text.as_bytes()) {
-        Err(cause) if cause.kind() != ErrorKind::BrokenPipe => anyhow::bail!("failed to write the output: {cause}"),
+        Err(cause) if cause.kind() != ErrorKind::BrokenPipe => {
+            anyhow::bail!("failed to write the output: {cause}")
+        }
         _ => Ok(()),
     }
 }

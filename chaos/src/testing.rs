@@ -7,7 +7,9 @@ use crate::proto::{admin, v1};
 
 pub use crate::cluster::target::sidecar::{LinkSidecar, PodLink, Terms};
 pub use crate::commands::external::{DrilledCluster, plan_on_test_cluster};
-pub use crate::history::accounts::{DocumentCall, EventSeen, Query, Report, SeriesSeen, StampSeen, StockSeen};
+pub use crate::history::accounts::{
+    DocumentCall, EventSeen, Query, Report, SeriesSeen, StampSeen, StockSeen,
+};
 pub use crate::history::cluster::repair::{ListedRepair, RepairSample};
 pub use crate::history::refunds::{AttemptSeen, FailureSeen, PartSeen, PayoutSeen, TransferFailed};
 pub use crate::model::documents::DocumentCommand;
@@ -54,11 +56,30 @@ pub fn scanned_payment(ledger: &Ledger, name: &PaymentName) -> v1::Payment {
 pub fn scanned_refund(ledger: &Ledger, name: &PaymentName) -> v1::Refund {
     let refund = &ledger.refunds[name];
     let payout = ledger.payout_of(name);
-    let attempt = |AttemptSeen { number, link, amount_idr, state, reference, started_at_ms, sends, sent_at_ms }| {
+    let attempt = |AttemptSeen {
+                       number,
+                       link,
+                       amount_idr,
+                       state,
+                       reference,
+                       started_at_ms,
+                       sends,
+                       sent_at_ms,
+                   }| {
         let state = state.into();
         let reference = reference.into();
         let key = String::new();
-        v1::RefundAttempt { number, link, amount_idr, state, key, reference, started_at_ms, sends, sent_at_ms }
+        v1::RefundAttempt {
+            number,
+            link,
+            amount_idr,
+            state,
+            key,
+            reference,
+            started_at_ms,
+            sends,
+            sent_at_ms,
+        }
     };
     let claim = |(batch, amount_idr, claimed_at_ms): (Text, i64, i64)| v1::RefundClaim {
         batch: batch.into(),
@@ -77,7 +98,10 @@ pub fn scanned_refund(ledger: &Ledger, name: &PaymentName) -> v1::Refund {
         reason: refund.reason as i32 + 1,
         due: position(refund.due.place),
         due_at_ms: refund.due.at_ms,
-        settled: refund.settled.as_ref().map(|(reference, at)| settlement(reference, at.place, at.at_ms)),
+        settled: refund
+            .settled
+            .as_ref()
+            .map(|(reference, at)| settlement(reference, at.place, at.at_ms)),
         returned_idr: refund.returned_idr,
         state: payout.state.into(),
         payer: payout.payer.into(),

@@ -18,7 +18,8 @@ use serde_json::Value;
 use stampede_chaos::history::{Outcome, Record};
 use stampede_chaos::run::recheck::recheck;
 
-const PROGRAMS: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
+const PROGRAMS: [&str; 4] =
+    ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
 /// Name, width and height of the window, and whether the reader prefers dark.
 const WINDOWS: [(&str, u32, u32, bool); 4] = [
     ("wide-light", 1_300, 2_400, false),
@@ -69,10 +70,13 @@ fn browser() -> PathBuf {
         assert!(named.is_file(), "CHROMIUM names {}, which is not a file", named.display());
         return named;
     }
-    let folders: Vec<PathBuf> = std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()).collect();
-    let mut programs = PROGRAMS.iter().flat_map(|program| folders.iter().map(move |folder| folder.join(program)));
+    let folders: Vec<PathBuf> =
+        std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()).collect();
+    let mut programs =
+        PROGRAMS.iter().flat_map(|program| folders.iter().map(move |folder| folder.join(program)));
     programs.find(|program| program.is_file()).expect(
-        "this check needs Chromium, which is not in PATH; install it (Debian: apt-get install chromium), or set CHROMIUM to its path",
+        "this check needs Chromium, which is not in PATH; install it (Debian: apt-get install \
+         chromium), or set CHROMIUM to its path",
     )
 }
 
@@ -86,7 +90,13 @@ impl Browser {
         let output = Command::new(&self.program)
             // As root, such as in a container, Chromium starts only without its sandbox. The page
             // is trusted.
-            .args(["--headless", "--no-sandbox", "--disable-gpu", "--hide-scrollbars", "--no-first-run"])
+            .args([
+                "--headless",
+                "--no-sandbox",
+                "--disable-gpu",
+                "--hide-scrollbars",
+                "--no-first-run",
+            ])
             .arg(format!("--user-data-dir={}", self.profile.path().display()))
             .arg(format!("--window-size={width},{height}"))
             .args(arguments)
@@ -99,8 +109,11 @@ impl Browser {
     }
 
     fn picture(&self, page: &Path, to: &Path, (width, height): (u32, u32), is_dark: bool) {
-        let scheme =
-            if is_dark { "--blink-settings=preferredColorScheme=0" } else { "--blink-settings=preferredColorScheme=1" };
+        let scheme = if is_dark {
+            "--blink-settings=preferredColorScheme=0"
+        } else {
+            "--blink-settings=preferredColorScheme=1"
+        };
         self.open(page, width, height, &[&format!("--screenshot={}", to.display()), scheme]);
         assert!(to.is_file(), "{} was not drawn", to.display());
     }
@@ -108,12 +121,20 @@ impl Browser {
     /// Returns what [`READ`] observed.
     fn read(&self, page: &Path, width: u32) -> Value {
         let text = std::fs::read_to_string(page).unwrap();
-        let text = text.replacen("<head>", &format!("<head>{LISTEN}"), 1).replacen("</body>", &format!("{READ}</body>"), 1);
+        let text = text.replacen("<head>", &format!("<head>{LISTEN}"), 1).replacen(
+            "</body>",
+            &format!("{READ}</body>"),
+            1,
+        );
         let probed = self.profile.path().join("probed.html");
         std::fs::write(&probed, text).unwrap();
         let dom = self.open(&probed, width, 1_000, &["--dump-dom"]);
-        let observed = dom.split("<pre id=\"observed\">").nth(1).and_then(|rest| rest.split("</pre>").next());
-        serde_json::from_str(observed.unwrap_or_else(|| panic!("the page's script did not finish:\n{dom}"))).unwrap()
+        let observed =
+            dom.split("<pre id=\"observed\">").nth(1).and_then(|rest| rest.split("</pre>").next());
+        serde_json::from_str(
+            observed.unwrap_or_else(|| panic!("the page's script did not finish:\n{dom}")),
+        )
+        .unwrap()
     }
 }
 
@@ -121,7 +142,8 @@ impl Browser {
 fn time_range(observed: &Value, when: &str) -> (f64, f64) {
     let views = observed[when].as_array().unwrap();
     assert_eq!(views.len(), 1, "{when}: the drawings show the same stretch: {observed:#}");
-    let numbers: Vec<f64> = views[0].as_str().unwrap().split(' ').map(|number| number.parse().unwrap()).collect();
+    let numbers: Vec<f64> =
+        views[0].as_str().unwrap().split(' ').map(|number| number.parse().unwrap()).collect();
     (numbers[0], numbers[0] + numbers[2])
 }
 
@@ -151,21 +173,44 @@ fn report_renders_and_zooms_in_a_browser() {
         let written = run.write(&folder.path().join("run"));
         assert_eq!(recheck(&written).unwrap().verdict.word(), name);
         for (window, width, height, is_dark) in WINDOWS {
-            browser.picture(&written.report(), &pictures.join(format!("{name}-{window}.png")), (width, height), is_dark);
+            browser.picture(
+                &written.report(),
+                &pictures.join(format!("{name}-{window}.png")),
+                (width, height),
+                is_dark,
+            );
             let observed = browser.read(&written.report(), width);
             assert_eq!(observed["failures"], serde_json::json!([]), "{window}");
-            assert!(observed["overflow"].as_i64().unwrap() <= 0, "{window}: the page is wider than its window: {observed:#}");
+            assert!(
+                observed["overflow"].as_i64().unwrap() <= 0,
+                "{window}: the page is wider than its window: {observed:#}"
+            );
             let (start, end) = time_range(&observed, "whole");
             assert_eq!(start, 0.0);
             let near = |at: f64, expected: f64| (at - expected).abs() <= end / 100.0;
             let (from, to) = time_range(&observed, "half");
             assert!(near(from, end / 4.0) && near(to, end * 3.0 / 4.0), "{window}: {observed:#}");
-            assert_eq!((&observed["reset"], &observed["fine"]), (&true.into(), &serde_json::json!([true, false])), "{window}");
+            assert_eq!(
+                (&observed["reset"], &observed["fine"]),
+                (&true.into(), &serde_json::json!([true, false])),
+                "{window}"
+            );
             let (from, to) = time_range(&observed, "close");
             assert!(to - from < end / 30.0, "{window}: {observed:#}");
-            assert_eq!(time_range(&observed, "again"), (0.0, end), "{window}: a double click shows the whole run");
-            assert_ne!(time_range(&observed, "fault"), (0.0, end), "{window}: a fault's link zooms to it");
-            assert!(observed["readout"].as_str().unwrap().parse::<f64>().is_ok(), "{window}: {observed:#}");
+            assert_eq!(
+                time_range(&observed, "again"),
+                (0.0, end),
+                "{window}: a double click shows the whole run"
+            );
+            assert_ne!(
+                time_range(&observed, "fault"),
+                (0.0, end),
+                "{window}: a fault's link zooms to it"
+            );
+            assert!(
+                observed["readout"].as_str().unwrap().parse::<f64>().is_ok(),
+                "{window}: {observed:#}"
+            );
         }
     }
     println!("Review the screenshots in {}", pictures.display());

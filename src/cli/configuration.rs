@@ -50,8 +50,11 @@ pub(super) fn run(command: &ConfigCommand) -> Result<(), Failure> {
             let (_, certificates) = node::check_certificates(&loaded.config)?;
             node::midtrans_status(&loaded.config)?;
             node::check_gateway_files(&loaded.config)?;
-            for warning in
-                loaded.warnings.iter().filter(|warning| !loaded.mistakes.contains(warning)).chain(&certificates.warnings)
+            for warning in loaded
+                .warnings
+                .iter()
+                .filter(|warning| !loaded.mistakes.contains(warning))
+                .chain(&certificates.warnings)
             {
                 note!("warning: {warning}");
             }
@@ -63,12 +66,16 @@ pub(super) fn run(command: &ConfigCommand) -> Result<(), Failure> {
                 return Err(node::certificate_failure(certificates.mistakes.join("\n")));
             }
             match loaded.config.node.id {
-                0 => note!("the configuration is valid for a node that joins, or has joined, with a token"),
+                0 => note!(
+                    "the configuration is valid for a node that joins, or has joined, with a token"
+                ),
                 id => note!("the configuration of node {id} is valid"),
             }
         }
         ConfigCommand::Print(args) if args.effective => {
-            output::print_line(config::effective(&load(&args.config)?, args.show_origin).trim_end());
+            output::print_line(
+                config::effective(&load(&args.config)?, args.show_origin).trim_end(),
+            );
         }
         ConfigCommand::Print(_) => output::print_line(config::reference().trim_end()),
     }

@@ -60,14 +60,23 @@ impl Global {
     }
 
     pub(super) fn admins(&self) -> Servers {
-        Servers { addresses: self.admin.clone(), flag: "--admin", timeout: self.timeout, credentials: self.credentials.clone() }
+        Servers {
+            addresses: self.admin.clone(),
+            flag: "--admin",
+            timeout: self.timeout,
+            credentials: self.credentials.clone(),
+        }
     }
 
     /// `given` has the values of `--sealer`, which outrank the context's.
     pub(super) fn sealers(&self, given: &[String]) -> Result<Sealers, Failure> {
         let given = addresses::SEALER.resolve_urls(given)?;
         let addresses = if given.is_empty() { self.sealer.clone() } else { given };
-        Ok(Sealers { addresses, timeout: self.given_timeout, credentials: self.credentials.clone() })
+        Ok(Sealers {
+            addresses,
+            timeout: self.given_timeout,
+            credentials: self.credentials.clone(),
+        })
     }
 
     /// Returns the admin port of one node.
@@ -84,7 +93,10 @@ impl Global {
             webhook: addresses::WEBHOOK.or_default(context.webhook),
             sealer: addresses::SEALER.or_default(context.sealer),
             timeout: self.given_timeout.unwrap_or(CLI_TIMEOUT),
-            credentials: Credentials::read(context.tls_dir.as_deref(), context.api_key_file.as_deref()),
+            credentials: Credentials::read(
+                context.tls_dir.as_deref(),
+                context.api_key_file.as_deref(),
+            ),
             ..self
         })
     }

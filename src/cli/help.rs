@@ -62,7 +62,20 @@ const UNUSED_OPTIONS: [(&[&str], &[&str]); 12] = [
     ),
     (
         &["server"],
-        &["init", "status", "health", "leader", "drain", "undrain", "member", "upgrade", "top", "check", "log-level", "debug"],
+        &[
+            "init",
+            "status",
+            "health",
+            "leader",
+            "drain",
+            "undrain",
+            "member",
+            "upgrade",
+            "top",
+            "check",
+            "log-level",
+            "debug",
+        ],
     ),
     (
         &["server"],
@@ -125,7 +138,10 @@ pub(super) use examples;
 
 /// Prints the help or the usage error that the parser has asked for, and exits.
 pub(super) fn exit(error: &clap::Error) -> ! {
-    if matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand) {
+    if matches!(
+        error.kind(),
+        ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand
+    ) {
         command().get_matches();
     }
     error.exit()
@@ -135,12 +151,17 @@ pub(super) fn exit(error: &clap::Error) -> ! {
 pub(super) fn command() -> Command {
     let mut built = Cli::command();
     built.build();
-    let root = Cli::command().after_help(FIRST_STEPS).after_long_help(format!("{FIRST_STEPS}\n\n{EXIT_CODES}"));
-    let globals: Vec<Arg> = root.get_arguments().filter(|option| option.is_global_set()).cloned().collect();
-    let groups: String = GROUPS.iter().map(|(heading, names)| render_group(&root, heading, names)).collect();
+    let root = Cli::command()
+        .after_help(FIRST_STEPS)
+        .after_long_help(format!("{FIRST_STEPS}\n\n{EXIT_CODES}"));
+    let globals: Vec<Arg> =
+        root.get_arguments().filter(|option| option.is_global_set()).cloned().collect();
+    let groups: String =
+        GROUPS.iter().map(|(heading, names)| render_group(&root, heading, names)).collect();
     let style = *root.get_styles().get_header();
     let template = format!(
-        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{groups}{style}Global options:{style:#}\n{{options}}{{after-help}}"
+        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{groups}{style}Global \
+         options:{style:#}\n{{options}}{{after-help}}"
     );
     root.help_template(template).mut_subcommands(|command| lay_out(command, &built, "", &globals))
 }
@@ -148,8 +169,12 @@ pub(super) fn command() -> Command {
 /// Lets clap list some of the commands, so that they are aligned and wrapped like its other lists.
 fn render_group(root: &Command, heading: &str, names: &[&str]) -> String {
     let commands = names.iter().filter_map(|name| root.find_subcommand(name));
-    let commands = commands.enumerate().map(|(order, command)| command.clone().display_order(order));
-    let mut group = Command::new("group").disable_help_subcommand(true).subcommands(commands).help_template("{subcommands}");
+    let commands =
+        commands.enumerate().map(|(order, command)| command.clone().display_order(order));
+    let mut group = Command::new("group")
+        .disable_help_subcommand(true)
+        .subcommands(commands)
+        .help_template("{subcommands}");
     let style = root.get_styles().get_header();
     format!("{style}{heading}:{style:#}\n{}\n", group.render_help().ansi())
 }
@@ -158,19 +183,31 @@ fn render_group(root: &Command, heading: &str, names: &[&str]) -> String {
 /// `parent` is the parent with its usage complete, and `prefix` is its path.
 fn lay_out(mut command: Command, parent: &Command, prefix: &str, globals: &[Arg]) -> Command {
     let path = format!("{prefix}{}", command.get_name());
-    let mut built = parent.find_subcommand(command.get_name()).expect("both trees have the same commands").clone();
+    let mut built = parent
+        .find_subcommand(command.get_name())
+        .expect("both trees have the same commands")
+        .clone();
     let usage = built.render_usage().to_string();
     if usage.len() > USAGE_COLUMNS {
         command = command.override_usage(wrap_usage(&usage));
     }
     // A command's own option takes the place of a global one with the same id.
-    let unused = globals.iter().filter(|option| is_unused(option, &path)).map(|option| option.clone().hide(true));
-    command.args(unused).mut_subcommands(|child| lay_out(child, &built, &format!("{path} "), globals))
+    let unused = globals
+        .iter()
+        .filter(|option| is_unused(option, &path))
+        .map(|option| option.clone().hide(true));
+    command
+        .args(unused)
+        .mut_subcommands(|child| lay_out(child, &built, &format!("{path} "), globals))
 }
 
 fn is_unused(option: &Arg, path: &str) -> bool {
-    let covers = |command: &&str| path.strip_prefix(command).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '));
-    UNUSED_OPTIONS.iter().any(|(ids, commands)| ids.contains(&option.get_id().as_str()) && commands.iter().any(covers))
+    let covers = |command: &&str| {
+        path.strip_prefix(command).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
+    };
+    UNUSED_OPTIONS.iter().any(|(ids, commands)| {
+        ids.contains(&option.get_id().as_str()) && commands.iter().any(covers)
+    })
 }
 
 /// Breaks a usage line between its arguments, and returns it without its heading.
@@ -181,7 +218,10 @@ fn wrap_usage(usage: &str) -> String {
     for word in usage.split(' ') {
         match arguments.last_mut() {
             // A value stays with its flag.
-            Some(last) if word.starts_with('<') && last.rsplit(['<', '|']).next().is_some_and(|flag| flag.starts_with('-')) => {
+            Some(last)
+                if word.starts_with('<')
+                    && last.rsplit(['<', '|']).next().is_some_and(|flag| flag.starts_with('-')) =>
+            {
                 *last = format!("{last} {word}");
             }
             _ => arguments.push(word.to_owned()),
@@ -196,7 +236,9 @@ fn wrap_usage(usage: &str) -> String {
     for argument in parts {
         match lines.last_mut() {
             Some(line) if line.ends_with('|') => lines.push(format!("{INDENT} {argument}")),
-            Some(line) if line.len() + 1 + argument.len() <= USAGE_COLUMNS => *line = format!("{line} {argument}"),
+            Some(line) if line.len() + 1 + argument.len() <= USAGE_COLUMNS => {
+                *line = format!("{line} {argument}")
+            }
             Some(_) => lines.push(format!("{INDENT}{argument}")),
             None => lines.push(argument.to_owned()),
         }
@@ -216,7 +258,9 @@ mod tests {
         let with_children = |child| {
             let name = Command::get_name(child);
             let below = descendants(child).into_iter();
-            below.map(move |(path, command)| (format!("{name} {path}"), command)).chain([(name.to_owned(), child)])
+            below
+                .map(move |(path, command)| (format!("{name} {path}"), command))
+                .chain([(name.to_owned(), child)])
         };
         command.get_subcommands().flat_map(with_children).collect()
     }
@@ -236,8 +280,14 @@ mod tests {
         let root = Cli::command();
         let paths: Vec<String> = descendants(&root).into_iter().map(|(path, _)| path).collect();
         for (ids, commands) in UNUSED_OPTIONS {
-            assert!(ids.iter().all(|id| root.get_arguments().any(|option| option.get_id() == id)), "{ids:?}");
-            assert!(commands.iter().all(|command| paths.iter().any(|path| path == command)), "{commands:?}");
+            assert!(
+                ids.iter().all(|id| root.get_arguments().any(|option| option.get_id() == id)),
+                "{ids:?}"
+            );
+            assert!(
+                commands.iter().all(|command| paths.iter().any(|path| path == command)),
+                "{commands:?}"
+            );
         }
         command().debug_assert();
     }
@@ -247,15 +297,28 @@ mod tests {
         let root = Cli::command();
         let mut with_examples = Vec::new();
         for (path, command) in descendants(&root) {
-            let help = command.get_after_help().map(ToString::to_string).unwrap_or_default().replace("\\\n", "");
+            let help = command
+                .get_after_help()
+                .map(ToString::to_string)
+                .unwrap_or_default()
+                .replace("\\\n", "");
             let Some(examples) = help.strip_prefix("Examples:\n") else { continue };
             for example in examples.lines().map(str::trim) {
                 assert!(example.starts_with(&format!("stampede {path}")), "{path}: {example}");
-                Cli::try_parse_from(example.split_whitespace()).unwrap_or_else(|error| panic!("{example}: {error}"));
+                Cli::try_parse_from(example.split_whitespace())
+                    .unwrap_or_else(|error| panic!("{example}: {error}"));
             }
             with_examples.push(path);
         }
-        for most_used in ["node", "status", "order place", "order pay", "reconcile", "backup create", "member replace"] {
+        for most_used in [
+            "node",
+            "status",
+            "order place",
+            "order pay",
+            "reconcile",
+            "backup create",
+            "member replace",
+        ] {
             assert!(with_examples.iter().any(|path| path == most_used), "{most_used}");
         }
     }
@@ -263,7 +326,8 @@ mod tests {
     #[test]
     fn help_lists_every_exit_code() {
         for code in Code::ALL {
-            let is_listed = EXIT_CODES.split([' ', ';']).any(|word| word == code.number().to_string());
+            let is_listed =
+                EXIT_CODES.split([' ', ';']).any(|word| word == code.number().to_string());
             assert!(is_listed, "{code:?}");
         }
     }

@@ -36,7 +36,10 @@ use self::configuration::ConfigArgs;
 use self::diagnostics::{bundle, log_level, top};
 use self::global::Global;
 use self::help::examples;
-use self::ledger::{events, order, payment, portal, reconcile, refund, report, serial_key, series, settings, stamp, webhook};
+use self::ledger::{
+    events, order, payment, portal, reconcile, refund, report, serial_key, series, settings, stamp,
+    webhook,
+};
 use self::security::{cert, context, key};
 use crate::operations::exit::{Code, Failure};
 
@@ -136,7 +139,8 @@ enum Command {
     /// Create, list, verify, prune and restore backups, in a folder or in S3
     #[command(subcommand)]
     Backup(backup::BackupCommand),
-    /// Make a new cluster from stopped nodes, after a lost majority or a fork, and complete a restore
+    /// Make a new cluster from stopped nodes, after a lost majority or a fork, and complete a
+    /// restore
     #[command(subcommand)]
     Recover(backup::recover::RecoverCommand),
     /// Check the consistency of a running cluster
@@ -182,12 +186,15 @@ enum Command {
 impl Command {
     /// A damaged file of contexts must not stop a service, or a command that calls none.
     const fn uses_context(&self) -> bool {
-        use Command::{Cert, Config, Context, Demo, Generate, Node, Recover, Repair, Sealer, Version};
+        use Command::{
+            Cert, Config, Context, Demo, Generate, Node, Recover, Repair, Sealer, Version,
+        };
         if let Recover(command) = self {
             return matches!(command, backup::recover::RecoverCommand::AfterRestore(_));
         }
         let is_service = matches!(self, Node(_) | Sealer(_) | Demo(_));
-        !is_service && !matches!(self, Cert(_) | Context(_) | Config(_) | Repair(_) | Generate(_) | Version)
+        !is_service
+            && !matches!(self, Cert(_) | Context(_) | Config(_) | Repair(_) | Generate(_) | Version)
     }
 }
 
@@ -260,10 +267,14 @@ fn dispatch(cli: Cli) -> Result<(), Failure> {
 
 /// Runs a command on a single-threaded runtime, which is enough for a client.
 fn block_on(command: impl Future<Output = Result<(), Failure>>) -> Result<(), Failure> {
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(|error| Failure::new(Code::Failed, format!("cannot start: {error}"), "check the machine's resource limits"))?;
+    let runtime =
+        tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(|error| {
+            Failure::new(
+                Code::Failed,
+                format!("cannot start: {error}"),
+                "check the machine's resource limits",
+            )
+        })?;
     runtime.block_on(command)
 }
 
@@ -282,17 +293,32 @@ mod tests {
     #[test]
     fn every_amount_count_and_duration_is_read_as_typed() {
         // Ids and versions are labels rather than quantities.
-        const LABELS: [&str; 8] = ["node", "node_id", "old", "to", "id", "version", "level", "port_base"];
+        const LABELS: [&str; 8] =
+            ["node", "node_id", "old", "to", "id", "version", "level", "port_base"];
         let mut commands = vec![Cli::command()];
         while let Some(command) = commands.pop() {
             commands.extend(command.get_subcommands().cloned());
-            let with_value = command.get_arguments().filter(|argument| argument.get_action().takes_values());
-            for argument in with_value.filter(|argument| !LABELS.contains(&argument.get_id().as_str())) {
-                let alone = clap::Arg::new("value").value_parser(argument.get_value_parser().clone());
-                let error = |text| clap::Command::new("c").arg(&alone).try_get_matches_from(["c", text]).err();
+            let with_value =
+                command.get_arguments().filter(|argument| argument.get_action().takes_values());
+            for argument in
+                with_value.filter(|argument| !LABELS.contains(&argument.get_id().as_str()))
+            {
+                let alone =
+                    clap::Arg::new("value").value_parser(argument.get_value_parser().clone());
+                let error = |text| {
+                    clap::Command::new("c").arg(&alone).try_get_matches_from(["c", text]).err()
+                };
                 let name = format!("{} {}", command.get_name(), argument.get_id());
-                assert!(error("x").is_none_or(|error| !error.to_string().contains("invalid digit")), "{name}");
-                let typed = match argument.get_value_names().unwrap_or_default().first().map(clap::builder::Str::as_str) {
+                assert!(
+                    error("x").is_none_or(|error| !error.to_string().contains("invalid digit")),
+                    "{name}"
+                );
+                let typed = match argument
+                    .get_value_names()
+                    .unwrap_or_default()
+                    .first()
+                    .map(clap::builder::Str::as_str)
+                {
                     Some("RUPIAH") => "Rp20.000,-",
                     Some("COUNT" | "NUMBER" | "QUANTITY" | "CAPACITY" | "FIRST_NUMBER") => "1.000",
                     Some("DURATION" | "EVERY" | "WAIT" | "VALID_FOR") => "1,5 detik",

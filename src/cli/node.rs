@@ -40,7 +40,13 @@ pub(super) fn run(args: &NodeArgs) -> Result<(), Failure> {
 fn run_node(args: &NodeArgs, loaded: &LoadedConfig) -> Result<(), Failure> {
     let log = telemetry::start(&loaded.config.log);
     telemetry::queue_panics();
-    let cannot = |error| Failure::new(Code::Failed, format!("cannot start: {error}"), "check the machine's resource limits");
+    let cannot = |error| {
+        Failure::new(
+            Code::Failed,
+            format!("cannot start: {error}"),
+            "check the machine's resource limits",
+        )
+    };
     // Consensus, peer and admin traffic get their own runtime. A surge of clients fills every queue
     // of the client runtime, and heartbeats delayed there would make the leader step down. Half the
     // cores are enough for one Raft group: on two cores, a second thread costs more in wake-ups
@@ -55,14 +61,24 @@ fn run_node(args: &NodeArgs, loaded: &LoadedConfig) -> Result<(), Failure> {
         node::run_once(loaded, &log, join, requests, clients.handle()).await
     });
     if let Err(node::Ended { failure, restarts: true }) = &ended {
-        tracing::error!(event = "repair_restart", reason = failure.message, "restarting to repair this node");
+        tracing::error!(
+            event = "repair_restart",
+            reason = failure.message,
+            "restarting to repair this node"
+        );
         telemetry::flush();
         let error = restart();
         tracing::error!(event = "repair_not_restarted", %error, "failed to restart: the next start repairs this node");
     }
     let ended = ended.map_err(|ended| ended.failure);
     if let Err(Failure { code, message, next }) = &ended {
-        tracing::error!(event = "fatal", reason = message, exit_code = code.number(), next, "fatal error, the node is exiting");
+        tracing::error!(
+            event = "fatal",
+            reason = message,
+            exit_code = code.number(),
+            next,
+            "fatal error, the node is exiting"
+        );
     }
     // A stuck blocking call must not keep the process alive. All acknowledged writes are on disk.
     clients.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT / 2);
@@ -83,5 +99,9 @@ fn restart() -> std::io::Error {
 }
 
 fn runtime(worker_threads: usize, name: &str) -> std::io::Result<Runtime> {
-    tokio::runtime::Builder::new_multi_thread().worker_threads(worker_threads).thread_name(name).enable_all().build()
+    tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(worker_threads)
+        .thread_name(name)
+        .enable_all()
+        .build()
 }

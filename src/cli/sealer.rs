@@ -13,7 +13,9 @@ use super::connection::addresses::SERVER;
 use super::connection::credentials::without_scheme;
 use super::security::context::Context;
 use crate::input::{self, typed};
-use crate::limits::{RUNTIME_SHUTDOWN_TIMEOUT, SEALER_FILE_BYTES, SEALER_WORKERS, SEALER_WORKERS_DEFAULT};
+use crate::limits::{
+    RUNTIME_SHUTDOWN_TIMEOUT, SEALER_FILE_BYTES, SEALER_WORKERS, SEALER_WORKERS_DEFAULT,
+};
 use crate::operations::config::{Log, LogFormat, LogLevel, Size};
 use crate::operations::exit::{Code, Failure};
 use crate::operations::node::stop::StopRequests;
@@ -55,11 +57,23 @@ pub(super) struct SealerArgs {
     #[arg(long, value_name = "SIZE", env = "STAMPEDE_SEALER_MAX_FILE_SIZE", default_value = "25MiB", value_parser = parse_size)]
     max_file_size: Size,
     /// Least severe level that is logged
-    #[arg(long, value_name = "LEVEL", env = "STAMPEDE_SEALER_LOG_LEVEL", default_value = "info", ignore_case = true)]
+    #[arg(
+        long,
+        value_name = "LEVEL",
+        env = "STAMPEDE_SEALER_LOG_LEVEL",
+        default_value = "info",
+        ignore_case = true
+    )]
     #[arg(value_parser = PossibleValuesParser::new(["error", "warn", "info"]))]
     log_level: String,
     /// Format of the log
-    #[arg(long, value_name = "FORMAT", env = "STAMPEDE_SEALER_LOG_FORMAT", default_value = "json", ignore_case = true)]
+    #[arg(
+        long,
+        value_name = "FORMAT",
+        env = "STAMPEDE_SEALER_LOG_FORMAT",
+        default_value = "json",
+        ignore_case = true
+    )]
     #[arg(value_parser = PossibleValuesParser::new(["json", "text"]))]
     log_format: String,
     /// Stop when standard input closes, so that the sealer exits if its parent process dies
@@ -73,7 +87,9 @@ fn parse_url(text: &str) -> Result<String, String> {
 
 fn parse_listen(text: &str) -> Result<SocketAddr, &'static str> {
     let address = input::address(input::unquote(text)).replace("localhost:", "127.0.0.1:");
-    address.parse().map_err(|_| "must be an IP address and a port, such as 127.0.0.1:7705 or 0.0.0.0:7705")
+    address
+        .parse()
+        .map_err(|_| "must be an IP address and a port, such as 127.0.0.1:7705 or 0.0.0.0:7705")
 }
 
 fn parse_flag(text: &str) -> Result<bool, &'static str> {
@@ -87,8 +103,12 @@ fn parse_workers(text: &str) -> Result<usize, String> {
 }
 
 fn parse_size(text: &str) -> Result<Size, String> {
-    let size = input::unquote(text).parse::<Size>().ok().filter(|size| SEALER_FILE_BYTES.contains(&size.bytes()));
-    let [min, max] = [SEALER_FILE_BYTES.start(), SEALER_FILE_BYTES.end()].map(|bytes| Size::of(*bytes));
+    let size = input::unquote(text)
+        .parse::<Size>()
+        .ok()
+        .filter(|size| SEALER_FILE_BYTES.contains(&size.bytes()));
+    let [min, max] =
+        [SEALER_FILE_BYTES.start(), SEALER_FILE_BYTES.end()].map(|bytes| Size::of(*bytes));
     size.ok_or_else(|| format!("must be a size with a unit, such as 25MiB, from {min} to {max}"))
 }
 
@@ -96,15 +116,22 @@ impl SealerArgs {
     /// A service must not depend on its user's current context, so only flags and variables count.
     fn settings(&self, global: &Global) -> Result<Settings, Failure> {
         let path = |text: &String| PathBuf::from(input::unquote(text));
-        let given = |text: &Option<String>| text.as_ref().map(path).filter(|path| !path.as_os_str().is_empty());
+        let given = |text: &Option<String>| {
+            text.as_ref().map(path).filter(|path| !path.as_os_str().is_empty())
+        };
         let https = match (given(&self.https_cert), given(&self.https_key)) {
             (Some(certificate), Some(key)) => Some(PairFiles { certificate, key }),
             (None, None) => None,
             _ => {
-                return Err(Failure::new(Code::Usage, "--https-cert and --https-key belong together", "pass both, or neither"));
+                return Err(Failure::new(
+                    Code::Usage,
+                    "--https-cert and --https-key belong together",
+                    "pass both, or neither",
+                ));
             }
         };
-        let Context { server, tls_dir, api_key_file, .. } = Context::default().overridden_by(global)?;
+        let Context { server, tls_dir, api_key_file, .. } =
+            Context::default().overridden_by(global)?;
         let address = |address: &String| {
             if tls_dir.is_none() && without_scheme(address) != address {
                 return Err(Failure::new(
@@ -114,19 +141,28 @@ impl SealerArgs {
                 ));
             }
             input::host_port(without_scheme(address)).map_err(|problem| {
-                Failure::new(Code::Usage, format!("--server: {problem}"), "pass the nodes' client addresses")
+                Failure::new(
+                    Code::Usage,
+                    format!("--server: {problem}"),
+                    "pass the nodes' client addresses",
+                )
             })
         };
         let servers = SERVER.or_default(server).iter().map(address).collect::<Result<_, _>>()?;
         let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
         Ok(Settings {
-            signing: PairFiles { certificate: path(&self.signing_cert), key: path(&self.signing_key) },
+            signing: PairFiles {
+                certificate: path(&self.signing_cert),
+                key: path(&self.signing_key),
+            },
             https,
             public_url: self.public_url.clone(),
             listen: self.listen,
             metrics_listen: self.metrics_listen,
             allows_plaintext: self.allow_plaintext,
-            workers: self.workers.unwrap_or(cores.clamp(*SEALER_WORKERS_DEFAULT.start(), *SEALER_WORKERS_DEFAULT.end())),
+            workers: self.workers.unwrap_or(
+                cores.clamp(*SEALER_WORKERS_DEFAULT.start(), *SEALER_WORKERS_DEFAULT.end()),
+            ),
             file_size_max: self.max_file_size,
             servers,
             tls_dir,
@@ -140,7 +176,14 @@ impl SealerArgs {
             "warn" => LogLevel::Warn,
             _ => LogLevel::Info,
         };
-        Log { level, format: if self.log_format.eq_ignore_ascii_case("text") { LogFormat::Text } else { LogFormat::Json } }
+        Log {
+            level,
+            format: if self.log_format.eq_ignore_ascii_case("text") {
+                LogFormat::Text
+            } else {
+                LogFormat::Json
+            },
+        }
     }
 }
 
@@ -148,10 +191,21 @@ pub(super) fn run(global: &Global, args: &SealerArgs) -> Result<(), Failure> {
     let settings = args.settings(global)?;
     let _control = telemetry::start(&args.log());
     telemetry::queue_panics();
-    let cannot = |error| Failure::new(Code::Failed, format!("cannot start: {error}"), "check the machine's resource limits");
-    let runtime = tokio::runtime::Builder::new_multi_thread().thread_name("sealer").enable_all().build().map_err(cannot)?;
-    let ended =
-        runtime.block_on(async { sealer::run(settings, StopRequests::listen(args.exit_with_stdin).map_err(cannot)?).await });
+    let cannot = |error| {
+        Failure::new(
+            Code::Failed,
+            format!("cannot start: {error}"),
+            "check the machine's resource limits",
+        )
+    };
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .thread_name("sealer")
+        .enable_all()
+        .build()
+        .map_err(cannot)?;
+    let ended = runtime.block_on(async {
+        sealer::run(settings, StopRequests::listen(args.exit_with_stdin).map_err(cannot)?).await
+    });
     runtime.shutdown_timeout(RUNTIME_SHUTDOWN_TIMEOUT);
     if let Err(failure @ Failure { code, message, next }) = &ended {
         tracing::error!(

@@ -30,7 +30,9 @@ pub(crate) fn size(text: &str) -> Result<u64, String> {
     let (number, unit) = text.split_at(text.find(char::is_alphabetic).unwrap_or(text.len()));
     let number = number.trim();
     let unit: u128 = match unit {
-        "" | "b" | "byte" | "bytes" => return typed::count(number).ok().filter(|bytes| *bytes > 0).ok_or(WANTED.to_owned()),
+        "" | "b" | "byte" | "bytes" => {
+            return typed::count(number).ok().filter(|bytes| *bytes > 0).ok_or(WANTED.to_owned());
+        }
         "k" | "kb" => 1_000,
         "m" | "mb" => 1_000_000,
         "g" | "gb" => 1_000_000_000,
@@ -40,12 +42,17 @@ pub(crate) fn size(text: &str) -> Result<u64, String> {
         _ => return Err(WANTED.to_owned()),
     };
     if let Some((number, whole)) = typed::ambiguous_number(number) {
-        return Err(format!("{number} may be thousands or a fraction: write {whole}, or use a smaller unit"));
+        return Err(format!(
+            "{number} may be thousands or a fraction: write {whole}, or use a smaller unit"
+        ));
     }
     let (whole, fraction) = number.split_once(['.', ',']).unwrap_or((number, ""));
     let bytes = || {
         let digits: u64 = format!("{whole}{fraction}").parse().ok()?;
-        u64::try_from(u128::from(digits) * unit / 10_u128.checked_pow(fraction.len().try_into().ok()?)?).ok()
+        u64::try_from(
+            u128::from(digits) * unit / 10_u128.checked_pow(fraction.len().try_into().ok()?)?,
+        )
+        .ok()
     };
     bytes().filter(|bytes| *bytes > 0).ok_or(WANTED.to_owned())
 }
@@ -120,7 +127,19 @@ mod tests {
         ] {
             assert_eq!(size(typed), Ok(bytes), "{typed}");
         }
-        for typed in ["", "MB", "0", "0KB", "-1MB", "1.5", "1.500KB", "1.2.3MB", "1 mega", "1e6", "99999999999GB"] {
+        for typed in [
+            "",
+            "MB",
+            "0",
+            "0KB",
+            "-1MB",
+            "1.5",
+            "1.500KB",
+            "1.2.3MB",
+            "1 mega",
+            "1e6",
+            "99999999999GB",
+        ] {
             assert!(size(typed).is_err(), "{typed}");
         }
     }

@@ -116,7 +116,10 @@ pub(super) fn portals_of(commands: &[Command]) -> Shares<PortalName> {
 /// Returns the portal whose turn in the queue a request takes: the one that gave most of it.
 pub(super) fn main_portal(commands: &[Command], from_peer: bool) -> PortalName {
     let portal = match from_peer {
-        true => portals_of(commands).holders().max_by_key(|(_, commands)| *commands).map(|(portal, _)| portal),
+        true => portals_of(commands)
+            .holders()
+            .max_by_key(|(_, commands)| *commands)
+            .map(|(portal, _)| portal),
         // A client's request has one caller.
         false => commands.first().map(portal_of),
     };
@@ -168,7 +171,9 @@ impl QueueDepths {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::{AccountId, Gateway, OrderId, PaymentId, PaymentName, Quantity, Rupiah, SeriesCode};
+    use crate::domain::{
+        AccountId, Gateway, OrderId, PaymentId, PaymentName, Quantity, Rupiah, SeriesCode,
+    };
 
     fn order() -> OrderId {
         OrderId::from_bytes([7; 16])
@@ -177,14 +182,23 @@ mod tests {
     fn place() -> Command {
         let account = AccountId::new("portal").expect("valid");
         let series = SeriesCode::new("A24").expect("valid");
-        Command::PlaceOrder { order: order(), account, series, quantity: Quantity::new(1).expect("valid") }
+        Command::PlaceOrder {
+            order: order(),
+            account,
+            series,
+            quantity: Quantity::new(1).expect("valid"),
+        }
     }
 
     fn pay() -> Command {
         let gateway = Gateway::new("midtrans").expect("valid");
         let payment_id = PaymentId::new("p").expect("valid");
         let payment = PaymentName { gateway, payment_id };
-        Command::RecordPayment { payment, order: order(), amount: Rupiah::payment(10_000).expect("valid") }
+        Command::RecordPayment {
+            payment,
+            order: order(),
+            amount: Rupiah::payment(10_000).expect("valid"),
+        }
     }
 
     #[test]
@@ -236,7 +250,13 @@ mod tests {
 
     #[test]
     fn queue_limits_are_nested_by_priority() {
-        assert!(PriorityClass::ALL.is_sorted_by(|higher, lower| higher.queue_commands_max() > lower.queue_commands_max()));
-        assert!(PriorityClass::Batch.queue_commands_max() >= 2 * limits::STREAM_COMMANDS_IN_FLIGHT_MAX);
+        assert!(
+            PriorityClass::ALL.is_sorted_by(
+                |higher, lower| higher.queue_commands_max() > lower.queue_commands_max()
+            )
+        );
+        assert!(
+            PriorityClass::Batch.queue_commands_max() >= 2 * limits::STREAM_COMMANDS_IN_FLIGHT_MAX
+        );
     }
 }

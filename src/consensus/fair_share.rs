@@ -63,10 +63,11 @@ impl<K: Copy + Eq> Shares<K> {
         let mut share = 0;
         loop {
             let others = self.held.iter().filter(|(other, _)| *other != caller);
-            let (rest, claimants) = others.fold((limit, 1), |(rest, claimants), &(_, held)| match held <= share {
-                true => (rest.saturating_sub(held), claimants),
-                false => (rest, claimants + 1),
-            });
+            let (rest, claimants) =
+                others.fold((limit, 1), |(rest, claimants), &(_, held)| match held <= share {
+                    true => (rest.saturating_sub(held), claimants),
+                    false => (rest, claimants + 1),
+                });
             match rest.div_ceil(claimants) {
                 higher if higher > share => share = higher,
                 _ => return share,
@@ -123,7 +124,13 @@ mod tests {
             shares.remove(ended, 1);
             served[ended] += usize::from(step >= 10_000);
         }
-        assert!(served.iter().zip([4_500, 4_500, 1_000]).all(|(got, due)| got.abs_diff(due) <= due / 50), "{served:?}");
+        assert!(
+            served
+                .iter()
+                .zip([4_500, 4_500, 1_000])
+                .all(|(got, due)| got.abs_diff(due) <= due / 50),
+            "{served:?}"
+        );
         in_flight.into_iter().for_each(|caller| shares.remove(caller, 1));
         assert_eq!((shares.total(), shares.holders().len()), (0, 0));
     }

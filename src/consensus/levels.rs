@@ -18,7 +18,11 @@ pub struct NodeLevels {
 
 impl From<LevelResponse> for NodeLevels {
     fn from(LevelResponse { supported, pledged, applied }: LevelResponse) -> Self {
-        Self { supported: FeatureLevel(supported), pledged: FeatureLevel(pledged), applied: FeatureLevel(applied) }
+        Self {
+            supported: FeatureLevel(supported),
+            pledged: FeatureLevel(pledged),
+            applied: FeatureLevel(applied),
+        }
     }
 }
 
@@ -64,9 +68,13 @@ impl LevelSurvey {
     /// [`MemberError::LevelUnsupported`] names the members that prevent it.
     pub fn check(&self, target: FeatureLevel) -> Result<(), MemberError> {
         self.check_responding(target)?;
-        let Some(silent) = self.name(|levels| levels.is_none()).filter(|_| target > self.level()) else { return Ok(()) };
+        let Some(silent) = self.name(|levels| levels.is_none()).filter(|_| target > self.level())
+        else {
+            return Ok(());
+        };
         Err(MemberError::LevelUnsupported(format!(
-            "no response from {silent}, so support for feature level {target} is unknown: start or remove each such node"
+            "no response from {silent}, so support for feature level {target} is unknown: start \
+             or remove each such node"
         )))
     }
 
@@ -75,7 +83,8 @@ impl LevelSurvey {
         let outdated = self.name(|levels| levels.is_some_and(|levels| levels.supported < target));
         let Some(outdated) = outdated.filter(|_| target > self.level()) else { return Ok(()) };
         Err(MemberError::LevelUnsupported(format!(
-            "the program on {outdated} does not support feature level {target}: install the newer program there"
+            "the program on {outdated} does not support feature level {target}: install the newer \
+             program there"
         )))
     }
 
@@ -101,7 +110,9 @@ mod tests {
         let member = |(node_id, digit): (u64, char)| MemberLevels {
             node_id,
             voter: node_id < supported.len() as u64,
-            levels: digit.to_digit(10).map(|supported| LevelResponse { supported, pledged: level, applied: level }.into()),
+            levels: digit.to_digit(10).map(|supported| {
+                LevelResponse { supported, pledged: level, applied: level }.into()
+            }),
         };
         LevelSurvey { members: (1..).zip(supported.chars()).map(member).collect() }
     }
@@ -119,8 +130,13 @@ mod tests {
         ];
         for (level, supported, expected) in table {
             let survey = survey(level, supported);
-            let error = survey.check(survey.highest_supported()).err().map(|error| error.to_string());
-            assert_eq!(error.as_deref().and_then(|error| error.split(':').next()), expected, "{supported:?}");
+            let error =
+                survey.check(survey.highest_supported()).err().map(|error| error.to_string());
+            assert_eq!(
+                error.as_deref().and_then(|error| error.split(':').next()),
+                expected,
+                "{supported:?}"
+            );
         }
     }
 }

@@ -82,7 +82,12 @@ impl fmt::Display for Quorum {
         let voters = self.voters.len();
         let noun = if voters == 1 { "voter" } else { "voters" };
         let verb = if self.heard.len() == 1 { "is" } else { "are" };
-        write!(f, "{voters} {noun}, quorum {}, of which {} {verb} reachable", self.size(), self.heard.len())
+        write!(
+            f,
+            "{voters} {noun}, quorum {}, of which {} {verb} reachable",
+            self.size(),
+            self.heard.len()
+        )
     }
 }
 
@@ -110,11 +115,15 @@ pub enum MemberError {
     #[error("{0}")]
     Full(String),
     #[error(
-        "the members' ledgers differ and no majority agrees, so a new voter could outvote the correct one: find the wrong \
-         ledgers with `stampede check invariants`, and remove those members first"
+        "the members' ledgers differ and no majority agrees, so a new voter could outvote the \
+         correct one: find the wrong ledgers with `stampede check invariants`, and remove those \
+         members first"
     )]
     LedgersDisagree,
-    #[error("node {node_id} is {lag} log entries behind; the limit is {}", limits::PROMOTE_LAG_ENTRIES_MAX)]
+    #[error(
+        "node {node_id} is {lag} log entries behind; the limit is {}",
+        limits::PROMOTE_LAG_ENTRIES_MAX
+    )]
     Behind { node_id: u64, lag: u64 },
     #[error("node {0} does not answer the leader")]
     Silent(u64),
@@ -122,7 +131,9 @@ pub enum MemberError {
     QuorumAtRisk(String),
     #[error("{address} is already an address of node {node_id}")]
     AddressInUse { address: String, node_id: u64 },
-    #[error("node {node_id} is still running at {address}, and two nodes with one id could vote twice")]
+    #[error(
+        "node {node_id} is still running at {address}, and two nodes with one id could vote twice"
+    )]
     Running { node_id: u64, address: String },
     #[error(transparent)]
     LevelTooLow(#[from] LevelTooLow),
@@ -132,7 +143,10 @@ pub enum MemberError {
     #[error("{0}")]
     LevelUnsupported(String),
     /// The level is unchanged, but some members may have pledged the new one.
-    #[error("{0}: the level is unchanged, but some nodes may already refuse the older program; finalize again")]
+    #[error(
+        "{0}: the level is unchanged, but some nodes may already refuse the older program; \
+         finalize again"
+    )]
     FinalizeIncomplete(String),
     /// The change may have taken effect, or may yet.
     #[error("the change did not complete before the deadline")]
@@ -148,8 +162,8 @@ impl MemberError {
     /// The error for a `node` whose program is too old for the cluster's `level`.
     pub(super) fn outdated(node: &str, supported: FeatureLevel, level: FeatureLevel) -> Self {
         Self::LevelUnsupported(format!(
-            "{node} supports only feature level {supported}, but the cluster is at level {level}: install the newer program \
-             there"
+            "{node} supports only feature level {supported}, but the cluster is at level {level}: \
+             install the newer program there"
         ))
     }
 
@@ -187,7 +201,10 @@ impl MembershipView {
     }
 
     fn quorum(&self, voters: &BTreeSet<u64>) -> Quorum {
-        Quorum { voters: voters.iter().copied().collect(), heard: voters.intersection(&self.reachable).copied().collect() }
+        Quorum {
+            voters: voters.iter().copied().collect(),
+            heard: voters.intersection(&self.reachable).copied().collect(),
+        }
     }
 
     pub(super) fn is_joint(&self) -> bool {
@@ -203,16 +220,21 @@ impl MembershipView {
             let from = format_ids(&before);
             let to = format_ids(&self.voters());
             return Err(MemberError::InProgress(format!(
-                "from voters {from} to voters {to}, left unfinished: run the command that started it again"
+                "from voters {from} to voters {to}, left unfinished: run the command that started \
+                 it again"
             )));
         }
         // An assigned id that is not a member must have been removed.
-        let was_removed = |node_id: u64| !self.members.contains(&node_id) && (1..self.next_node_id).contains(&node_id);
+        let was_removed = |node_id: u64| {
+            !self.members.contains(&node_id) && (1..self.next_node_id).contains(&node_id)
+        };
         let known = |node_id: u64| self.members.contains(&node_id);
         if let Some(promoted) = change.promotes().filter(|node_id| !known(*node_id)) {
             return Err(MemberError::Unknown(promoted));
         }
-        if let Some(removed) = change.removes().filter(|node_id| !known(*node_id) && !was_removed(*node_id)) {
+        if let Some(removed) =
+            change.removes().filter(|node_id| !known(*node_id) && !was_removed(*node_id))
+        {
             return Err(MemberError::Unknown(removed));
         }
         if let MemberChange::Replace { old, new } = change
@@ -227,14 +249,18 @@ impl MembershipView {
                 )));
             }
             if !before.contains(&old) {
-                return Err(MemberError::QuorumAtRisk(format!("{change}: node {old} is not a voter")));
+                return Err(MemberError::QuorumAtRisk(format!(
+                    "{change}: node {old} is not a voter"
+                )));
             }
         }
         let plan = MemberPlan {
             change,
             before: self.quorum(&before),
             after: self.quorum(&after),
-            is_done: after == before && !self.is_joint() && change.removes().is_none_or(|node_id| !known(node_id)),
+            is_done: after == before
+                && !self.is_joint()
+                && change.removes().is_none_or(|node_id| !known(node_id)),
             is_begun: self.is_joint(),
         };
         if !plan.is_done {
@@ -246,24 +272,35 @@ impl MembershipView {
     fn check(&self, plan: &MemberPlan) -> Result<(), MemberError> {
         let change = plan.change;
         if plan.after.voters.len() > limits::MEMBERS_MAX {
-            let message = format!("{change} leaves {} voters; the limit is {}", plan.after.voters.len(), limits::MEMBERS_MAX);
+            let message = format!(
+                "{change} leaves {} voters; the limit is {}",
+                plan.after.voters.len(),
+                limits::MEMBERS_MAX
+            );
             return Err(MemberError::Full(message));
         }
         // Only a learner has to catch up first, and only if the change has not started.
-        let learner = change.promotes().filter(|node_id| !plan.before.voters.contains(node_id) && !plan.is_begun);
+        let learner = change
+            .promotes()
+            .filter(|node_id| !plan.before.voters.contains(node_id) && !plan.is_begun);
         // The learner may hold a copy of a wrong ledger, which would then count twice.
         if learner.is_some() && self.ledgers_disagree {
             return Err(MemberError::LedgersDisagree);
         }
-        let lag = learner.map(|node_id| (node_id, self.lag.get(&node_id).copied().unwrap_or(u64::MAX)));
-        if let Some((node_id, lag)) = lag.filter(|(_, lag)| *lag > limits::PROMOTE_LAG_ENTRIES_MAX) {
+        let lag =
+            learner.map(|node_id| (node_id, self.lag.get(&node_id).copied().unwrap_or(u64::MAX)));
+        if let Some((node_id, lag)) = lag.filter(|(_, lag)| *lag > limits::PROMOTE_LAG_ENTRIES_MAX)
+        {
             return Err(MemberError::Behind { node_id, lag });
         }
         if let Some(node_id) = learner.filter(|node_id| !self.reachable.contains(node_id)) {
             return Err(MemberError::Silent(node_id));
         }
         if !plan.before.holds() {
-            return Err(MemberError::QuorumAtRisk(format!("{change} needs the agreement of {}", plan.before)));
+            return Err(MemberError::QuorumAtRisk(format!(
+                "{change} needs the agreement of {}",
+                plan.before
+            )));
         }
         // An empty voter set has no quorum.
         if plan.after.voters.is_empty() || !plan.after.holds() {
@@ -271,19 +308,33 @@ impl MembershipView {
         }
         // No snapshot is sent while the ledgers disagree, so a voter that needs one answers
         // heartbeats but stores nothing. A change that depends on it would stop all commits.
-        let can_commit =
-            |quorum: &Quorum| quorum.heard.iter().filter(|id| !self.need_snapshot.contains(id)).count() >= quorum.size();
-        if self.ledgers_disagree && !plan.is_begun && !(can_commit(&plan.before) && can_commit(&plan.after)) {
+        let can_commit = |quorum: &Quorum| {
+            quorum.heard.iter().filter(|id| !self.need_snapshot.contains(id)).count()
+                >= quorum.size()
+        };
+        if self.ledgers_disagree
+            && !plan.is_begun
+            && !(can_commit(&plan.before) && can_commit(&plan.after))
+        {
             return Err(MemberError::QuorumAtRisk(format!(
-                "{change} depends on node {}, which cannot catch up while the ledgers disagree and must be removed first",
+                "{change} depends on node {}, which cannot catch up while the ledgers disagree \
+                 and must be removed first",
                 format_ids(&self.need_snapshot)
             )));
         }
         // Without a majority of healthy ledgers, the correct one could no longer be identified. A
         // change that has already started cannot be undone, so it is exempt.
-        let diverged: BTreeSet<u64> = plan.after.voters.iter().copied().filter(|voter| self.diverged.contains(voter)).collect();
+        let diverged: BTreeSet<u64> = plan
+            .after
+            .voters
+            .iter()
+            .copied()
+            .filter(|voter| self.diverged.contains(voter))
+            .collect();
         let is_outvoted = plan.after.voters.len() - diverged.len() >= plan.after.size();
-        if !plan.is_begun && (!is_outvoted || learner.is_some_and(|learner| diverged.contains(&learner))) {
+        if !plan.is_begun
+            && (!is_outvoted || learner.is_some_and(|learner| diverged.contains(&learner)))
+        {
             let voters = plan.after.voters.len();
             let diverged = format_ids(&diverged);
             return Err(MemberError::QuorumAtRisk(format!(
@@ -299,10 +350,16 @@ impl MembershipView {
 ///
 /// # Errors
 /// [`MemberError::AddressInUse`] if a changed address would be in use twice.
-pub fn with_addresses(members: &[MemberNode], changes: &[MemberNode]) -> Result<Vec<MemberNode>, MemberError> {
+pub fn with_addresses(
+    members: &[MemberNode],
+    changes: &[MemberNode],
+) -> Result<Vec<MemberNode>, MemberError> {
     let changed = |old: &MemberNode| {
-        let Some(new) = changes.iter().find(|new| new.node_id == old.node_id) else { return old.clone() };
-        let either = |new: &String, old: &String| if new.is_empty() { old.clone() } else { new.clone() };
+        let Some(new) = changes.iter().find(|new| new.node_id == old.node_id) else {
+            return old.clone();
+        };
+        let either =
+            |new: &String, old: &String| if new.is_empty() { old.clone() } else { new.clone() };
         MemberNode {
             node_id: old.node_id,
             peer_address: either(&new.peer_address, &old.peer_address),
@@ -310,7 +367,9 @@ pub fn with_addresses(members: &[MemberNode], changes: &[MemberNode]) -> Result<
         }
     };
     let addresses = |members: &[MemberNode]| -> Vec<(u64, String)> {
-        let both = |node: &MemberNode| [(node.node_id, node.peer_address.clone()), (node.node_id, node.client_address.clone())];
+        let both = |node: &MemberNode| {
+            [(node.node_id, node.peer_address.clone()), (node.node_id, node.client_address.clone())]
+        };
         members.iter().flat_map(both).collect()
     };
     let after: Vec<MemberNode> = members.iter().map(changed).collect();
@@ -318,8 +377,10 @@ pub fn with_addresses(members: &[MemberNode], changes: &[MemberNode]) -> Result<
     let new = addresses(&after);
     // Only changed addresses are checked: a replacement may share those of the node it replaces.
     for (slot, (_, address)) in new.iter().enumerate().filter(|(slot, new)| **new != old[*slot]) {
-        if let Some((_, (node_id, _))) =
-            new.iter().enumerate().find(|(other, (_, used))| *other != slot && endpoint::is_same(used, address))
+        if let Some((_, (node_id, _))) = new
+            .iter()
+            .enumerate()
+            .find(|(other, (_, used))| *other != slot && endpoint::is_same(used, address))
         {
             return Err(MemberError::AddressInUse { address: address.clone(), node_id: *node_id });
         }
@@ -360,18 +421,27 @@ mod tests {
     #[test]
     fn change_that_loses_the_quorum_is_rejected_with_the_counts() {
         let table = [
-            (facts(3, &[1, 2]), REMOVE_2, "removing node 2 leaves 2 voters, quorum 2, of which 1 is reachable: refused"),
+            (
+                facts(3, &[1, 2]),
+                REMOVE_2,
+                "removing node 2 leaves 2 voters, quorum 2, of which 1 is reachable: refused",
+            ),
             (
                 facts(3, &[1, 9]),
                 PROMOTE_9,
-                "promoting node 9 needs the agreement of 3 voters, quorum 2, of which 1 is reachable: refused",
+                "promoting node 9 needs the agreement of 3 voters, quorum 2, of which 1 is \
+                 reachable: refused",
             ),
             (
                 facts(1, &[1, 9]),
                 MemberChange::Remove { node_id: 1 },
                 "removing node 1 leaves 0 voters, quorum 1, of which 0 are reachable: refused",
             ),
-            (facts(7, &[1, 2, 3, 4, 5, 6, 7, 9]), PROMOTE_9, "promoting node 9 leaves 8 voters; the limit is 7"),
+            (
+                facts(7, &[1, 2, 3, 4, 5, 6, 7, 9]),
+                PROMOTE_9,
+                "promoting node 9 leaves 8 voters; the limit is 7",
+            ),
         ];
         for (facts, change, expected) in table {
             assert_eq!(refused(&facts, change), expected);
@@ -386,11 +456,15 @@ mod tests {
             client_address: client.into(),
         };
         let members = [at(1, "a:1", "a:2"), at(2, "b:1", "b:2")];
-        let swapped = with_addresses(&members, &[at(1, "b:1", ""), at(2, "a:1", ""), at(3, "a:2", "")]);
+        let swapped =
+            with_addresses(&members, &[at(1, "b:1", ""), at(2, "a:1", ""), at(3, "a:2", "")]);
         assert_eq!(swapped.unwrap(), [at(1, "b:1", "a:2"), at(2, "a:1", "b:2")]);
         for (address, node_id) in [("b:1", 2), ("b:2", 2), ("a:2", 1)] {
             let refused = with_addresses(&members, &[at(1, address, "")]);
-            assert_eq!(refused, Err(MemberError::AddressInUse { address: address.to_owned(), node_id }));
+            assert_eq!(
+                refused,
+                Err(MemberError::AddressInUse { address: address.to_owned(), node_id })
+            );
         }
     }
 
@@ -408,7 +482,8 @@ mod tests {
 
     #[test]
     fn diverged_node_is_not_promoted_and_stays_a_minority() {
-        let with_diverged = |node_id| MembershipView { diverged: [node_id].into(), ..facts(3, &[1, 2, 3, 9]) };
+        let with_diverged =
+            |node_id| MembershipView { diverged: [node_id].into(), ..facts(3, &[1, 2, 3, 9]) };
         assert_eq!(
             refused(&with_diverged(9), PROMOTE_9),
             "promoting node 9 leaves 4 voters, with a diverged ledger on node 9: refused"
@@ -437,8 +512,8 @@ mod tests {
         let message = refused(&facts, MemberChange::Replace { old: 3, new: 2 });
         assert_eq!(
             message,
-            "replacing node 3 with node 2, which is already a voter, \
-             leaves 2 voters, quorum 2, of which 2 are reachable: refused"
+            "replacing node 3 with node 2, which is already a voter, leaves 2 voters, quorum 2, \
+             of which 2 are reachable: refused"
         );
         let mut two_learners = facts;
         two_learners.members.insert(8);
@@ -450,7 +525,10 @@ mod tests {
     fn lagging_or_unreachable_learner_is_not_promoted() {
         let mut facts = facts(3, &[1, 2, 3, 9]);
         facts.lag = [(9, limits::PROMOTE_LAG_ENTRIES_MAX + 1)].into();
-        assert_eq!(refused(&facts, PROMOTE_9), "node 9 is 1001 log entries behind; the limit is 1000");
+        assert_eq!(
+            refused(&facts, PROMOTE_9),
+            "node 9 is 1001 log entries behind; the limit is 1000"
+        );
         facts.lag = [(9, limits::PROMOTE_LAG_ENTRIES_MAX)].into();
         facts.plan(PROMOTE_9).unwrap();
         facts.lag.clear();
@@ -479,7 +557,10 @@ mod tests {
         let begun = facts.plan(MemberChange::Replace { old: 2, new: 9 }).unwrap();
         assert!(begun.is_begun && !begun.is_done);
         let other = refused(&facts, MemberChange::Remove { node_id: 3 });
-        assert!(other.contains("from voters 1, 2, 3 to voters 1, 3, 9, left unfinished"), "{other}");
+        assert!(
+            other.contains("from voters 1, 2, 3 to voters 1, 3, 9, left unfinished"),
+            "{other}"
+        );
         facts.plan(PROMOTE_9).expect("it leads to the same voters");
     }
 }

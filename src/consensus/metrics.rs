@@ -78,7 +78,9 @@ impl Metrics {
                 Outcome::PaymentRecorded(_) => &self.replayed_payments,
                 Outcome::OrderCancelled => &self.replayed_cancellations,
                 Outcome::OrderVoided { .. } => &self.replayed_voids,
-                Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => &self.replayed_stampings,
+                Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. } => {
+                    &self.replayed_stampings
+                }
                 Outcome::RefundSettled => &self.replayed_settlements,
                 Outcome::PolicySet => &self.replayed_policies,
                 // A refusal is decided again each time, a seal is repeated only with its stamping,
@@ -87,7 +89,8 @@ impl Metrics {
             };
             if reply.replayed {
                 replayed.add(1);
-            } else if matches!(reply.outcome, Outcome::PaymentRecorded(PaymentOutcome::Applied(_))) {
+            } else if matches!(reply.outcome, Outcome::PaymentRecorded(PaymentOutcome::Applied(_)))
+            {
                 self.issued_after.record(took);
             }
         }
@@ -107,7 +110,11 @@ mod tests {
             quantity: Quantity::new(3).expect("in range"),
         };
         let applied = || Outcome::PaymentRecorded(PaymentOutcome::Applied(range));
-        let reply = |replayed, outcome| Reply { place: Place { log_index: 9, offset: 0 }, replayed, outcome };
+        let reply = |replayed, outcome| Reply {
+            place: Place { log_index: 9, offset: 0 },
+            replayed,
+            outcome,
+        };
         let metrics = Metrics::default();
         let refund_due = Outcome::PaymentRecorded(PaymentOutcome::AlreadyPaid);
         let replies = [
@@ -118,11 +125,18 @@ mod tests {
             reply(false, refund_due),
         ];
         metrics.answered(&replies, Duration::from_millis(3));
-        let counted =
-            [&metrics.replayed_series, &metrics.replayed_orders, &metrics.replayed_payments, &metrics.replayed_cancellations];
+        let counted = [
+            &metrics.replayed_series,
+            &metrics.replayed_orders,
+            &metrics.replayed_payments,
+            &metrics.replayed_cancellations,
+        ];
         assert_eq!(counted.map(Counter::get), [0, 0, 1, 1]);
         assert_eq!(
-            (metrics.issued_after.buckets().map(|(_, count)| count).sum::<u64>(), metrics.issued_after.sum_us()),
+            (
+                metrics.issued_after.buckets().map(|(_, count)| count).sum::<u64>(),
+                metrics.issued_after.sum_us()
+            ),
             (1, 3_000)
         );
     }

@@ -9,9 +9,10 @@ use std::time::Duration;
 use futures_util::stream::BoxStream;
 
 use crate::proto::raft::{
-    AppendRequest, AppendResponse, DigestRequest, DigestResponse, InspectRequest, InspectResponse, LevelRequest, LevelResponse,
-    ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse, SnapshotResponse, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendRequest, AppendResponse, DigestRequest, DigestResponse, InspectRequest, InspectResponse,
+    LevelRequest, LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest,
+    ReadIndexResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use crate::storage::{StorageError, Vote};
 
@@ -62,11 +63,21 @@ pub trait PeerLink: Clone + Send + Sync + 'static {
         &self,
         requests: BoxStream<'static, AppendRequest>,
         answer_within: Duration,
-    ) -> impl Future<Output = Result<BoxStream<'static, Result<AppendResponse, LinkError>>, LinkError>> + Send;
+    ) -> impl Future<
+        Output = Result<BoxStream<'static, Result<AppendResponse, LinkError>>, LinkError>,
+    > + Send;
 
-    fn vote(&self, request: VoteRequest, within: Duration) -> impl Future<Output = Result<VoteResponse, LinkError>> + Send;
+    fn vote(
+        &self,
+        request: VoteRequest,
+        within: Duration,
+    ) -> impl Future<Output = Result<VoteResponse, LinkError>> + Send;
 
-    fn pre_vote(&self, request: VoteRequest, within: Duration) -> impl Future<Output = Result<VoteResponse, LinkError>> + Send;
+    fn pre_vote(
+        &self,
+        request: VoteRequest,
+        within: Duration,
+    ) -> impl Future<Output = Result<VoteResponse, LinkError>> + Send;
 
     /// Sends a snapshot. It carries its own metadata, so only the leader's vote is added.
     /// `within` limits the time without progress, not the whole transfer.

@@ -92,9 +92,13 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
     }
 
     /// Waits until every write that was acknowledged before this call is applied here.
-    pub(super) async fn catch_up(self: &Arc<Self>, deadline: InstantOf<TypeConfig<RT>>) -> Result<(), ReadError> {
+    pub(super) async fn catch_up(
+        self: &Arc<Self>,
+        deadline: InstantOf<TypeConfig<RT>>,
+    ) -> Result<(), ReadError> {
         // Shed reads over the limit: without a leader, they would all wait until their deadlines.
-        let _permit = self.permits.try_acquire().map_err(|_| self.retry(RetryReason::Overloaded))?;
+        let _permit =
+            self.permits.try_acquire().map_err(|_| self.retry(RetryReason::Overloaded))?;
         let aborted = self.aborted.notified();
         match TypeConfig::<RT>::select2(self.wait_for_read_index(deadline), aborted).await {
             Select2::First(caught_up) => caught_up,
@@ -102,10 +106,14 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         }
     }
 
-    async fn wait_for_read_index(self: &Arc<Self>, deadline: InstantOf<TypeConfig<RT>>) -> Result<(), ReadError> {
+    async fn wait_for_read_index(
+        self: &Arc<Self>,
+        deadline: InstantOf<TypeConfig<RT>>,
+    ) -> Result<(), ReadError> {
         let index = self.read_index(deadline).await?;
         let mut applied_end = self.applied_end.clone();
-        match TypeConfig::<RT>::timeout_at(deadline, applied_end.wait_until_ge(&(index + 1))).await {
+        match TypeConfig::<RT>::timeout_at(deadline, applied_end.wait_until_ge(&(index + 1))).await
+        {
             Ok(Ok(_)) => Ok(()),
             Ok(Err(_)) => Err(ReadError::Stopped("consensus has stopped".into())),
             Err(_) => Err(self.retry(RetryReason::NotInTime)),
@@ -130,16 +138,25 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         ReadError::Retry { leader: self.leadership().leader_hint(reason), reason }
     }
 
-    async fn read_index(self: &Arc<Self>, deadline: InstantOf<TypeConfig<RT>>) -> Result<u64, ReadError> {
+    async fn read_index(
+        self: &Arc<Self>,
+        deadline: InstantOf<TypeConfig<RT>>,
+    ) -> Result<u64, ReadError> {
         // Until a round fails, nothing is wrong with a known leader.
-        let mut failure = if self.leadership().leader().is_some() { RetryReason::NotInTime } else { RetryReason::NoLeader };
+        let mut failure = if self.leadership().leader().is_some() {
+            RetryReason::NotInTime
+        } else {
+            RetryReason::NoLeader
+        };
         while TypeConfig::<RT>::now() < deadline {
             let leader = self.leadership().leader();
             let round = match leader {
                 Some(leader) if leader == *self.raft.node_id() => {
                     self.join_round(&self.local_rounds, Self::run_local_rounds, deadline).await
                 }
-                Some(_) => self.join_round(&self.remote_rounds, Self::run_remote_rounds, deadline).await,
+                Some(_) => {
+                    self.join_round(&self.remote_rounds, Self::run_remote_rounds, deadline).await
+                }
                 None => Err(RoundError::NotLeader),
             };
             match round {
@@ -151,7 +168,10 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
             }
             let until = deadline.min(TypeConfig::<RT>::now() + limits::PROPOSE_RETRY_DELAY);
             // Retry when the leader changes or after the pause, whichever comes first.
-            if let Ok(false) = TypeConfig::<RT>::timeout_at(until, self.leadership().wait_for_other_leader(leader)).await {
+            if let Ok(false) =
+                TypeConfig::<RT>::timeout_at(until, self.leadership().wait_for_other_leader(leader))
+                    .await
+            {
                 return Err(ReadError::Stopped("consensus has stopped".into()));
             }
         }
@@ -159,7 +179,10 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
     }
 
     /// Returns the read index for a peer, if this node is the leader.
-    pub(super) async fn local_read_index(self: &Arc<Self>, deadline: InstantOf<TypeConfig<RT>>) -> Round {
+    pub(super) async fn local_read_index(
+        self: &Arc<Self>,
+        deadline: InstantOf<TypeConfig<RT>>,
+    ) -> Round {
         if self.leadership().my_term().is_none() {
             return Err(RoundError::NotLeader);
         }
@@ -185,11 +208,17 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
             drop(TypeConfig::<RT>::spawn(run(self.clone())));
         }
         // A shorter wait than an election timeout says nothing about the leader.
-        let is_short = deadline < TypeConfig::<RT>::now() + Duration::from_millis(self.raft.config().election_timeout_min);
+        let is_short = deadline
+            < TypeConfig::<RT>::now()
+                + Duration::from_millis(self.raft.config().election_timeout_min);
         match TypeConfig::<RT>::timeout_at(deadline, answered).await {
             Ok(Ok(round)) => round,
             Ok(Err(_)) => Err(RoundError::Stopped("consensus has stopped".into())),
-            Err(_) => Err(RoundError::Failed(if is_short { RetryReason::NotInTime } else { RetryReason::LeaderUnreachable })),
+            Err(_) => Err(RoundError::Failed(if is_short {
+                RetryReason::NotInTime
+            } else {
+                RetryReason::LeaderUnreachable
+            })),
         }
     }
 
@@ -208,16 +237,27 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
     async fn confirm_leadership(&self) -> Round {
         let round = self.confirmations.begin_round();
         loop {
-            let (read, _) = self.raft.get_read_log_id(ReadPolicy::ReadIndex).await.map_err(|error| match error {
-                RaftError::APIError(LinearizableReadError::ForwardToLeader(_)) => RoundError::NotLeader,
-                RaftError::APIError(LinearizableReadError::QuorumNotEnough(_)) => RoundError::Failed(RetryReason::NoLeader),
-                RaftError::Fatal(fatal) => RoundError::Stopped(fatal.to_string()),
-            })?;
+            let (read, _) = self.raft.get_read_log_id(ReadPolicy::ReadIndex).await.map_err(
+                |error| match error {
+                    RaftError::APIError(LinearizableReadError::ForwardToLeader(_)) => {
+                        RoundError::NotLeader
+                    }
+                    RaftError::APIError(LinearizableReadError::QuorumNotEnough(_)) => {
+                        RoundError::Failed(RetryReason::NoLeader)
+                    }
+                    RaftError::Fatal(fatal) => RoundError::Stopped(fatal.to_string()),
+                },
+            )?;
             let membership = self.raft.server_metrics().borrow_watched().membership_config.clone();
             // A read index is never before the leader's first entry, so it has the leader's term.
             let me = *self.raft.node_id();
             let term = read.log_id().leader_id.term;
-            if self.confirmations.has_quorum(me, term, round, membership.membership().get_joint_config()) {
+            if self.confirmations.has_quorum(
+                me,
+                term,
+                round,
+                membership.membership().get_joint_config(),
+            ) {
                 return Ok(read.index());
             }
         }
@@ -237,19 +277,31 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> ReadIndexer<RT, S, P> {
         let member = leadership.member(leader).ok_or(RoundError::NotLeader)?;
         let link = self.links.get(leader, &member);
         let heartbeat = Duration::from_millis(self.raft.config().heartbeat_interval);
-        let asked = link.read_index(ReadIndexRequest {}, limits::scaled_timeout(limits::READ_INDEX_TIMEOUT, heartbeat));
+        let asked = link.read_index(
+            ReadIndexRequest {},
+            limits::scaled_timeout(limits::READ_INDEX_TIMEOUT, heartbeat),
+        );
         // A paused leader does not respond, so the election that replaces it ends the wait.
-        let response = match TypeConfig::<RT>::select2(asked, leadership.wait_until_lost(leader, term)).await {
+        let response = match TypeConfig::<RT>::select2(
+            asked,
+            leadership.wait_until_lost(leader, term),
+        )
+        .await
+        {
             Select2::First(response) => response,
             Select2::Second(()) => return Err(RoundError::NotLeader),
         };
         match response {
             Ok(response) => match response.result {
                 Some(read_index_response::Result::LogIndex(index)) => Ok(index),
-                Some(read_index_response::Result::NotLeader(_)) | None => Err(RoundError::NotLeader),
+                Some(read_index_response::Result::NotLeader(_)) | None => {
+                    Err(RoundError::NotLeader)
+                }
             },
             Err(LinkError::Refused(_)) => Err(RoundError::NotLeader),
-            Err(LinkError::Unreachable(_) | LinkError::NoAnswer(_)) => Err(RoundError::Failed(RetryReason::LeaderUnreachable)),
+            Err(LinkError::Unreachable(_) | LinkError::NoAnswer(_)) => {
+                Err(RoundError::Failed(RetryReason::LeaderUnreachable))
+            }
         }
     }
 }

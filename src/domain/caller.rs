@@ -32,8 +32,16 @@ pub enum Role {
 
 impl Role {
     /// The roles of feature level 1. The length is part of the released type.
-    pub const ALL: [Self; 8] =
-        [Self::Portal, Self::Gateway, Self::Verifier, Self::Clerk, Self::Auditor, Self::Operator, Self::Admin, Self::Drill];
+    pub const ALL: [Self; 8] = [
+        Self::Portal,
+        Self::Gateway,
+        Self::Verifier,
+        Self::Clerk,
+        Self::Auditor,
+        Self::Operator,
+        Self::Admin,
+        Self::Drill,
+    ];
 
     /// The roles of all feature levels.
     pub(crate) fn every() -> impl Iterator<Item = Self> {
@@ -63,7 +71,12 @@ impl Role {
     /// # Errors
     /// No role has this name.
     pub fn named(name: &str) -> Result<Self, String> {
-        let unknown = || format!("must be one of {}", Self::every().map(Self::name).collect::<Vec<_>>().join(", "));
+        let unknown = || {
+            format!(
+                "must be one of {}",
+                Self::every().map(Self::name).collect::<Vec<_>>().join(", ")
+            )
+        };
         Self::every().find(|role| role.name() == name).ok_or_else(unknown)
     }
 }
@@ -80,7 +93,8 @@ pub enum Credential {
 }
 
 impl Credential {
-    pub const ALL: [Self; 4] = [Self::Certificate, Self::ApiKey, Self::LocalSocket, Self::SignedNotice];
+    pub const ALL: [Self; 4] =
+        [Self::Certificate, Self::ApiKey, Self::LocalSocket, Self::SignedNotice];
 
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -145,7 +159,13 @@ impl Caller {
     /// The name breaks the limits of a gateway's name, which it may have to equal.
     pub fn new(role: Role, name: &str, credential: Credential) -> Result<Self, InvalidValue> {
         Gateway::new(name)?;
-        Ok(Self { role, credential, name: ShortText::new(name)?, accounts: None, credential_id: None })
+        Ok(Self {
+            role,
+            credential,
+            name: ShortText::new(name)?,
+            accounts: None,
+            credential_id: None,
+        })
     }
 
     /// Sets the prefix of a portal's account ids. An empty one matches every account.
@@ -192,7 +212,9 @@ impl Caller {
         match (self.role, self.accounts()) {
             (Role::Portal, Some(prefix)) => account.as_str().starts_with(prefix),
             // A name has no dot, so two portals never share an account.
-            (Role::Portal, None) => account.as_str().split_once('.').is_some_and(|(portal, _)| portal == self.name()),
+            (Role::Portal, None) => {
+                account.as_str().split_once('.').is_some_and(|(portal, _)| portal == self.name())
+            }
             // A drill's calls only ever reach a drill ledger.
             (Role::Clerk | Role::Auditor | Role::Admin | Role::Drill, _) => true,
             (Role::Gateway | Role::Verifier | Role::Operator | Role::Sealer, _) => false,

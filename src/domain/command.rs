@@ -4,7 +4,10 @@
 use super::caller::{Caller, Role};
 use super::drill::DrillId;
 use super::level::FeatureLevel;
-use super::names::{AccountId, DocumentDigest, OrderId, PaymentName, Place, Quantity, Rupiah, SeriesCode, SettlementReference};
+use super::names::{
+    AccountId, DocumentDigest, OrderId, PaymentName, Place, Quantity, Rupiah, SeriesCode,
+    SettlementReference,
+};
 use super::payment::approval::ManualEntry;
 use super::payment::payout::Channel;
 use super::payment::refund_command::{RefundCommand, RefundStep};
@@ -141,7 +144,12 @@ impl RefundStep {
 impl Command {
     /// Returns the command that records a payment. Without details it needs no feature level.
     #[must_use]
-    pub fn record_payment(payment: PaymentName, order: OrderId, amount: Rupiah, details: PaymentDetails) -> Self {
+    pub fn record_payment(
+        payment: PaymentName,
+        order: OrderId,
+        amount: Rupiah,
+        details: PaymentDetails,
+    ) -> Self {
         if details == PaymentDetails::default() {
             return Self::RecordPayment { payment, order, amount };
         }
@@ -149,9 +157,15 @@ impl Command {
     }
 
     /// Returns the command that stamps a document. Without a reference it is one of the releases'.
-    pub(crate) fn stamp(source: StampSource, document: DocumentDigest, reference: Option<DocumentRef>) -> Self {
+    pub(crate) fn stamp(
+        source: StampSource,
+        document: DocumentDigest,
+        reference: Option<DocumentRef>,
+    ) -> Self {
         match (source, reference) {
-            (source, Some(reference)) => DocumentCommand::Stamp { source, document, reference }.into(),
+            (source, Some(reference)) => {
+                DocumentCommand::Stamp { source, document, reference }.into()
+            }
             (StampSource::Order(order), None) => Self::StampDocument { order, document },
             (StampSource::Account(account), None) => Self::StampFromAccount { account, document },
         }
@@ -160,10 +174,16 @@ impl Command {
     /// The inverse of [`Self::stamp`].
     pub(crate) fn as_stamp(&self) -> Option<(StampSource, DocumentDigest, Option<DocumentRef>)> {
         match self {
-            Self::StampDocument { order, document } => Some((StampSource::Order(*order), *document, None)),
-            Self::StampFromAccount { account, document } => Some((StampSource::Account(account.clone()), *document, None)),
+            Self::StampDocument { order, document } => {
+                Some((StampSource::Order(*order), *document, None))
+            }
+            Self::StampFromAccount { account, document } => {
+                Some((StampSource::Account(account.clone()), *document, None))
+            }
             Self::Document(command) => match &**command {
-                DocumentCommand::Stamp { source, document, reference } => Some((source.clone(), *document, Some(*reference))),
+                DocumentCommand::Stamp { source, document, reference } => {
+                    Some((source.clone(), *document, Some(*reference)))
+                }
                 DocumentCommand::RecordSeal(_) => None,
             },
             _ => None,
@@ -175,7 +195,9 @@ impl Command {
     pub fn in_drill(self, drill: Option<DrillId>) -> Self {
         match (self, drill) {
             (command, None) => command,
-            (Self::Attributed(attributed), _) => attributed.1.in_drill(drill).given_by(attributed.0),
+            (Self::Attributed(attributed), _) => {
+                attributed.1.in_drill(drill).given_by(attributed.0)
+            }
             (command, Some(drill)) => Self::Drill(Box::new((drill, command))),
         }
     }
@@ -212,10 +234,18 @@ impl Command {
     pub const fn level(&self) -> FeatureLevel {
         // No wildcard, so that a new command has to declare its level.
         match self {
-            Self::Recovery(_) | Self::Refund(_) | Self::Document(_) | Self::Portal(_) => FeatureLevel::TWO,
-            Self::Attributed(attributed) if matches!(attributed.0.level(), FeatureLevel::TWO) => FeatureLevel::TWO,
-            Self::RecordDetailedPayment { details, .. } if details.method.is_some() => FeatureLevel::TWO,
-            Self::Attributed(attributed) if matches!(attributed.1.level(), FeatureLevel::TWO) => FeatureLevel::TWO,
+            Self::Recovery(_) | Self::Refund(_) | Self::Document(_) | Self::Portal(_) => {
+                FeatureLevel::TWO
+            }
+            Self::Attributed(attributed) if matches!(attributed.0.level(), FeatureLevel::TWO) => {
+                FeatureLevel::TWO
+            }
+            Self::RecordDetailedPayment { details, .. } if details.method.is_some() => {
+                FeatureLevel::TWO
+            }
+            Self::Attributed(attributed) if matches!(attributed.1.level(), FeatureLevel::TWO) => {
+                FeatureLevel::TWO
+            }
             Self::Drill(drill) if matches!(drill.1.level(), FeatureLevel::TWO) => FeatureLevel::TWO,
             Self::OpenSeries(terms) if terms.floor().is_some() => FeatureLevel::ONE,
             Self::RecordRestore { .. }
@@ -242,21 +272,32 @@ impl Command {
 
     /// What a second clerk would have to approve, if a clerk gave this command.
     pub(crate) fn manual_entry(&self) -> Option<(&PaymentName, ManualEntry)> {
-        let settlement = |amount: &Rupiah, reference: &SettlementReference| ManualEntry::Settlement {
-            amount: *amount,
-            reference: reference.clone(),
+        let settlement = |amount: &Rupiah, reference: &SettlementReference| {
+            ManualEntry::Settlement { amount: *amount, reference: reference.clone() }
         };
         Some(match self {
-            Self::RecordPayment { payment, order, amount } | Self::RecordDetailedPayment { payment, order, amount, .. } => {
+            Self::RecordPayment { payment, order, amount }
+            | Self::RecordDetailedPayment { payment, order, amount, .. } => {
                 (payment, ManualEntry::Payment { order: *order, amount: *amount })
             }
-            Self::SettleRefund { payment, amount, reference } => (payment, settlement(amount, reference)),
-            Self::CorrectEntry { payment, entry, .. } => (payment, ManualEntry::Correction { entry: *entry }),
-            Self::ReversePayment { payment, reference, kind, amount } => {
-                (payment, ManualEntry::Reversal { reference: reference.clone(), kind: *kind, amount: *amount })
+            Self::SettleRefund { payment, amount, reference } => {
+                (payment, settlement(amount, reference))
             }
+            Self::CorrectEntry { payment, entry, .. } => {
+                (payment, ManualEntry::Correction { entry: *entry })
+            }
+            Self::ReversePayment { payment, reference, kind, amount } => (
+                payment,
+                ManualEntry::Reversal {
+                    reference: reference.clone(),
+                    kind: *kind,
+                    amount: *amount,
+                },
+            ),
             Self::Recovery(command) => match &**command {
-                RecoveryCommand::RecordLostPayout { payment, amount, reference } => (payment, settlement(amount, reference)),
+                RecoveryCommand::RecordLostPayout { payment, amount, reference } => {
+                    (payment, settlement(amount, reference))
+                }
                 _ => return None,
             },
             Self::Refund(command) => match &**command {
@@ -280,12 +321,15 @@ impl Command {
             Self::Drill(drill) => drill.1.is_confirmation(),
             Self::Recovery(command) => !matches!(
                 **command,
-                RecoveryCommand::RestoreSale(_) | RecoveryCommand::RestoreStamping(_) | RecoveryCommand::RestoreSeal(_)
+                RecoveryCommand::RestoreSale(_)
+                    | RecoveryCommand::RestoreStamping(_)
+                    | RecoveryCommand::RestoreSeal(_)
             ),
             // A new attempt can wait until the overload is over.
-            Self::Refund(command) => {
-                !matches!(**command, RefundCommand::Of(_, RefundStep::Start { .. } | RefundStep::Defer { .. }))
-            }
+            Self::Refund(command) => !matches!(
+                **command,
+                RefundCommand::Of(_, RefundStep::Start { .. } | RefundStep::Defer { .. })
+            ),
             Self::RecordPayment { .. }
             | Self::RecordDetailedPayment { .. }
             | Self::ReversePayment { .. }
@@ -322,35 +366,54 @@ impl Caller {
                 PortalCommand::ChangeEndpoint { .. } => role == Role::Admin,
                 PortalCommand::RecordDeliveries { .. } => false,
             },
-            (Role::Portal, Command::PlaceOrder { account, .. } | Command::StampFromAccount { account, .. }) => {
-                self.sees_account(account)
-            }
+            (
+                Role::Portal,
+                Command::PlaceOrder { account, .. } | Command::StampFromAccount { account, .. },
+            ) => self.sees_account(account),
             (Role::Portal | Role::Sealer, Command::Document(command)) => match &**command {
-                DocumentCommand::Stamp { source: StampSource::Account(account), .. } => self.sees_account(account),
-                DocumentCommand::Stamp { source: StampSource::Order(_), .. } => self.role == Role::Portal,
+                DocumentCommand::Stamp { source: StampSource::Account(account), .. } => {
+                    self.sees_account(account)
+                }
+                DocumentCommand::Stamp { source: StampSource::Order(_), .. } => {
+                    self.role == Role::Portal
+                }
                 DocumentCommand::RecordSeal(_) => self.role == Role::Sealer,
             },
-            (Role::Portal | Role::Clerk | Role::Operator, Command::Recovery(command)) => match &**command {
-                RecoveryCommand::RestoreSale(sale) if self.role == Role::Portal => {
-                    sale.account.as_ref().is_none_or(|account| self.sees_account(account))
+            (Role::Portal | Role::Clerk | Role::Operator, Command::Recovery(command)) => {
+                match &**command {
+                    RecoveryCommand::RestoreSale(sale) if self.role == Role::Portal => {
+                        sale.account.as_ref().is_none_or(|account| self.sees_account(account))
+                    }
+                    RecoveryCommand::RestoreSale(_)
+                    | RecoveryCommand::RestoreStamping(_)
+                    | RecoveryCommand::RestoreSeal(_) => self.role != Role::Operator,
+                    RecoveryCommand::Finish | RecoveryCommand::RecordLostPayout { .. } => {
+                        self.role == Role::Clerk
+                    }
+                    RecoveryCommand::Resume | RecoveryCommand::SetLeases(_) => {
+                        self.role == Role::Operator
+                    }
+                    RecoveryCommand::Begin(_) | RecoveryCommand::ReapplyPayment { .. } => false,
                 }
-                RecoveryCommand::RestoreSale(_) | RecoveryCommand::RestoreStamping(_) | RecoveryCommand::RestoreSeal(_) => {
-                    self.role != Role::Operator
-                }
-                RecoveryCommand::Finish | RecoveryCommand::RecordLostPayout { .. } => self.role == Role::Clerk,
-                RecoveryCommand::Resume | RecoveryCommand::SetLeases(_) => self.role == Role::Operator,
-                RecoveryCommand::Begin(_) | RecoveryCommand::ReapplyPayment { .. } => false,
-            },
+            }
             (
                 Role::Gateway,
                 Command::RecordPayment { payment, .. }
                 | Command::RecordDetailedPayment { payment, .. }
                 | Command::ReversePayment { payment, .. },
             ) => payment.gateway.as_str() == self.name(),
-            (Role::Portal, Command::CancelOrder { .. } | Command::VoidOrder { .. } | Command::StampDocument { .. })
+            (
+                Role::Portal,
+                Command::CancelOrder { .. }
+                | Command::VoidOrder { .. }
+                | Command::StampDocument { .. },
+            )
             | (Role::Clerk, Command::CancelOrder { .. } | Command::VoidOrder { .. })
             | (Role::Clerk, Command::RecordPayment { .. } | Command::SettleRefund { .. })
-            | (Role::Clerk, Command::RecordDetailedPayment { .. } | Command::ReversePayment { .. })
+            | (
+                Role::Clerk,
+                Command::RecordDetailedPayment { .. } | Command::ReversePayment { .. },
+            )
             | (Role::Clerk, Command::CorrectEntry { .. } | Command::VoidForSellerFault { .. })
             | (Role::Operator, Command::OpenSeries(_))
             | (Role::Drill, Command::Drill(_))

@@ -40,8 +40,8 @@ impl fmt::Display for FeatureLevel {
 /// A feature was requested before the cluster reached its level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "this needs feature level {needed}, but the cluster is at level {in_force}: upgrade every node, then run `stampede upgrade \
-     finalize`"
+    "this needs feature level {needed}, but the cluster is at level {in_force}: upgrade every \
+     node, then run `stampede upgrade finalize`"
 )]
 pub struct LevelTooLow {
     pub needed: FeatureLevel,

@@ -92,15 +92,15 @@ pub use drill::DrillId;
 pub use ledger::{LedgerView, MemoryLedger, Overlay};
 pub use level::{FeatureLevel, LevelTooLow};
 pub use names::{
-    AccountId, DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Percent, Place, Quantity, Rupiah,
-    SeriesCode, SettlementReference, StampNumber,
+    AccountId, DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Percent,
+    Place, Quantity, Rupiah, SeriesCode, SettlementReference, StampNumber,
 };
 pub use order::{Issue, Order, OrderState, Revoked};
 #[doc(inline)]
 pub use payment::refund;
 pub use payment::{
-    Correction, CorrectionReason, Payment, PaymentDetails, PaymentOutcome, Reversal, ReversalKind, ReversedAmount,
-    ReversedPayment, Undone,
+    Correction, CorrectionReason, Payment, PaymentDetails, PaymentOutcome, Reversal, ReversalKind,
+    ReversedAmount, ReversedPayment, Undone,
 };
 pub use policy::{Policy, PolicyTerms};
 pub use refund::{Refund, RefundReason, Settlement};

@@ -187,11 +187,18 @@ impl SeriesCode {
     /// # Errors
     /// Names the limit that `text` breaks.
     pub fn new(text: &str) -> Result<Self, InvalidValue> {
-        let is_crockford = |b: u8| b.is_ascii_digit() || (b.is_ascii_uppercase() && !matches!(b, b'I' | b'L' | b'O' | b'U'));
+        let is_crockford = |b: u8| {
+            b.is_ascii_digit()
+                || (b.is_ascii_uppercase() && !matches!(b, b'I' | b'L' | b'O' | b'U'))
+        };
         if !text.bytes().all(is_crockford) {
             return Err(InvalidValue::Characters { allowed: "0-9 A-Z without I L O U" });
         }
-        let bytes = text.as_bytes().try_into().map_err(|_| InvalidValue::Length { min: 3, max: 3, got: text.len() })?;
+        let bytes = text.as_bytes().try_into().map_err(|_| InvalidValue::Length {
+            min: 3,
+            max: 3,
+            got: text.len(),
+        })?;
         Ok(Self(bytes))
     }
 

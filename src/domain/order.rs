@@ -1,6 +1,8 @@
 //! Orders and their states.
 
-use super::names::{AccountId, LedgerTime, OrderId, PaymentName, Place, Quantity, Rupiah, SeriesCode, StampNumber};
+use super::names::{
+    AccountId, LedgerTime, OrderId, PaymentName, Place, Quantity, Rupiah, SeriesCode, StampNumber,
+};
 use super::portal::{PortalName, QuotaHolder};
 use super::series::SerialRange;
 
@@ -82,7 +84,9 @@ impl Order {
 
     /// The quotas that it counts against while it awaits its payment.
     pub(crate) fn quota_holders(&self) -> impl Iterator<Item = QuotaHolder> {
-        self.portal.into_iter().flat_map(|portal| [QuotaHolder::Portal(portal), QuotaHolder::Account(self.account.clone())])
+        self.portal.into_iter().flat_map(|portal| {
+            [QuotaHolder::Portal(portal), QuotaHolder::Account(self.account.clone())]
+        })
     }
 
     /// What was issued, also if it was voided since.
@@ -90,14 +94,20 @@ impl Order {
     pub const fn issue(&self) -> Option<&Issue> {
         match &self.state {
             OrderState::Issued { issue, .. } | OrderState::Voided { issue, .. } => Some(issue),
-            OrderState::AwaitingPayment | OrderState::Cancelled { .. } | OrderState::Expired { .. } => None,
+            OrderState::AwaitingPayment
+            | OrderState::Cancelled { .. }
+            | OrderState::Expired { .. } => None,
         }
     }
 
     /// Its stamps, once issued: they stay its own, also when they are void.
     #[must_use]
     pub fn serials(&self) -> Option<SerialRange> {
-        self.issue().map(|issue| SerialRange { series: self.series, first: issue.first, quantity: self.quantity })
+        self.issue().map(|issue| SerialRange {
+            series: self.series,
+            first: issue.first,
+            quantity: self.quantity,
+        })
     }
 
     /// Whether the serial is in its own range.

@@ -16,7 +16,8 @@ use std::sync::Arc;
 use super::command::Command;
 use super::decision::Outcome;
 use super::names::{
-    AccountId, DocumentDigest, LedgerTime, OrderId, PaymentName, Rupiah, SeriesCode, SettlementReference, StampNumber,
+    AccountId, DocumentDigest, LedgerTime, OrderId, PaymentName, Rupiah, SeriesCode,
+    SettlementReference, StampNumber,
 };
 use super::order::{Issue, Order};
 use super::payment::{Correction, PaymentDetails, PaymentOutcome};
@@ -87,8 +88,9 @@ impl Recovery {
     /// the order's.
     #[must_use]
     pub fn is_unconfirmed(&self, order: &Order, series: &Series) -> bool {
-        let is_from_before =
-            |issue: &Issue| issue.place.log_index < self.began_at_index || series.is_skipped(issue.first.get());
+        let is_from_before = |issue: &Issue| {
+            issue.place.log_index < self.began_at_index || series.is_skipped(issue.first.get())
+        };
         self.has_begun() && order.issue().is_some_and(is_from_before)
     }
 
@@ -96,7 +98,9 @@ impl Recovery {
     /// count.
     #[must_use]
     pub fn void_window_start(&self, issued_at: LedgerTime) -> LedgerTime {
-        LedgerTime(issued_at.0 + self.void_delay_ms.min(self.finished_at.0.saturating_sub(issued_at.0)))
+        LedgerTime(
+            issued_at.0 + self.void_delay_ms.min(self.finished_at.0.saturating_sub(issued_at.0)),
+        )
     }
 
     /// Whether the series may issue `stamps` more.

@@ -40,22 +40,36 @@ impl Discarded {
                 self.keys.push(terms.key_check());
                 (terms.code(), terms.floor().unwrap_or(terms.first_number().get()))
             }
-            (Command::SkipSerials { series, .. }, Outcome::SerialsSkipped(gap)) => (*series, gap.end),
+            (Command::SkipSerials { series, .. }, Outcome::SerialsSkipped(gap)) => {
+                (*series, gap.end)
+            }
             (_, Outcome::PaymentRecorded(PaymentOutcome::Applied(range))) => {
                 (range.series, range.first.get() + u64::from(range.quantity.get()))
             }
             // A stamping may have taken a replacement serial.
-            (_, Outcome::DocumentStamped { series, number } | Outcome::StampedFromAccount { series, number, .. }) => {
-                (*series, number.get() + 1)
-            }
-            (Command::Recovery(command), Outcome::Recovery(outcome)) => match (&**command, &**outcome) {
-                (_, RecoveryOutcome::Sold(SaleEffects { recorded: Some((.., PaymentOutcome::Applied(range))), .. })) => {
-                    (range.series, range.first.get() + u64::from(range.quantity.get()))
+            (
+                _,
+                Outcome::DocumentStamped { series, number }
+                | Outcome::StampedFromAccount { series, number, .. },
+            ) => (*series, number.get() + 1),
+            (Command::Recovery(command), Outcome::Recovery(outcome)) => {
+                match (&**command, &**outcome) {
+                    (
+                        _,
+                        RecoveryOutcome::Sold(SaleEffects {
+                            recorded: Some((.., PaymentOutcome::Applied(range))),
+                            ..
+                        }),
+                    ) => (range.series, range.first.get() + u64::from(range.quantity.get())),
+                    (RecoveryCommand::RestoreStamping(stamping), _) => {
+                        (stamping.series, stamping.number.get() + 1)
+                    }
+                    _ => return,
                 }
-                (RecoveryCommand::RestoreStamping(stamping), _) => (stamping.series, stamping.number.get() + 1),
-                _ => return,
-            },
-            (Command::RotateSerialKey { to, .. }, Outcome::SerialKeyRotated) => return self.keys.push(*to),
+            }
+            (Command::RotateSerialKey { to, .. }, Outcome::SerialKeyRotated) => {
+                return self.keys.push(*to);
+            }
             _ => return,
         };
         let highest = self.next_numbers.entry(series).or_default();
@@ -111,7 +125,10 @@ pub struct SeriesGap {
 pub enum FloorError {
     #[error("there is a floor for series {0}, but no surviving record knows that series")]
     SeriesUnknown(SeriesCode),
-    #[error("the floor {floor} of series {series} is too low: the surviving records show that numbers below {lowest} are used")]
+    #[error(
+        "the floor {floor} of series {series} is too low: the surviving records show that numbers \
+         below {lowest} are used"
+    )]
     TooLow { series: SeriesCode, floor: u64, lowest: u64 },
     #[error("the floor {floor} of series {series} is beyond its end, {end}")]
     BeyondEnd { series: SeriesCode, floor: u64, end: u64 },
@@ -121,7 +138,11 @@ pub enum FloorError {
 ///
 /// # Errors
 /// One of `floors` cannot be right.
-pub fn gaps(kept: &[Series], discarded: &Discarded, floors: &BTreeMap<SeriesCode, u64>) -> Result<Vec<SeriesGap>, FloorError> {
+pub fn gaps(
+    kept: &[Series],
+    discarded: &Discarded,
+    floors: &BTreeMap<SeriesCode, u64>,
+) -> Result<Vec<SeriesGap>, FloorError> {
     let choose_floor = |series: SeriesCode, next: u64, end: u64| {
         let lowest = discarded.lowest_floor(series, next);
         match floors.get(&series).copied() {
@@ -135,17 +156,27 @@ pub fn gaps(kept: &[Series], discarded: &Discarded, floors: &BTreeMap<SeriesCode
     let mut add = |series, first, end, command: &dyn Fn(u64) -> Command| {
         let floor = choose_floor(series, first, end)?;
         let gap = SerialGap { first, end: floor };
-        gaps.insert(series, SeriesGap { series, gap, is_sealed: floor == end, command: command(floor) });
+        gaps.insert(
+            series,
+            SeriesGap { series, gap, is_sealed: floor == end, command: command(floor) },
+        );
         Ok(())
     };
     for series in kept {
-        add(series.code, series.next_number(), series.end_number(), &|floor| Command::SkipSerials {
-            series: series.code,
-            floor,
+        add(series.code, series.next_number(), series.end_number(), &|floor| {
+            Command::SkipSerials { series: series.code, floor }
         })?;
     }
-    for terms in discarded.opened.values().filter(|terms| kept.iter().all(|series| series.code != terms.code())) {
-        let open = |floor| Command::OpenSeries(terms.clone().with_floor(Some(floor)).expect("the floor is within the series"));
+    for terms in discarded
+        .opened
+        .values()
+        .filter(|terms| kept.iter().all(|series| series.code != terms.code()))
+    {
+        let open = |floor| {
+            Command::OpenSeries(
+                terms.clone().with_floor(Some(floor)).expect("the floor is within the series"),
+            )
+        };
         add(terms.code(), terms.first_number().get(), terms.end_number(), &open)?;
     }
     match floors.keys().find(|series| !gaps.contains_key(series)) {
@@ -161,8 +192,10 @@ pub fn commands(kept_keys: &[KeyCheck], discarded: &Discarded, gaps: &[SeriesGap
     let keys = discarded.keys_after(kept_keys);
     // The current key of the kept ledger, or the key of the first series if it has none.
     let keys = &keys[kept_keys.len().saturating_sub(1)..];
-    let rotations = keys.windows(2).map(|pair| Command::RotateSerialKey { from: pair[0], to: pair[1] });
-    let mut commands: Vec<_> = rotations.chain(gaps.iter().map(|gap| gap.command.clone())).collect();
+    let rotations =
+        keys.windows(2).map(|pair| Command::RotateSerialKey { from: pair[0], to: pair[1] });
+    let mut commands: Vec<_> =
+        rotations.chain(gaps.iter().map(|gap| gap.command.clone())).collect();
     let position = |key| keys.iter().position(|known| *known == key).unwrap_or_default();
     // The sort is stable, so a rotation stays ahead of the series of its key.
     commands.sort_by_key(|command| match command {
@@ -178,7 +211,8 @@ pub fn commands(kept_keys: &[KeyCheck], discarded: &Discarded, gaps: &[SeriesGap
 #[must_use]
 pub fn is_in_gap(totals: &Totals, series: Option<&Series>, number: StampNumber) -> bool {
     let number = number.get();
-    let is_known = series.is_some_and(|series| (series.first_number.get()..series.end_number()).contains(&number));
+    let is_known = series
+        .is_some_and(|series| (series.first_number.get()..series.end_number()).contains(&number));
     let is_skipped = series.is_some_and(|series| series.is_skipped(number));
     is_skipped || (totals.is_restored() && !is_known)
 }

@@ -60,7 +60,10 @@ impl SerialKey {
 
     /// The tag of a recovery receipt. Its input is longer than that of any stamp's tag.
     pub(crate) fn receipt_tag(&self, content: &[u8]) -> [u8; RECEIPT_TAG_BYTES] {
-        let hash = blake3::Hasher::new_keyed(&self.0).update(b"recovery receipt v1").update(content).finalize();
+        let hash = blake3::Hasher::new_keyed(&self.0)
+            .update(b"recovery receipt v1")
+            .update(content)
+            .finalize();
         *hash.as_bytes().first_chunk().expect("a hash is longer than a tag")
     }
 
@@ -123,7 +126,8 @@ pub fn encode(key: &SerialKey, series: SeriesCode, number: StampNumber) -> Seria
     code[..SERIES_CHARS].copy_from_slice(series.as_bytes());
     code[SERIES_CHARS..][..NUMBER_CHARS].copy_from_slice(&base32(number.get()));
     code[SERIES_CHARS + NUMBER_CHARS..][..TAG_CHARS].copy_from_slice(&key.tag(series, number));
-    code[CHECK_AT] = check_character(&code[..CHECK_AT]).expect("the alphabet of codes is within 0-9 A-Z");
+    code[CHECK_AT] =
+        check_character(&code[..CHECK_AT]).expect("the alphabet of codes is within 0-9 A-Z");
     SerialCode(code)
 }
 
@@ -140,12 +144,18 @@ pub fn normalize(typed: &str) -> Result<SerialCode, Forged> {
         let byte = characters.next().and_then(|character| u8::try_from(character).ok());
         *place = byte.filter(|byte| CROCKFORD.contains(byte)).ok_or(Forged::Malformed)?;
     }
-    let (Some(last @ ('0'..='9' | 'A'..='Z')), None) = (characters.next(), characters.next()) else {
+    let (Some(last @ ('0'..='9' | 'A'..='Z')), None) = (characters.next(), characters.next())
+    else {
         return Err(Forged::Malformed);
     };
     // The check character is base 36, so it may really be O, I or L. The others determine which.
-    code[CHECK_AT] = check_character(&code[..CHECK_AT]).expect("the alphabet of codes is within 0-9 A-Z");
-    if as_digit(char::from(code[CHECK_AT])) == last { Ok(SerialCode(code)) } else { Err(Forged::Mistyped) }
+    code[CHECK_AT] =
+        check_character(&code[..CHECK_AT]).expect("the alphabet of codes is within 0-9 A-Z");
+    if as_digit(char::from(code[CHECK_AT])) == last {
+        Ok(SerialCode(code))
+    } else {
+        Err(Forged::Mistyped)
+    }
 }
 
 /// Returns the clean spelling of a typed series code, by the rules of [`normalize`]. The result may
@@ -157,14 +167,22 @@ pub fn normalize_series(typed: &str) -> String {
 
 /// The characters of typed text in upper case, without separators.
 fn significant(typed: &str) -> impl DoubleEndedIterator<Item = char> {
-    typed.chars().filter(|character| !is_separator(*character)).map(|character| character.to_ascii_uppercase())
+    typed
+        .chars()
+        .filter(|character| !is_separator(*character))
+        .map(|character| character.to_ascii_uppercase())
 }
 
 /// White space, dashes, and the invisible marks that come with text copied from a PDF or a chat.
 fn is_separator(character: char) -> bool {
-    let is_dash = matches!(character, '-' | '\u{2010}'..='\u{2015}' | '\u{2212}' | '\u{fe58}' | '\u{fe63}' | '\u{ff0d}');
-    let is_invisible =
-        matches!(character, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}' | '\u{202c}' | '\u{2060}' | '\u{feff}');
+    let is_dash = matches!(
+        character,
+        '-' | '\u{2010}'..='\u{2015}' | '\u{2212}' | '\u{fe58}' | '\u{fe63}' | '\u{ff0d}'
+    );
+    let is_invisible = matches!(
+        character,
+        '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{202a}' | '\u{202c}' | '\u{2060}' | '\u{feff}'
+    );
     character.is_whitespace() || is_dash || is_invisible
 }
 
@@ -194,7 +212,10 @@ pub fn verify(key: &SerialKey, text: &str) -> Result<(SeriesCode, StampNumber), 
     let series = SeriesCode::new(&text[..SERIES_CHARS]).map_err(|_| Forged::Malformed)?;
     let number = from_base32(&code[SERIES_CHARS..][..NUMBER_CHARS]).ok_or(Forged::Malformed)?;
     let number = StampNumber::new(number).map_err(|_| Forged::Malformed)?;
-    if !same_in_constant_time(&key.tag(series, number), &code[SERIES_CHARS + NUMBER_CHARS..CHECK_AT]) {
+    if !same_in_constant_time(
+        &key.tag(series, number),
+        &code[SERIES_CHARS + NUMBER_CHARS..CHECK_AT],
+    ) {
         return Err(Forged::NotOurs);
     }
     Ok((series, number))
@@ -215,7 +236,10 @@ fn base32(value: u64) -> [u8; 9] {
 
 fn from_base32(digits: &[u8]) -> Option<u64> {
     digits.iter().try_fold(0, |value, digit| {
-        let worth = CROCKFORD.iter().zip(0u64..).find_map(|(known, worth)| (known == digit).then_some(worth))?;
+        let worth = CROCKFORD
+            .iter()
+            .zip(0u64..)
+            .find_map(|(known, worth)| (known == digit).then_some(worth))?;
         Some(value << 5 | worth)
     })
 }

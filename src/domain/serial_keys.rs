@@ -30,7 +30,8 @@ pub fn of_ledger<V: LedgerView>(view: &V) -> Result<Vec<KeyCheck>, V::Error> {
 #[must_use]
 pub fn of_records(totals: &Totals, any_series: Option<&Series>) -> Vec<KeyCheck> {
     let rotations = &totals.key_rotations;
-    let original = rotations.first().map(|first| first.from).or(any_series.map(|series| series.key_check));
+    let original =
+        rotations.first().map(|first| first.from).or(any_series.map(|series| series.key_check));
     original.into_iter().chain(rotations.iter().map(|rotation| rotation.to)).collect()
 }
 

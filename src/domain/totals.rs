@@ -88,7 +88,15 @@ impl PaymentCounts {
     /// The number of payments that issued nothing.
     #[must_use]
     pub const fn refund_due(&self) -> u64 {
-        let Self { applied: _, order_unknown, order_cancelled, order_voided, already_paid, wrong_amount, no_stock } = *self;
+        let Self {
+            applied: _,
+            order_unknown,
+            order_cancelled,
+            order_voided,
+            already_paid,
+            wrong_amount,
+            no_stock,
+        } = *self;
         order_unknown + order_cancelled + order_voided + already_paid + wrong_amount + no_stock
     }
 }
@@ -115,7 +123,11 @@ impl Totals {
     /// Orders in any state.
     #[must_use]
     pub const fn orders(&self) -> u64 {
-        self.orders_awaiting_payment + self.orders_issued + self.orders_cancelled + self.orders_expired + self.orders_voided
+        self.orders_awaiting_payment
+            + self.orders_issued
+            + self.orders_cancelled
+            + self.orders_expired
+            + self.orders_voided
     }
 
     /// Applied payments that issued no order. A payment and its stamps are one step, so this is 0
@@ -147,8 +159,12 @@ impl Totals {
                 self.serials_issued += u64::from(after.quantity.get());
                 self.issued_ever = self.issued_ever.plus(after.amount);
             }
-            OrderState::Voided { .. } => self.count_void_stamps(after, after.quantity.get() - after.revoked_stamps()),
-            OrderState::AwaitingPayment | OrderState::Cancelled { .. } | OrderState::Expired { .. } => {}
+            OrderState::Voided { .. } => {
+                self.count_void_stamps(after, after.quantity.get() - after.revoked_stamps())
+            }
+            OrderState::AwaitingPayment
+            | OrderState::Cancelled { .. }
+            | OrderState::Expired { .. } => {}
         }
     }
 
@@ -191,9 +207,11 @@ impl Totals {
     /// Counts a refund that is new, or of which more is owed or less is paid.
     pub(super) fn count_revised_refund(&mut self, before: Option<&Refund>, after: &Refund) {
         let paid = |refund: &Refund| refund.total().minus(refund.owed());
-        self.due_ever = self.due_ever.minus(before.map_or(Rupiah::ZERO, Refund::total)).plus(after.total());
+        self.due_ever =
+            self.due_ever.minus(before.map_or(Rupiah::ZERO, Refund::total)).plus(after.total());
         self.refunded = self.refunded.minus(before.map_or(Rupiah::ZERO, paid)).plus(paid(after));
-        let is_reopened = before.is_some_and(|before| before.settled.is_some()) && after.settled.is_none();
+        let is_reopened =
+            before.is_some_and(|before| before.settled.is_some()) && after.settled.is_none();
         self.refunds += u64::from(before.is_none() || is_reopened);
         self.payouts.reopened += u64::from(is_reopened);
     }

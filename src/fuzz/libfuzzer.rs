@@ -14,8 +14,16 @@ const INPUT_BYTES_MAX: usize = 16 * 1024;
 /// The longest word that libFuzzer accepts in a dictionary.
 const WORD_BYTES_MAX: usize = 64;
 /// Numbers at the limits of their types and JSON escapes, which mutations rarely produce.
-const RARE_WORDS: [&str; 8] =
-    ["4294967295", "9223372036854775807", "18446744073709551615", "1e308", "-1", "0.5", r"\\n", r"\\u001b"];
+const RARE_WORDS: [&str; 8] = [
+    "4294967295",
+    "9223372036854775807",
+    "18446744073709551615",
+    "1e308",
+    "-1",
+    "0.5",
+    r"\\n",
+    r"\\u001b",
+];
 
 static PROPERTY: OnceLock<fn(&[u8])> = OnceLock::new();
 static INPUTS: AtomicU64 = AtomicU64::new(0);
@@ -24,7 +32,11 @@ type Callback = unsafe extern "C" fn(*const u8, usize) -> c_int;
 
 unsafe extern "C" {
     fn LLVMFuzzerTestOneInput(data: *const u8, size: usize) -> c_int;
-    fn LLVMFuzzerRunDriver(argc: *mut c_int, argv: *mut *mut *mut c_char, callback: Callback) -> c_int;
+    fn LLVMFuzzerRunDriver(
+        argc: *mut c_int,
+        argv: *mut *mut *mut c_char,
+        callback: Callback,
+    ) -> c_int;
 }
 
 libfuzzer_sys::fuzz_target!(init: report_panics(), |input: &[u8]| {
@@ -46,21 +58,27 @@ fn watch_for_hangs() {
     loop {
         let before = INPUTS.load(Ordering::Relaxed);
         thread::sleep(INPUT_TIMEOUT);
-        assert!(INPUTS.load(Ordering::Relaxed) > before, "an input took more than {INPUT_TIMEOUT:?}");
+        assert!(
+            INPUTS.load(Ordering::Relaxed) > before,
+            "an input took more than {INPUT_TIMEOUT:?}"
+        );
     }
 }
 
 /// Returns a dictionary of the words in the seeds that are text.
 fn dictionary(seeds: &[Vec<u8>]) -> String {
     let texts = seeds.iter().filter_map(|seed| str::from_utf8(seed).ok());
-    let words = texts.flat_map(|text| text.split(|c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c)));
-    let words: BTreeSet<&str> = words.filter(|word| (2..=WORD_BYTES_MAX).contains(&word.len())).chain(RARE_WORDS).collect();
+    let words = texts
+        .flat_map(|text| text.split(|c: char| !c.is_ascii_alphanumeric() && !"._-".contains(c)));
+    let words: BTreeSet<&str> =
+        words.filter(|word| (2..=WORD_BYTES_MAX).contains(&word.len())).chain(RARE_WORDS).collect();
     words.iter().map(|word| format!("\"{word}\"\n")).collect()
 }
 
 /// Fuzzes for `FUZZ_SECONDS`, with the corpus and the findings in `FUZZ_DIR`, and ends the process.
 pub(super) fn run(seeds: &[Vec<u8>], property: fn(&[u8])) {
-    let [folder, seconds] = ["FUZZ_DIR", "FUZZ_SECONDS"].map(|name| env::var(name).expect("`make fuzz` sets it"));
+    let [folder, seconds] =
+        ["FUZZ_DIR", "FUZZ_SECONDS"].map(|name| env::var(name).expect("`make fuzz` sets it"));
     PROPERTY.set(property).expect("a process runs one target");
     fs::create_dir_all(format!("{folder}/corpus")).unwrap();
     for (number, seed) in seeds.iter().enumerate() {
@@ -81,6 +99,8 @@ pub(super) fn run(seeds: &[Vec<u8>], property: fn(&[u8])) {
     let mut count = c_int::try_from(arguments.len()).unwrap();
     let mut pointers = arguments.map(|argument| CString::new(argument).unwrap().into_raw());
     // SAFETY: `pointers` holds `count` C strings that are never freed, and outlives the call.
-    let code = unsafe { LLVMFuzzerRunDriver(&mut count, &mut pointers.as_mut_ptr(), LLVMFuzzerTestOneInput) };
+    let code = unsafe {
+        LLVMFuzzerRunDriver(&mut count, &mut pointers.as_mut_ptr(), LLVMFuzzerTestOneInput)
+    };
     assert_eq!(code, 0);
 }

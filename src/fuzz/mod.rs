@@ -23,5 +23,8 @@ pub(crate) fn run(seeds: &[Vec<u8>], property: fn(&[u8])) {
 /// Asserts that a message is safe to print: it has no control character and none of `private`.
 #[track_caller]
 pub(crate) fn assert_discreet(message: &str, private: &[&str]) {
-    assert!(!message.contains(char::is_control) && !private.iter().any(|text| message.contains(text)), "{message:?}");
+    assert!(
+        !message.contains(char::is_control) && !private.iter().any(|text| message.contains(text)),
+        "{message:?}"
+    );
 }

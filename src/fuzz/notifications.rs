@@ -8,7 +8,9 @@ use crate::domain::serial_code::SerialKey;
 use crate::input::gateway::SnapService;
 use crate::limits::WEBHOOK_BODY_BYTES_MAX;
 use crate::transport::gateways::midtrans::snap;
-use crate::transport::gateways::{ForeignIds, Notification, Rejected, ReportedStatus, Secret, SnapKey, midtrans, xendit};
+use crate::transport::gateways::{
+    ForeignIds, Notification, Rejected, ReportedStatus, Secret, SnapKey, midtrans, xendit,
+};
 
 const SECRET: &str = "secret-of-the-merchant";
 const CUSTOMER: &str = "siti@example.com";
@@ -46,7 +48,8 @@ fn from_xendit(token: &str, body: &[u8]) -> Read {
 }
 
 fn signed(mut body: Value, key: &str) -> Value {
-    let fields = ["order_id", "status_code", "gross_amount"].map(|name| body[name].as_str().unwrap_or_default());
+    let fields = ["order_id", "status_code", "gross_amount"]
+        .map(|name| body[name].as_str().unwrap_or_default());
     body["signature_key"] = json!(hex::encode(Sha512::digest(fields.concat() + key)));
     body
 }
@@ -55,7 +58,8 @@ fn signed(mut body: Value, key: &str) -> Value {
 fn check_authentic(body: &Value, read: impl Fn(&[u8]) -> Read) -> Option<Notification> {
     let mut personal = body.clone();
     personal["customer_details"] = json!({"email": CUSTOMER});
-    let [plain, personal] = [body.to_string(), format!("{personal:#}")].map(|body| read(body.as_bytes()));
+    let [plain, personal] =
+        [body.to_string(), format!("{personal:#}")].map(|body| read(body.as_bytes()));
     assert!(!matches!(plain, Err(Rejected::Forged(_))));
     super::assert_discreet(&format!("{plain:?} {personal:?}"), &[SECRET, CUSTOMER]);
     assert_eq!(format!("{:?}", plain.as_ref().ok()), format!("{:?}", personal.ok()));
@@ -65,12 +69,17 @@ fn check_authentic(body: &Value, read: impl Fn(&[u8]) -> Read) -> Option<Notific
 fn check(input: &[u8]) {
     assert!(matches!(from_midtrans(input), Err(Rejected::Forged(_) | Rejected::Malformed(_))));
     assert!(matches!(from_xendit("guess", input), Err(Rejected::Forged(_))));
-    assert!(!matches!(from_xendit(SECRET, input), Err(Rejected::Forged(_) | Rejected::Malformed(_))), "money may have arrived");
+    assert!(
+        !matches!(from_xendit(SECRET, input), Err(Rejected::Forged(_) | Rejected::Malformed(_))),
+        "money may have arrived"
+    );
     let Some(body) = serde_json::from_slice(input).ok().filter(Value::is_object) else { return };
     check_authentic(&body, |body| from_xendit(SECRET, body));
     assert!(from_midtrans(signed(body.clone(), "guess").to_string().as_bytes()).is_err());
     let notification = check_authentic(&signed(body.clone(), SECRET), from_midtrans);
-    if notification.is_some_and(|notification| matches!(notification.told, ReportedStatus::Paid { .. })) {
+    if notification
+        .is_some_and(|notification| matches!(notification.told, ReportedStatus::Paid { .. }))
+    {
         assert_eq!(body["status_code"], "200", "only a signed field can say that a charge is paid");
     }
 }
@@ -122,10 +131,14 @@ fn fuzz_notifications() {
 
 fn check_snap(input: &[u8]) {
     let headers = [("x-signature", SNAP_SIGNATURE), ("x-timestamp", "2026-12-27T19:04:11+07:00")];
-    let headers =
-        HeaderMap::from_iter(headers.map(|(name, value)| (HeaderName::from_static(name), HeaderValue::from_static(value))));
+    let headers = HeaderMap::from_iter(
+        headers
+            .map(|(name, value)| (HeaderName::from_static(name), HeaderValue::from_static(value))),
+    );
     let keys = SnapKey::from_pem(SNAP_KEY).unwrap();
-    assert!(snap::authenticate("/v1.0/debit/notify", &headers, SNAP_BODY.as_bytes(), &keys).is_ok());
+    assert!(
+        snap::authenticate("/v1.0/debit/notify", &headers, SNAP_BODY.as_bytes(), &keys).is_ok()
+    );
     match snap::authenticate("/v1.0/debit/notify", &headers, input, &keys) {
         Ok(signed) => assert_eq!(signed, SNAP_BODY.as_bytes()),
         Err(rejected) => assert!(matches!(rejected, Rejected::Forged(_))),
@@ -135,11 +148,21 @@ fn check_snap(input: &[u8]) {
     }
     for (_, service) in SnapService::PATHS {
         let read = |body: &[u8]| snap::read(service, body, &foreign());
-        assert!(!matches!(read(input), Err(Rejected::Forged(_) | Rejected::Malformed(_))), "money may have arrived");
-        let Some(body) = serde_json::from_slice(input).ok().filter(Value::is_object) else { continue };
-        if check_authentic(&body, read).is_some_and(|notification| matches!(notification.told, ReportedStatus::Paid(_))) {
-            let statuses =
-                [&body["latestTransactionStatus"], &body["paymentFlagStatus"], &body["additionalInfo"]["paymentFlagStatus"]];
+        assert!(
+            !matches!(read(input), Err(Rejected::Forged(_) | Rejected::Malformed(_))),
+            "money may have arrived"
+        );
+        let Some(body) = serde_json::from_slice(input).ok().filter(Value::is_object) else {
+            continue;
+        };
+        if check_authentic(&body, read)
+            .is_some_and(|notification| matches!(notification.told, ReportedStatus::Paid(_)))
+        {
+            let statuses = [
+                &body["latestTransactionStatus"],
+                &body["paymentFlagStatus"],
+                &body["additionalInfo"]["paymentFlagStatus"],
+            ];
             assert!(statuses.iter().any(|status| *status == "00"));
         }
     }
@@ -149,7 +172,8 @@ fn check_snap(input: &[u8]) {
 fn fuzz_snap_notifications() {
     let amount = json!({"value": "20000.00", "currency": "IDR"});
     let charge = |status: &str| {
-        let refund = json!({"partnerRefundNo": "k-1", "refundStatus": "00", "refundAmount": amount});
+        let refund =
+            json!({"partnerRefundNo": "k-1", "refundStatus": "00", "refundAmount": amount});
         json!({
             "originalPartnerReferenceNo": ORDER, "originalReferenceNo": "T1", "latestTransactionStatus": status,
             "amount": amount, "additionalInfo": {"refundHistory": [refund], "totalRefundAmount": amount},
@@ -158,14 +182,25 @@ fn fuzz_snap_notifications() {
     let account = json!({"trxId": ORDER, "paidAmount": amount, "additionalInfo": {"paymentFlagStatus": "00"}});
     let bodies = [charge("00"), charge("04"), charge("05"), account].map(|body| body.to_string());
     let others = [SNAP_BODY.replace(':', " : "), SNAP_BODY.replace(' ', ""), SNAP_KEY.to_owned()];
-    super::run(&bodies.into_iter().chain(others).map(String::into_bytes).collect::<Vec<_>>(), check_snap);
+    super::run(
+        &bodies.into_iter().chain(others).map(String::into_bytes).collect::<Vec<_>>(),
+        check_snap,
+    );
 }
 
 /// The webhook port refuses a longer body.
 #[test]
 fn deepest_notification_is_refused() {
-    let nested = "[".repeat(WEBHOOK_BODY_BYTES_MAX / 2 - 200) + &"]".repeat(WEBHOOK_BODY_BYTES_MAX / 2 - 200);
-    let body = signed(json!({"order_id": ORDER, "transaction_id": "NESTED", "amount": "NESTED"}), SECRET).to_string();
-    assert!(from_midtrans(body.replace(r#""amount":"NESTED","#, "").replace(r#""NESTED""#, &nested).as_bytes()).is_err());
+    let nested = "[".repeat(WEBHOOK_BODY_BYTES_MAX / 2 - 200)
+        + &"]".repeat(WEBHOOK_BODY_BYTES_MAX / 2 - 200);
+    let body =
+        signed(json!({"order_id": ORDER, "transaction_id": "NESTED", "amount": "NESTED"}), SECRET)
+            .to_string();
+    assert!(
+        from_midtrans(
+            body.replace(r#""amount":"NESTED","#, "").replace(r#""NESTED""#, &nested).as_bytes()
+        )
+        .is_err()
+    );
     assert!(from_xendit(SECRET, body.replacen(r#""NESTED""#, &nested, 1).as_bytes()).is_err());
 }

@@ -25,9 +25,9 @@ pub(crate) fn port(address: &str) -> Option<u16> {
 /// Whether two addresses name the same host. `localhost` is `127.0.0.1` or `::1`.
 pub(crate) fn is_same_host(one: &str, other: &str) -> bool {
     match parse(one).zip(parse(other)) {
-        Some(((Host::Name(name), _), (Host::Ip(ip), _)) | ((Host::Ip(ip), _), (Host::Name(name), _))) => {
-            name == "localhost" && (ip == Ipv4Addr::LOCALHOST || ip == Ipv6Addr::LOCALHOST)
-        }
+        Some(
+            ((Host::Name(name), _), (Host::Ip(ip), _)) | ((Host::Ip(ip), _), (Host::Name(name), _)),
+        ) => name == "localhost" && (ip == Ipv4Addr::LOCALHOST || ip == Ipv6Addr::LOCALHOST),
         Some(((one, _), (other, _))) => one == other,
         None => false,
     }

@@ -31,8 +31,10 @@ impl Source {
 pub(crate) fn parse_own_order(id: &str) -> Option<OrderId> {
     const SUFFIX_DIGITS_MAX: usize = 2;
     let (uuid, suffix) = id.split_at_checked(UUID_CHARS)?;
-    let is_charge =
-        |digits: &str| (1..=SUFFIX_DIGITS_MAX).contains(&digits.len()) && digits.bytes().all(|byte| byte.is_ascii_digit());
+    let is_charge = |digits: &str| {
+        (1..=SUFFIX_DIGITS_MAX).contains(&digits.len())
+            && digits.bytes().all(|byte| byte.is_ascii_digit())
+    };
     if !suffix.is_empty() && !suffix.strip_prefix('-').is_some_and(is_charge) {
         return None;
     }
@@ -66,16 +68,29 @@ pub(crate) fn xendit_method(words: &[&str]) -> Option<PaymentMethod> {
 fn method_of(words: &[&str]) -> Option<PaymentMethod> {
     let known = |word: &&str| {
         let word = word.to_ascii_lowercase().replace(' ', "_");
-        Some(match word.trim_start_matches("id_").trim_start_matches("cstore_").trim_end_matches("_payment") {
-            "bank_transfer" | "echannel" | "permata" | "mandiri_bill" | "va" => PaymentMethod::VirtualAccount,
-            account if account.ends_with("virtual_account") => PaymentMethod::VirtualAccount,
-            "cstore" | "retail_outlet" | "over_the_counter" | "alfamart" | "indomaret" => PaymentMethod::RetailOutlet,
-            "qr_code" => PaymentMethod::Qris,
-            "credit_card" | "cards" => PaymentMethod::Card,
-            name => PaymentMethod::named(name)?,
-        })
+        Some(
+            match word
+                .trim_start_matches("id_")
+                .trim_start_matches("cstore_")
+                .trim_end_matches("_payment")
+            {
+                "bank_transfer" | "echannel" | "permata" | "mandiri_bill" | "va" => {
+                    PaymentMethod::VirtualAccount
+                }
+                account if account.ends_with("virtual_account") => PaymentMethod::VirtualAccount,
+                "cstore" | "retail_outlet" | "over_the_counter" | "alfamart" | "indomaret" => {
+                    PaymentMethod::RetailOutlet
+                }
+                "qr_code" => PaymentMethod::Qris,
+                "credit_card" | "cards" => PaymentMethod::Card,
+                name => PaymentMethod::named(name)?,
+            },
+        )
     };
-    words.iter().find_map(known).or(words.iter().any(|word| !word.is_empty()).then_some(PaymentMethod::Other))
+    words
+        .iter()
+        .find_map(known)
+        .or(words.iter().any(|word| !word.is_empty()).then_some(PaymentMethod::Other))
 }
 
 /// Service of Bank Indonesia's SNAP standard by which Midtrans notifies a merchant.

@@ -23,7 +23,10 @@ impl MetricsPage {
     #[must_use]
     pub fn value(&self, series: &str) -> Option<f64> {
         let wanted = split(series);
-        self.series.iter().find(|(name, labels, _)| (name.as_str(), labels.as_str()) == wanted).map(|(_, _, value)| *value)
+        self.series
+            .iter()
+            .find(|(name, labels, _)| (name.as_str(), labels.as_str()) == wanted)
+            .map(|(_, _, value)| *value)
     }
 
     /// Sums all series of this name, or returns `None` if there is none.
@@ -34,7 +37,10 @@ impl MetricsPage {
     /// Sums the series of this name that have all of `labels`, each written as `label="value"`.
     #[must_use]
     pub fn sum_with(&self, name: &str, labels: &[&str]) -> Option<f64> {
-        let selected = self.series.iter().filter(|(of, has, _)| of == name && labels.iter().all(|label| has.contains(label)));
+        let selected = self
+            .series
+            .iter()
+            .filter(|(of, has, _)| of == name && labels.iter().all(|label| has.contains(label)));
         selected.map(|(_, _, value)| *value).reduce(|sum, value| sum + value)
     }
 
@@ -44,8 +50,13 @@ impl MetricsPage {
         let name = format!("{name}_bucket");
         let mut buckets: Vec<(f64, f64)> = Vec::new();
         for (_, of, count) in self.series.iter().filter(|(of, _, _)| *of == name) {
-            let bound = of.rsplit_once("le=\"").and_then(|(_, rest)| rest.trim_end_matches('"').parse().ok());
-            let Some(bound) = bound.filter(|_| labels.iter().all(|label| of.contains(label))) else { continue };
+            let bound = of
+                .rsplit_once("le=\"")
+                .and_then(|(_, rest)| rest.trim_end_matches('"').parse().ok());
+            let Some(bound) = bound.filter(|_| labels.iter().all(|label| of.contains(label)))
+            else {
+                continue;
+            };
             match buckets.iter_mut().find(|(known, _)| *known == bound) {
                 Some((_, sum)) => *sum += count,
                 None => buckets.push((bound, *count)),
@@ -81,13 +92,20 @@ no value
     #[test]
     fn sums_series_and_buckets() {
         let page = MetricsPage::parse(PAGE);
-        assert_eq!((page.sum("stampede_orders"), page.sum("stampede_raft_term")), (Some(9.0), Some(3.0)));
+        assert_eq!(
+            (page.sum("stampede_orders"), page.sum("stampede_raft_term")),
+            (Some(9.0), Some(3.0))
+        );
         assert_eq!(page.sum("stampede_order"), None);
         assert_eq!(page.sum_with("stampede_orders", &["state=\"issued\""]), Some(7.0));
         let values =
-            ["stampede_orders{state=\"expired\"}", "stampede_raft_term", "stampede_orders"].map(|series| page.value(series));
+            ["stampede_orders{state=\"expired\"}", "stampede_raft_term", "stampede_orders"]
+                .map(|series| page.value(series));
         assert_eq!(values, [Some(2.0), Some(3.0), None]);
         assert_eq!(page.buckets("took_seconds", &[]), [(0.1, 11.0), (f64::INFINITY, 12.0)]);
-        assert_eq!(page.buckets("took_seconds", &["grpc_service=\"a\""]), [(0.1, 1.0), (f64::INFINITY, 2.0)]);
+        assert_eq!(
+            page.buckets("took_seconds", &["grpc_service=\"a\""]),
+            [(0.1, 1.0), (f64::INFINITY, 2.0)]
+        );
     }
 }

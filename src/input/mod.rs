@@ -33,7 +33,9 @@ pub(crate) fn read_file(path: &Path) -> io::Result<String> {
 pub(crate) fn read_file_up_to(path: &Path, bytes_max: u64) -> io::Result<String> {
     let file = File::open(path)?;
     let mut bytes = Vec::new();
-    if file.metadata()?.len() > bytes_max || file.take(bytes_max + 1).read_to_end(&mut bytes)? as u64 > bytes_max {
+    if file.metadata()?.len() > bytes_max
+        || file.take(bytes_max + 1).read_to_end(&mut bytes)? as u64 > bytes_max
+    {
         return Err(io::ErrorKind::FileTooLarge.into());
     }
     decode(bytes)
@@ -52,7 +54,9 @@ fn decode(bytes: Vec<u8>) -> io::Result<String> {
     };
     // UTF-16 without a mark is valid UTF-8, with a zero after each letter.
     let text = text.filter(|text| !text.contains('\0'));
-    let text = text.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "it is not UTF-8 text: save it as UTF-8"))?;
+    let text = text.ok_or_else(|| {
+        io::Error::new(io::ErrorKind::InvalidData, "it is not UTF-8 text: save it as UTF-8")
+    })?;
     Ok(text.trim_start_matches(BYTE_ORDER_MARK).to_owned())
 }
 
@@ -64,7 +68,10 @@ pub(crate) fn trim(text: &str) -> &str {
 /// Also removes enclosing quotes, which `docker run --env-file` passes on as part of the value.
 pub(crate) fn unquote(text: &str) -> &str {
     let text = trim(text);
-    ['"', '\''].into_iter().find_map(|quote| text.strip_prefix(quote)?.strip_suffix(quote)).map_or(text, trim)
+    ['"', '\'']
+        .into_iter()
+        .find_map(|quote| text.strip_prefix(quote)?.strip_suffix(quote))
+        .map_or(text, trim)
 }
 
 /// Returns the lines of a file of secrets that are neither blank nor comments.
@@ -107,10 +114,16 @@ pub(crate) fn addresses(list: &str) -> Vec<String> {
 /// `host:port`; the host may be a name, which is looked up at each connection.
 pub(crate) fn host_port(text: &str) -> Result<String, String> {
     let address = address(text);
-    let is_host = |host: &str| !host.is_empty() && !host.contains(|c: char| c.is_whitespace() || c == '/');
-    let is_good =
-        address.rsplit_once(':').is_some_and(|(host, port)| is_host(host) && port.parse::<u16>().is_ok_and(|p| p != 0));
-    if is_good { Ok(address.to_owned()) } else { Err(format!("expected host:port, found {text:?}")) }
+    let is_host =
+        |host: &str| !host.is_empty() && !host.contains(|c: char| c.is_whitespace() || c == '/');
+    let is_good = address
+        .rsplit_once(':')
+        .is_some_and(|(host, port)| is_host(host) && port.parse::<u16>().is_ok_and(|p| p != 0));
+    if is_good {
+        Ok(address.to_owned())
+    } else {
+        Err(format!("expected host:port, found {text:?}"))
+    }
 }
 
 #[cfg(test)]
@@ -126,8 +139,10 @@ mod tests {
     #[test]
     fn file_is_decoded_by_its_byte_order_mark() {
         let marked = "\u{feff}kunci é\r\n";
-        let utf16 = |unit: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(unit).collect::<Vec<u8>>();
-        for bytes in [marked.as_bytes().to_vec(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)] {
+        let utf16 =
+            |unit: fn(u16) -> [u8; 2]| marked.encode_utf16().flat_map(unit).collect::<Vec<u8>>();
+        for bytes in [marked.as_bytes().to_vec(), utf16(u16::to_le_bytes), utf16(u16::to_be_bytes)]
+        {
             assert_eq!(read(&bytes).unwrap(), "kunci é\r\n");
         }
         for bytes in [&b"caf\xe9"[..], b"k\0e\0y\0", b"\xff\xfek\0e"] {
@@ -137,7 +152,10 @@ mod tests {
 
     #[test]
     fn endless_file_is_read_only_to_the_limit() {
-        assert_eq!(read_file_up_to(Path::new("/dev/zero"), 100).unwrap_err().kind(), io::ErrorKind::FileTooLarge);
+        assert_eq!(
+            read_file_up_to(Path::new("/dev/zero"), 100).unwrap_err().kind(),
+            io::ErrorKind::FileTooLarge
+        );
     }
 
     #[test]
@@ -152,7 +170,13 @@ mod tests {
 
     #[test]
     fn address_list_takes_any_separator() {
-        for list in ["a:1,[::1]:2", " a:1 , [::1]:2,\r\n", "a:1 [::1]:2", "a:1;[::1]:2", "\"HTTP://a:1/, http://[::1]:2\""] {
+        for list in [
+            "a:1,[::1]:2",
+            " a:1 , [::1]:2,\r\n",
+            "a:1 [::1]:2",
+            "a:1;[::1]:2",
+            "\"HTTP://a:1/, http://[::1]:2\"",
+        ] {
             assert_eq!(addresses(list), ["a:1", "[::1]:2"], "{list:?}");
         }
     }

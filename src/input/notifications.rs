@@ -12,8 +12,13 @@ use crate::input::gateway::{SnapService, Source};
 use crate::limits::{GATEWAY_CHARS_MAX, REPLAY_NOTIFICATION_BYTES_MAX};
 
 /// Headers that describe the original connection rather than the notification.
-const CONNECTION_HEADERS: [HeaderName; 5] =
-    [header::HOST, header::CONNECTION, header::CONTENT_LENGTH, header::TRANSFER_ENCODING, header::EXPECT];
+const CONNECTION_HEADERS: [HeaderName; 5] = [
+    header::HOST,
+    header::CONNECTION,
+    header::CONTENT_LENGTH,
+    header::TRANSFER_ENCODING,
+    header::EXPECT,
+];
 
 /// Validated notification, ready to be sent to any node.
 #[derive(Debug, PartialEq)]
@@ -35,7 +40,8 @@ pub(crate) fn parse(mut text: &str) -> Result<Vec<Notification>, (usize, &'stati
     let mut notifications = Vec::new();
     let mut line = 1;
     loop {
-        let rest = text.trim_start_matches(|c: char| c.is_whitespace() || "[],\u{feff}".contains(c));
+        let rest =
+            text.trim_start_matches(|c: char| c.is_whitespace() || "[],\u{feff}".contains(c));
         line += text[..text.len() - rest.len()].matches('\n').count();
         let within_limit = &rest.as_bytes()[..rest.len().min(REPLAY_NOTIFICATION_BYTES_MAX)];
         let mut values = Deserializer::from_slice(within_limit).into_iter::<Value>();
@@ -54,18 +60,27 @@ pub(crate) fn parse(mut text: &str) -> Result<Vec<Notification>, (usize, &'stati
 
 fn notification(line: usize, saved: Value) -> Result<Notification, &'static str> {
     // `jq` without `-r` writes a stored line as a string.
-    let saved = saved.as_str().and_then(|quoted| serde_json::from_str(quoted).ok()).unwrap_or(saved);
-    let gateway = saved.get("gateway").and_then(Value::as_str).ok_or("it is not an object with the keys gateway and body")?;
+    let saved =
+        saved.as_str().and_then(|quoted| serde_json::from_str(quoted).ok()).unwrap_or(saved);
+    let gateway = saved
+        .get("gateway")
+        .and_then(Value::as_str)
+        .ok_or("it is not an object with the keys gateway and body")?;
     let gateway = input::trim(gateway).to_ascii_lowercase();
-    let is_name =
-        gateway.len() <= GATEWAY_CHARS_MAX && gateway.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
-    let path =
-        format!("/v1/webhooks/{gateway}").parse().ok().filter(|_| is_name).ok_or("its gateway is not a name such as xendit")?;
+    let is_name = gateway.len() <= GATEWAY_CHARS_MAX
+        && gateway.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
+    let path = format!("/v1/webhooks/{gateway}")
+        .parse()
+        .ok()
+        .filter(|_| is_name)
+        .ok_or("its gateway is not a name such as xendit")?;
     let headers = headers(&saved["headers"])?;
     let snap_path = snap_path(&gateway, &saved, &headers)?;
     let body = match saved.get("body") {
         Some(Value::String(body)) => body.clone(),
-        Some(Value::Object(_)) if snap_path.is_some() => return Err("its body is signed, so it must be the original string"),
+        Some(Value::Object(_)) if snap_path.is_some() => {
+            return Err("its body is signed, so it must be the original string");
+        }
         // Only SNAP signs the body's bytes, so otherwise a parsed one is as good.
         Some(parsed @ Value::Object(_)) => parsed.to_string(),
         _ => return Err("its body is missing, or is neither a string nor an object"),
@@ -74,30 +89,41 @@ fn notification(line: usize, saved: Value) -> Result<Notification, &'static str>
 }
 
 /// Returns the path of a SNAP notification, which its signature covers. Any other path is ignored.
-fn snap_path(gateway: &str, saved: &Value, headers: &HeaderMap) -> Result<Option<PathAndQuery>, &'static str> {
+fn snap_path(
+    gateway: &str,
+    saved: &Value,
+    headers: &HeaderMap,
+) -> Result<Option<PathAndQuery>, &'static str> {
     if gateway != Source::Midtrans.name() || !headers.contains_key(SnapService::SIGNATURE_HEADER) {
         return Ok(None);
     }
     let given = saved.get("path").and_then(Value::as_str).map(input::trim);
     let known = SnapService::PATHS.into_iter().find(|(path, _)| Some(*path) == given);
-    let (path, _) = known.ok_or("it has X-SIGNATURE, so its path must be that of SNAP, such as /v1.0/debit/notify")?;
+    let (path, _) = known.ok_or(
+        "it has X-SIGNATURE, so its path must be that of SNAP, such as /v1.0/debit/notify",
+    )?;
     Ok(Some(PathAndQuery::from_static(path)))
 }
 
 fn headers(saved: &Value) -> Result<HeaderMap, &'static str> {
-    let mut headers = HeaderMap::from_iter([(header::CONTENT_TYPE, HeaderValue::from_static("application/json"))]);
+    let mut headers = HeaderMap::from_iter([(
+        header::CONTENT_TYPE,
+        HeaderValue::from_static("application/json"),
+    )]);
     if !saved.is_object() && !saved.is_null() {
         return Err("its headers are not an object");
     }
     for (name, value) in saved.as_object().into_iter().flatten() {
-        let name = HeaderName::from_bytes(name.as_bytes()).map_err(|_| "one of its headers has an invalid name")?;
+        let name = HeaderName::from_bytes(name.as_bytes())
+            .map_err(|_| "one of its headers has an invalid name")?;
         // Go, PHP and Java save each value in a list.
         let text = match value.get(0).unwrap_or(value) {
             Value::String(text) => text.trim().to_owned(),
             other => other.to_string(),
         };
         if !CONNECTION_HEADERS.contains(&name) {
-            let value = HeaderValue::from_str(&text).map_err(|_| "one of its headers has an invalid value")?;
+            let value = HeaderValue::from_str(&text)
+                .map_err(|_| "one of its headers has an invalid value")?;
             headers.try_insert(name, value).map_err(|_| "it has too many headers")?;
         }
     }
@@ -153,7 +179,10 @@ mod tests {
             (with("gateway", json!(format!("xendit?{TOKEN}"))), "not a name"),
             (with("body", json!(7)), "its body"),
             (with("body", json!("é".repeat(REPLAY_NOTIFICATION_BYTES_MAX / 2))), "more than 1 MiB"),
-            (with("headers", (0..40_000).map(|number| (format!("h{number}"), "")).collect()), "too many headers"),
+            (
+                with("headers", (0..40_000).map(|number| (format!("h{number}"), "")).collect()),
+                "too many headers",
+            ),
             (with("headers", json!(TOKEN)), "not an object"),
             (with("headers", json!({format!("x-callback-token: {TOKEN}"): ""})), "invalid name"),
         ] {
@@ -174,7 +203,10 @@ mod tests {
             parse(&saved.to_string())
         };
         let read = parse(&snap().to_string()).unwrap().remove(0);
-        assert_eq!((read.path.as_str(), &read.body[..]), ("/v1.0/debit/notify", &br#"{"b":1, "a":2}"#[..]));
+        assert_eq!(
+            (read.path.as_str(), &read.body[..]),
+            ("/v1.0/debit/notify", &br#"{"b":1, "a":2}"#[..])
+        );
         assert_eq!(with("headers", json!({})).unwrap()[0].path, "/v1/webhooks/midtrans");
         assert!(with("body", json!({"b": 1})).unwrap_err().1.contains("original string"));
         for path in [Value::Null, json!("/v1/webhooks/xendit")] {
@@ -200,12 +232,19 @@ mod tests {
             for read in notifications {
                 assert!(lines.contains(&read.line));
                 let is_snap = SnapService::PATHS.iter().any(|(path, _)| read.path == *path);
-                assert!(is_snap || read.path.path().strip_prefix("/v1/webhooks/") == Some(read.gateway.as_str()));
+                assert!(
+                    is_snap
+                        || read.path.path().strip_prefix("/v1/webhooks/")
+                            == Some(read.gateway.as_str())
+                );
                 assert!(!CONNECTION_HEADERS.iter().any(|name| read.headers.contains_key(name)));
                 let text = |bytes| str::from_utf8(bytes).unwrap();
-                let headers: Value = read.headers.iter().map(|(name, value)| (name.as_str(), text(value.as_bytes()))).collect();
-                let again =
-                    json!({"gateway": read.gateway, "path": read.path.as_str(), "headers": headers, "body": text(&read.body)});
+                let headers: Value = read
+                    .headers
+                    .iter()
+                    .map(|(name, value)| (name.as_str(), text(value.as_bytes())))
+                    .collect();
+                let again = json!({"gateway": read.gateway, "path": read.path.as_str(), "headers": headers, "body": text(&read.body)});
                 assert_eq!(parse(&again.to_string()), Ok(vec![Notification { line: 1, ..read }]));
             }
         });

@@ -17,9 +17,16 @@ pub(crate) fn tidy(text: &str) -> String {
     let mut lines = Vec::new();
     for mut rest in text.split(['\n', '\r']).map(trim) {
         let is_comment = rest.starts_with('#');
-        while let Some(start) = [BEGIN, END].iter().filter_map(|boundary| rest.find(boundary)).min().filter(|_| !is_comment) {
+        while let Some(start) = [BEGIN, END]
+            .iter()
+            .filter_map(|boundary| rest.find(boundary))
+            .min()
+            .filter(|_| !is_comment)
+        {
             let label = start + DASHES.len();
-            let end = rest[label..].find(DASHES).map_or(rest.len(), |length| label + length + DASHES.len());
+            let end = rest[label..]
+                .find(DASHES)
+                .map_or(rest.len(), |length| label + length + DASHES.len());
             lines.extend([trim(&rest[..start]), &rest[start..end]]);
             rest = &rest[end..];
         }
@@ -51,10 +58,16 @@ pub(crate) fn of_certificates(text: &str) -> Result<String, String> {
     // These also count a boundary whose dashes are damaged.
     let mentions = |word: &str| {
         let boundary = format!("{word} {CERTIFICATE}");
-        text.lines().filter(|line| !line.starts_with('#') && line.contains(&boundary) && !line.contains("REQUEST")).count()
+        text.lines()
+            .filter(|line| {
+                !line.starts_with('#') && line.contains(&boundary) && !line.contains("REQUEST")
+            })
+            .count()
     };
     if [mentions("BEGIN"), mentions("END")] != [blocks; 2] {
-        return Err("is incomplete: a certificate's BEGIN or END line is missing or damaged".to_owned());
+        return Err(
+            "is incomplete: a certificate's BEGIN or END line is missing or damaged".to_owned()
+        );
     }
     Ok(text)
 }
@@ -76,12 +89,19 @@ mod tests {
             BLOCK.replace('\n', " "),
             BLOCK.replace('\n', "\\n"),
         ];
-        for (first, second) in saved.iter().flat_map(|first| saved.iter().map(move |second| (first, second))) {
-            assert_eq!(of_certificates(&format!("{first}{second}")), Ok(BLOCK.repeat(2)), "{first:?} {second:?}");
+        for (first, second) in
+            saved.iter().flat_map(|first| saved.iter().map(move |second| (first, second)))
+        {
+            assert_eq!(
+                of_certificates(&format!("{first}{second}")),
+                Ok(BLOCK.repeat(2)),
+                "{first:?} {second:?}"
+            );
         }
         let with_text = of_certificates(&format!("subject=a{}issuer=b{BLOCK}", BLOCK.trim_end()));
         assert_eq!(with_text, Ok(format!("subject=a\n{BLOCK}issuer=b\n{BLOCK}")));
-        let commented_out = BLOCK.replace("-----BEGIN", "# -----BEGIN").replace("-----END", "# -----END");
+        let commented_out =
+            BLOCK.replace("-----BEGIN", "# -----BEGIN").replace("-----END", "# -----END");
         assert_eq!(labels(&of_certificates(&commented_out).unwrap()).count(), 0);
     }
 
@@ -94,7 +114,10 @@ mod tests {
             (BLOCK.replace("CERTIFICATE", "TRUSTED CERTIFICATE"), "openssl x509"),
             (BLOCK.replace("CERTIFICATE", "PKCS7"), "openssl pkcs7"),
         ] {
-            assert!(of_certificates(&format!("{BLOCK}{second}")).unwrap_err().contains(cause), "{second}");
+            assert!(
+                of_certificates(&format!("{BLOCK}{second}")).unwrap_err().contains(cause),
+                "{second}"
+            );
         }
     }
 }

@@ -27,17 +27,20 @@ pub(crate) fn has_personal_form(text: &str) -> bool {
     if !has_personal_length(text) || text.contains(['/', ':']) {
         return false;
     }
-    let groups: Vec<_> = text.split(|c: char| !c.is_ascii_digit()).filter(|group| !group.is_empty()).collect();
+    let groups: Vec<_> =
+        text.split(|c: char| !c.is_ascii_digit()).filter(|group| !group.is_empty()).collect();
     let plain = groups.concat();
-    let is_in_august = matches!(groups[..], ["08", year, ..] if year.len() == 4 && year.starts_with("20"));
+    let is_in_august =
+        matches!(groups[..], ["08", year, ..] if year.len() == 4 && year.starts_with("20"));
     let national = ["0062", "620", "62", "0"].iter().find_map(|prefix| plain.strip_prefix(prefix));
-    let is_mobile = national.is_some_and(|number| number.starts_with('8') && number.len() <= 12) && !is_in_august;
+    let is_mobile = national.is_some_and(|number| number.starts_with('8') && number.len() <= 12)
+        && !is_in_august;
     // Counters begin with 10, and dates with 20. No province does, which is how an identity number
     // (NIK) begins.
     let is_serial = ["10", "20"].iter().any(|start| plain.starts_with(start));
     let is_identity = plain.len() == 16 && !plain.starts_with('0') && !is_serial;
-    let is_tax =
-        (plain.len() == 15 && groups.len() == 1 && !is_serial) || groups.iter().map(|group| group.len()).eq(TAX_NUMBER_GROUPS);
+    let is_tax = (plain.len() == 15 && groups.len() == 1 && !is_serial)
+        || groups.iter().map(|group| group.len()).eq(TAX_NUMBER_GROUPS);
     is_mobile || is_identity || is_tax
 }
 
@@ -47,7 +50,10 @@ pub(crate) fn has_personal_form(text: &str) -> bool {
 pub(crate) fn follows_prefix(id: &str, own: Option<&str>) -> bool {
     let after_dots = id.match_indices('.').map(|(at, _)| &id[at + 1..]);
     // The last groups of a random UUID may be digits that have such a form.
-    let ends_in_uuid = || id.get(id.len().saturating_sub(UUID_CHARS)..).is_some_and(|end| uuid::Uuid::try_parse(end).is_ok());
+    let ends_in_uuid = || {
+        id.get(id.len().saturating_sub(UUID_CHARS)..)
+            .is_some_and(|end| uuid::Uuid::try_parse(end).is_ok())
+    };
     let mut rests = own.and_then(|prefix| id.strip_prefix(prefix)).into_iter().chain(after_dots);
     rests.any(has_personal_form) && !ends_in_uuid()
 }
@@ -69,26 +75,50 @@ mod tests {
         for id in ids {
             assert!(!has_personal_length(id), "{id}");
         }
-        for number in ["0812345678", "62-812-3456-7890", "3171234567890123", "01.234.567.8-901.000"] {
+        for number in ["0812345678", "62-812-3456-7890", "3171234567890123", "01.234.567.8-901.000"]
+        {
             assert!(has_personal_length(number), "{number}");
         }
     }
 
     #[test]
     fn prefix_does_not_hide_a_personal_number() {
-        let mobile =
-            ["080000000001", "0800-0000-0001", "08.00.0000.0001", "62_800_0000_0001", "0062-80000000001", "-62080000000001"];
-        let others = ["9999000000000001", "9999-0000-0000-0001", "99.01.01.010190.0001", "01-234-567-8-901-000"];
+        let mobile = [
+            "080000000001",
+            "0800-0000-0001",
+            "08.00.0000.0001",
+            "62_800_0000_0001",
+            "0062-80000000001",
+            "-62080000000001",
+        ];
+        let others = [
+            "9999000000000001",
+            "9999-0000-0000-0001",
+            "99.01.01.010190.0001",
+            "01-234-567-8-901-000",
+        ];
         for number in mobile.into_iter().chain(others) {
-            for (prefix, own) in [("shop.", None), ("shop.", Some("")), ("p24-", Some("p24-")), ("a.b_", Some("a.b_"))]
-                .into_iter()
-                .chain([("shop.buyer.", None)])
+            for (prefix, own) in [
+                ("shop.", None),
+                ("shop.", Some("")),
+                ("p24-", Some("p24-")),
+                ("a.b_", Some("a.b_")),
+            ]
+            .into_iter()
+            .chain([("shop.buyer.", None)])
             {
                 assert!(follows_prefix(&format!("{prefix}{number}"), own), "{prefix}{number}");
             }
         }
-        let numeric =
-            ["7", "1234567890", "0000012345", "1725498000000", "100001234567890", "1000000000000001", "1830219731234567890"];
+        let numeric = [
+            "7",
+            "1234567890",
+            "0000012345",
+            "1725498000000",
+            "100001234567890",
+            "1000000000000001",
+            "1830219731234567890",
+        ];
         for id in numeric.into_iter().chain([
             "08112233-4455-4677-8899-001122334455",
             "0191b1c2-7a00-7000-800a-080000000001",
@@ -103,13 +133,25 @@ mod tests {
     #[test]
     fn document_numbers_do_not_have_the_form_of_personal_ones() {
         let mobile = ["0812345678", "0812-3456-7890", "62-812-3456-7890", "6281234567890"];
-        for number in mobile.into_iter().chain(["3171234567890123", "01.234.567.8-901.000", "012345678901000"]) {
+        for number in mobile.into_iter().chain([
+            "3171234567890123",
+            "01.234.567.8-901.000",
+            "012345678901000",
+        ]) {
             assert!(has_personal_form(number), "{number}");
         }
-        let dated =
-            ["2024/09/000123", "20240905-0001", "2024090500000001", "08-2024-000123", "0812/2024/0001", "1725498000000"];
+        let dated = [
+            "2024/09/000123",
+            "20240905-0001",
+            "2024090500000001",
+            "08-2024-000123",
+            "0812/2024/0001",
+            "1725498000000",
+        ];
         let tax_invoices = ["010.000-24.12345678", "0100002412345678"];
-        for number in dated.into_iter().chain(tax_invoices).chain(["7", "0000012345", "INV-0812345678"]) {
+        for number in
+            dated.into_iter().chain(tax_invoices).chain(["7", "0000012345", "INV-0812345678"])
+        {
             assert!(!has_personal_form(number), "{number}");
         }
     }

@@ -53,11 +53,20 @@ pub(crate) fn parse(text: &str) -> Result<Vec<SavedReceipt>, String> {
             continue;
         }
         if cells.iter().skip(width).any(|cell| !cell.is_empty()) {
-            return Err(format!("line {line} has more than {width} values: name the column recovery_receipt in a header"));
+            return Err(format!(
+                "line {line} has more than {width} values: name the column recovery_receipt in a \
+                 header"
+            ));
         }
-        let cell = |at: usize| cells.get(at).filter(|cell| !MISSING.contains(cell)).map(|cell| (*cell).to_owned());
+        let cell = |at: usize| {
+            cells.get(at).filter(|cell| !MISSING.contains(cell)).map(|cell| (*cell).to_owned())
+        };
         if let Some(receipt) = cell(receipt_at) {
-            saved.push(SavedReceipt { line, receipt, account: account_at.and_then(cell).unwrap_or_default() });
+            saved.push(SavedReceipt {
+                line,
+                receipt,
+                account: account_at.and_then(cell).unwrap_or_default(),
+            });
         }
     }
     if saved.is_empty() { Err("it has no receipt".to_owned()) } else { Ok(saved) }
@@ -73,11 +82,22 @@ mod tests {
             ("r1,shop.a\nr2", [1, 2]),
             ("\r\n \"r1\" ;'shop.a'\r\n;\r\n# note\r\nr2;\r\n", [2, 5]),
             ("Receipt\tAccount ID\rr1\tshop.a\rr2\tNULL", [2, 3]),
-            ("sep=,\nnote,account_id,recovery_receipt\n\"a, b\",shop.a,r1\nunpaid,shop.b,\nreceipt\n\u{feff}r2", [3, 6]),
+            (
+                "sep=,\nnote,account_id,recovery_receipt\n\"a, \
+                 b\",shop.a,r1\nunpaid,shop.b,\nreceipt\n\u{feff}r2",
+                [3, 6],
+            ),
         ] {
-            let saved =
-                |line, receipt: &str, account: &str| SavedReceipt { line, receipt: receipt.into(), account: account.into() };
-            assert_eq!(parse(text).unwrap(), [saved(lines[0], "r1", "shop.a"), saved(lines[1], "r2", "")], "{text:?}");
+            let saved = |line, receipt: &str, account: &str| SavedReceipt {
+                line,
+                receipt: receipt.into(),
+                account: account.into(),
+            };
+            assert_eq!(
+                parse(text).unwrap(),
+                [saved(lines[0], "r1", "shop.a"), saved(lines[1], "r2", "")],
+                "{text:?}"
+            );
         }
     }
 

@@ -45,7 +45,8 @@ pub(crate) const BACKUP_RECHECK_DELAY: Duration = Duration::from_secs(10);
 /// Bytes of files, and of segments, after which a round of the target's scrub ends. At the default
 /// interval this is 30 GiB a day.
 pub(crate) const BACKUP_SCRUB_BYTES: u64 = 64 * 1024 * 1024;
-/// Files, and segments, in one round of that scrub. The archive grows by 18 in the default interval.
+/// Files, and segments, in one round of that scrub. The archive grows by 18 in the default
+/// interval.
 pub(crate) const BACKUP_SCRUB_OBJECTS_MAX: usize = 256;
 /// Segments that are archived again between two checks, so that a long gap does not hold them up.
 pub(crate) const ARCHIVE_REPAIR_SEGMENTS_MAX: usize = 64;

@@ -46,8 +46,8 @@ pub const APPEND_BYTES_MAX: usize = 1 << 20;
 /// Timeout of an AppendEntries call. It is sized for a sync on a stalled disk, not for detecting a
 /// dead peer.
 pub const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a follower may learn a commit late, so that the next entry can carry it. A lone client's
-/// next call arrives well within it.
+/// How long a follower may learn a commit late, so that the next entry can carry it. A lone
+/// client's next call arrives well within it.
 pub(crate) const COMMIT_NOTICE_DELAY: Duration = Duration::from_millis(2);
 /// How long frequent heartbeats share a stream. A new one has the peer's current address and
 /// certificate.

@@ -78,10 +78,20 @@ pub(crate) const UNRECORDED_FAILURES_MAX: usize = 64;
 pub(crate) const DISPUTES_MAX: usize = 16;
 /// Transfers that a gateway may fail for one refund before it goes another way.
 pub(crate) const REFUND_FAILURES_MAX: u32 = 5;
-/// Upper bounds of the buckets of the time from due to paid: from 10 s, which a gateway's API meets,
-/// to 30 days, which even a clerk should.
-pub(crate) const REFUND_WAIT_BOUNDS_MS: [u64; 10] =
-    [10_000, 60_000, 300_000, 900_000, 3_600_000, 21_600_000, 86_400_000, 259_200_000, 604_800_000, 2_592_000_000];
+/// Upper bounds of the buckets of the time from due to paid: from 10 s, which a gateway's API
+/// meets, to 30 days, which even a clerk should.
+pub(crate) const REFUND_WAIT_BOUNDS_MS: [u64; 10] = [
+    10_000,
+    60_000,
+    300_000,
+    900_000,
+    3_600_000,
+    21_600_000,
+    86_400_000,
+    259_200_000,
+    604_800_000,
+    2_592_000_000,
+];
 /// How long after its last request an attempt can be abandoned: far longer than any request lives.
 pub(crate) const ABANDON_AFTER_MS: u64 = 10 * 60 * 1_000;
 /// How long an approval holds: a week covers a bank transfer across a long holiday.

@@ -29,7 +29,8 @@ impl MemoryBudget {
 
     /// The rest, which is at least half. It also holds index blocks and Bloom filters.
     pub(crate) fn ledger_cache_bytes(self) -> usize {
-        let log_buffers = limits::LOG_WRITE_BUFFERS.unsigned_abs() as usize * self.log_buffer_bytes();
+        let log_buffers =
+            limits::LOG_WRITE_BUFFERS.unsigned_abs() as usize * self.log_buffer_bytes();
         self.0 - 2 * self.ledger_buffer_bytes() - log_buffers - self.log_cache_bytes()
     }
 }

@@ -126,8 +126,10 @@ pub const RUNTIME_SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 pub const HISTOGRAM_BUCKETS: usize = 28;
 /// Upper bounds of the request latency buckets, in microseconds. They must include the SLO
 /// thresholds of 250 ms and 5 s.
-pub const LATENCY_BOUNDS_US: [u64; 14] =
-    [500, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 64_000, 128_000, 250_000, 500_000, 1_000_000, 2_500_000, 5_000_000];
+pub const LATENCY_BOUNDS_US: [u64; 14] = [
+    500, 1_000, 2_000, 4_000, 8_000, 16_000, 32_000, 64_000, 128_000, 250_000, 500_000, 1_000_000,
+    2_500_000, 5_000_000,
+];
 /// Refresh interval of the metrics that are too expensive, or too likely to block, to collect on
 /// every scrape.
 pub const STATS_REFRESH_INTERVAL: Duration = Duration::from_secs(10);
@@ -187,7 +189,8 @@ pub const SERIAL_KEYS_MAX: usize = 64;
 /// Validity of a certificate from `generate`: a year, like the default of `cert create-node`.
 pub(crate) const GENERATED_CERTIFICATE_LIFETIME: Duration = Duration::from_secs(8_766 * 60 * 60);
 /// Validity of a CA from `generate`: ten years, because replacing it involves every client.
-pub(crate) const GENERATED_CA_LIFETIME: Duration = GENERATED_CERTIFICATE_LIFETIME.saturating_mul(10);
+pub(crate) const GENERATED_CA_LIFETIME: Duration =
+    GENERATED_CERTIFICATE_LIFETIME.saturating_mul(10);
 /// Longest validity of a new certificate: 100 years.
 pub const CERTIFICATE_LIFETIME_MAX: Duration = Duration::from_secs(36_525 * 24 * 60 * 60);
 /// Size of a file of saved notifications, which is checked as a whole before any is sent.

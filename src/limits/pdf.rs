@@ -11,8 +11,8 @@ pub(crate) const PUBLIC_URL_CHARS_MAX: usize = 72;
 /// [`COPIED_BYTES_USUAL`] come on top.
 pub(crate) const UPDATE_BYTES_MAX: usize = 15_000;
 
-/// Bytes of the label's compressed drawing. A usual label has 2,700. One with the longest URL, every
-/// digit, and the 22 most intricate characters as its code has 3,850.
+/// Bytes of the label's compressed drawing. A usual label has 2,700. One with the longest URL,
+/// every digit, and the 22 most intricate characters as its code has 3,850.
 pub(crate) const LABEL_BYTES_MAX: usize = 4_000;
 
 /// Bytes of an update's own dictionaries and cross-references.

@@ -34,7 +34,8 @@ pub(crate) const ENDPOINT_REQUEST_BYTES_MAX: usize = 1 << 20;
 /// The longest time for which a replaced secret still signs, so that a forgotten one ends.
 pub(crate) const SECRET_OVERLAP_MS_MAX: u64 = 30 * 24 * 3_600_000;
 /// How often a node checks whether it leads, and which endpoints there are.
-pub(crate) const ENDPOINT_SCAN_INTERVAL: std::time::Duration = std::time::Duration::from_millis(250);
+pub(crate) const ENDPOINT_SCAN_INTERVAL: std::time::Duration =
+    std::time::Duration::from_millis(250);
 /// Requests in flight to one endpoint. After as many failures in a row, it counts as down.
 pub(crate) const DELIVERIES_IN_FLIGHT_MAX: usize = 16;
 /// Events of one endpoint that are read and not yet delivered: two polls' worth at 5,000 a second.
@@ -53,8 +54,10 @@ pub(crate) const DELIVERY_BACKOFF_MS_MAX: u64 = 60_000;
 /// The longest `Retry-After` that is honoured, so that a wrong one stops no endpoint for days.
 pub(crate) const DELIVERY_RETRY_AFTER_MS_MAX: u64 = 3_600_000;
 /// Delays before the retries of a listed event: the example schedule of Standard Webhooks.
-pub(crate) const DELIVERY_RETRY_SCHEDULE_MS: [u64; 9] =
-    [5_000, 300_000, 1_800_000, 7_200_000, 18_000_000, 36_000_000, 50_400_000, 72_000_000, 86_400_000];
+pub(crate) const DELIVERY_RETRY_SCHEDULE_MS: [u64; 9] = [
+    5_000, 300_000, 1_800_000, 7_200_000, 18_000_000, 36_000_000, 50_400_000, 72_000_000,
+    86_400_000,
+];
 /// Events on an endpoint's list of failures, which is about 6 KB of one log entry.
 pub(crate) const DELIVERY_FAILURES_MAX: usize = 256;
 /// How often progress is recorded, and so about how much of it a new leader repeats.

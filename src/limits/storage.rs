@@ -70,7 +70,8 @@ pub const LEDGER_LEVEL0_FILES_MAX: i32 = 6 * LEDGER_COMPACTION_FILES;
 pub const LEDGER_TABLE_BYTES: u64 = 128 * 1024 * 1024;
 /// Age at which RocksDB rewrites a file of the last level just to clear its sequence numbers: in
 /// effect never. It would rewrite every flushed file, and the next backup would copy it again.
-pub const LEDGER_BOTTOMMOST_COMPACTION_DELAY: Duration = Duration::from_secs(30 * 365 * 24 * 60 * 60);
+pub const LEDGER_BOTTOMMOST_COMPACTION_DELAY: Duration =
+    Duration::from_secs(30 * 365 * 24 * 60 * 60);
 /// Gives a false-positive rate of about 1 %, each of which costs a block read.
 pub const LEDGER_BLOOM_BITS_PER_KEY: f64 = 10.0;
 /// Commands in one apply from which their records are read from the database together.

@@ -17,7 +17,10 @@ pub const PEER_MESSAGE_BYTES_MAX: usize = 64 * 1024 * 1024;
 /// Printed codes in one response, at 24 bytes each: two orders of the maximum size, or a batch of a
 /// thousand typical ones.
 pub const RESPONSE_CODES_MAX: u32 = 20_000;
-const _: () = assert!(RESPONSE_CODES_MAX >= ORDER_QUANTITY_MAX, "the codes of one order must fit in one response");
+const _: () = assert!(
+    RESPONSE_CODES_MAX >= ORDER_QUANTITY_MAX,
+    "the codes of one order must fit in one response"
+);
 /// Codes generated before yielding the thread to other calls: about 0.2 ms of work.
 pub const CODES_PER_YIELD: u32 = 1_000;
 /// Values in a JSON body, nested ones included. A full batch of payments has under half as many.
@@ -115,7 +118,10 @@ pub const SHED_BODIES_MAX: usize = 4_096;
 
 /// Open sockets on the client port, including those that have not shown their protocol yet.
 pub const CLIENT_SOCKETS_MAX: usize = 4_096;
-const _: () = assert!(CLIENT_SOCKETS_MAX > CLIENT_CONNECTIONS_MAX + HTTP1_CONNECTIONS_MAX + HTTP1_CONNECTIONS_WAITING_MAX);
+const _: () = assert!(
+    CLIENT_SOCKETS_MAX
+        > CLIENT_CONNECTIONS_MAX + HTTP1_CONNECTIONS_MAX + HTTP1_CONNECTIONS_WAITING_MAX
+);
 /// HTTP/1.1 connections that the client port, or the admin port, serves at a time. Each has one
 /// request in flight, so this leaves room for payments beside `NEW_ORDER_CALLS_MAX` orders.
 pub const HTTP1_CONNECTIONS_MAX: usize = 1_024;
@@ -201,7 +207,8 @@ pub const READ_THREADS: usize = 2;
 /// `AUDIT_PAGE_BYTES` takes far longer than a point read, so pages on all threads would delay every
 /// other read.
 pub const HISTORY_READ_THREADS: usize = 1;
-const _: () = assert!(HISTORY_READ_THREADS < READ_THREADS, "one thread must be left for point reads");
+const _: () =
+    assert!(HISTORY_READ_THREADS < READ_THREADS, "one thread must be left for point reads");
 /// Reads that may wait for a read thread. As many again may wait for the node to catch up. Further
 /// reads are shed.
 pub const READS_WAITING_MAX: usize = 4_096;

@@ -24,7 +24,8 @@ impl DiskFloor {
     /// Returns whether the disk is low with `free_bytes` free. Once low, it stays low until free
     /// space exceeds the floor by a margin.
     pub(crate) fn update(&mut self, free_bytes: u64) -> bool {
-        let margin = if self.is_low { self.floor_bytes / limits::DISK_FLOOR_HYSTERESIS_DIVISOR } else { 0 };
+        let margin =
+            if self.is_low { self.floor_bytes / limits::DISK_FLOOR_HYSTERESIS_DIVISOR } else { 0 };
         // Free space equal to the floor is enough.
         self.is_low = free_bytes < self.floor_bytes.saturating_add(margin);
         self.is_low
@@ -49,10 +50,20 @@ impl DiskFloor {
             let free_bytes = disk.free_bytes;
             match (was_low, self.update(free_bytes)) {
                 (false, true) => {
-                    tracing::error!(event = "disk_low", free_bytes, floor_bytes, "free disk space is below node.disk_floor")
+                    tracing::error!(
+                        event = "disk_low",
+                        free_bytes,
+                        floor_bytes,
+                        "free disk space is below node.disk_floor"
+                    )
                 }
                 (true, false) => {
-                    tracing::info!(event = "disk_has_room", free_bytes, floor_bytes, "free disk space has recovered")
+                    tracing::info!(
+                        event = "disk_has_room",
+                        free_bytes,
+                        floor_bytes,
+                        "free disk space has recovered"
+                    )
                 }
                 _ => continue,
             }
@@ -70,9 +81,15 @@ mod tests {
     #[test]
     fn disk_is_low_below_floor_until_margin_is_regained() {
         let mut floor = DiskFloor::new(FLOOR);
-        for (free_bytes, is_low) in
-            [(2_000, false), (1_000, false), (999, true), (1_000, true), (1_249, true), (1_250, false), (1_000, false)]
-        {
+        for (free_bytes, is_low) in [
+            (2_000, false),
+            (1_000, false),
+            (999, true),
+            (1_000, true),
+            (1_249, true),
+            (1_250, false),
+            (1_000, false),
+        ] {
             assert_eq!(floor.update(free_bytes), is_low, "{free_bytes}");
         }
     }
@@ -86,11 +103,14 @@ mod tests {
     async fn reports_each_change_once_and_ignores_read_errors() {
         let gone = || Err(StorageError::Io { operation: "ask", cause: "gone".to_owned() });
         let free = |free_bytes| Ok(DiskStats { size_bytes: 10_000, free_bytes });
-        let mut answers = vec![free(2_000), free(10), free(20), gone(), free(0), free(5_000)].into_iter();
+        let mut answers =
+            vec![free(2_000), free(10), free(20), gone(), free(0), free(5_000)].into_iter();
         let (asked, mut changes) = tokio::sync::mpsc::unbounded_channel();
         let answers = parking_lot::Mutex::new(move || answers.next().unwrap_or_else(gone));
         let ask = move || (answers.lock())();
-        let watching = tokio::spawn(DiskFloor::new(FLOOR).watch(ask, move |is_low| asked.send(is_low).unwrap()));
+        let watching = tokio::spawn(
+            DiskFloor::new(FLOOR).watch(ask, move |is_low| asked.send(is_low).unwrap()),
+        );
         assert_eq!((changes.recv().await, changes.recv().await), (Some(true), Some(false)));
         watching.abort();
     }

@@ -98,6 +98,9 @@ mod tests {
 
     #[test]
     fn only_one_is_singular() {
-        assert_eq!([0, 1, 11].map(|count| counted(count, "payment")), ["0 payments", "1 payment", "11 payments"]);
+        assert_eq!(
+            [0, 1, 11].map(|count| counted(count, "payment")),
+            ["0 payments", "1 payment", "11 payments"]
+        );
     }
 }

@@ -11,7 +11,8 @@ use crate::transport::gateways::{Secret, Secrets, SnapKey, StatusClient};
 /// # Errors
 /// The error names the key and the file, but never shows the file's contents.
 pub fn read(gateways: &Gateways) -> Result<Secrets, String> {
-    let of = |key, file: &Option<_>| file.as_deref().map_or(Ok(Vec::new()), |path| read_file(key, path));
+    let of =
+        |key, file: &Option<_>| file.as_deref().map_or(Ok(Vec::new()), |path| read_file(key, path));
     Ok(Secrets {
         midtrans: of("gateways.midtrans_keys_file", &gateways.midtrans_keys_file)?,
         xendit: of("gateways.xendit_tokens_file", &gateways.xendit_tokens_file)?,
@@ -28,7 +29,9 @@ pub fn midtrans_status(gateways: &Gateways) -> Result<Option<StatusClient>, Stri
 
 /// Builds the client of a gateway's API, if one is configured.
 pub(super) fn endpoint(api: GatewayApi<'_>) -> Result<Option<Endpoint>, String> {
-    let GatewayApi { url: (url_key, url), address: (_, address), ca_file: (ca_key, ca_file), .. } = api;
+    let GatewayApi {
+        url: (url_key, url), address: (_, address), ca_file: (ca_key, ca_file), ..
+    } = api;
     if url.is_empty() {
         return Ok((!address.is_empty()).then(|| Endpoint::through_proxy(address)));
     }
@@ -36,9 +39,11 @@ pub(super) fn endpoint(api: GatewayApi<'_>) -> Result<Option<Endpoint>, String> 
         let no_cas = |why| format!("{url_key}: cannot use the system's CA certificates: {why}");
         return Endpoint::over_https(url, None).map(Some).map_err(no_cas);
     };
-    let unusable = |why: &dyn std::fmt::Display| format!("{ca_key}: cannot use {}: {why}", path.display());
+    let unusable =
+        |why: &dyn std::fmt::Display| format!("{ca_key}: cannot use {}: {why}", path.display());
     let text = input::read_file(path).map_err(|error| unusable(&error))?;
-    let pem = input::pem::of_certificates(&text).map_err(|problem| unusable(&format_args!("it {problem}")))?;
+    let pem = input::pem::of_certificates(&text)
+        .map_err(|problem| unusable(&format_args!("it {problem}")))?;
     Endpoint::over_https(url, Some(pem.as_bytes())).map(Some).map_err(|why| unusable(&why))
 }
 
@@ -47,12 +52,15 @@ pub(super) fn xendit_api_key(gateways: &Gateways) -> Result<Option<Secret>, Stri
     let (key, Some(path)) = gateways.xendit_api().key_file else { return Ok(None) };
     match input::content_lines(&read_text(key, path)?).collect::<Vec<_>>()[..] {
         [secret] => Ok(Some(Secret::new(secret))),
-        ref lines => Err(format!("{key}: {} must contain 1 secret, but has {}", path.display(), lines.len())),
+        ref lines => {
+            Err(format!("{key}: {} must contain 1 secret, but has {}", path.display(), lines.len()))
+        }
     }
 }
 
 pub(super) fn snap_keys(gateways: &Gateways) -> Result<Vec<SnapKey>, String> {
-    let (key, Some(path)) = ("gateways.midtrans_snap_key_file", &gateways.midtrans_snap_key_file) else {
+    let (key, Some(path)) = ("gateways.midtrans_snap_key_file", &gateways.midtrans_snap_key_file)
+    else {
         return Ok(Vec::new());
     };
     SnapKey::from_pem(&input::pem::tidy(&read_text(key, path)?))
@@ -60,7 +68,8 @@ pub(super) fn snap_keys(gateways: &Gateways) -> Result<Vec<SnapKey>, String> {
 }
 
 fn read_text(key: &str, path: &Path) -> Result<String, String> {
-    input::read_file(path).map_err(|error| format!("{key}: cannot read {}: {error}", path.display()))
+    input::read_file(path)
+        .map_err(|error| format!("{key}: cannot read {}: {error}", path.display()))
 }
 
 fn read_file(key: &str, path: &Path) -> Result<Vec<Secret>, String> {
@@ -69,7 +78,10 @@ fn read_file(key: &str, path: &Path) -> Result<Vec<Secret>, String> {
     let secrets: Vec<Secret> = input::content_lines(&text).map(Secret::new).collect();
     if secrets.is_empty() || secrets.len() > GATEWAY_SECRETS_MAX {
         let count = secrets.len();
-        return Err(format!("{key}: {shown} must contain 1 to {GATEWAY_SECRETS_MAX} secrets, one per line, but has {count}"));
+        return Err(format!(
+            "{key}: {shown} must contain 1 to {GATEWAY_SECRETS_MAX} secrets, one per line, but \
+             has {count}"
+        ));
     }
     Ok(secrets)
 }
@@ -108,18 +120,25 @@ mod tests {
     fn reads_one_or_two_secrets_and_skips_comments() {
         assert_eq!(read_text("# since May\n one \n\n").unwrap().midtrans.len(), 1);
         assert_eq!(read_text("one\ntwo").unwrap().midtrans.len(), 2);
-        assert_eq!(read_text("\u{feff}# saved on Windows\r\none\r\ntwo\r\n").unwrap().midtrans.len(), 2);
+        assert_eq!(
+            read_text("\u{feff}# saved on Windows\r\none\r\ntwo\r\n").unwrap().midtrans.len(),
+            2
+        );
         assert!(read(&none()).unwrap().is_empty());
     }
 
     #[test]
     fn xendit_has_exactly_one_api_key() {
         let directory = tempfile::tempdir().unwrap();
-        let gateways = Gateways { xendit_api_key_file: Some(directory.path().join("key")), ..none() };
+        let gateways =
+            Gateways { xendit_api_key_file: Some(directory.path().join("key")), ..none() };
         for (text, is_valid) in [("# live\nhush\n", true), ("", false), ("hush\nhush2", false)] {
             std::fs::write(directory.path().join("key"), text).unwrap();
             let read = xendit_api_key(&gateways);
-            assert!(matches!(read, Ok(Some(_))) == is_valid && !format!("{read:?}").contains("hush"), "{read:?}");
+            assert!(
+                matches!(read, Ok(Some(_))) == is_valid && !format!("{read:?}").contains("hush"),
+                "{read:?}"
+            );
         }
     }
 
@@ -127,7 +146,10 @@ mod tests {
     fn wrong_secret_count_is_rejected_without_leaking_contents() {
         for text in ["", "# nothing", "hush\nhush2\nhush3"] {
             let error = read_text(text).unwrap_err();
-            assert!(error.starts_with("gateways.midtrans_keys_file") && error.contains("1 to 2"), "{error}");
+            assert!(
+                error.starts_with("gateways.midtrans_keys_file") && error.contains("1 to 2"),
+                "{error}"
+            );
             assert!(!error.contains("hush"), "{error}");
         }
         let missing = Gateways { xendit_tokens_file: Some("/nowhere/tokens".into()), ..none() };

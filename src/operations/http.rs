@@ -67,24 +67,39 @@ async fn metrics_page<M: Monitored>(State(process): State<Arc<M>>) -> Response {
     // Rendering reads the ledger, so it must not block a worker thread.
     let rendered = tokio::task::spawn_blocking(move || process.page()).await;
     match rendered.map_err(|error| error.to_string()).and_then(|page| page) {
-        Ok(page) => ([(header::CONTENT_TYPE, OPENMETRICS), (header::CACHE_CONTROL, "no-store")], page).into_response(),
+        Ok(page) => {
+            ([(header::CONTENT_TYPE, OPENMETRICS), (header::CACHE_CONTROL, "no-store")], page)
+                .into_response()
+        }
         Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, format!("{error}\n")).into_response(),
     }
 }
 
-async fn readyz<M: Monitored>(State(process): State<Arc<M>>, Query(query): Query<HashMap<String, String>>) -> Response {
-    let excluded: Vec<&str> = query.get("exclude").map(|names| names.split(',').collect()).unwrap_or_default();
+async fn readyz<M: Monitored>(
+    State(process): State<Arc<M>>,
+    Query(query): Query<HashMap<String, String>>,
+) -> Response {
+    let excluded: Vec<&str> =
+        query.get("exclude").map(|names| names.split(',').collect()).unwrap_or_default();
     probe_response("readyz", process.checks(), &excluded, query.contains_key("verbose"))
 }
 
 /// Checks only that the process has started, so it keeps passing once it has passed.
-async fn startupz<M: Monitored>(State(process): State<Arc<M>>, Query(query): Query<HashMap<String, String>>) -> Response {
+async fn startupz<M: Monitored>(
+    State(process): State<Arc<M>>,
+    Query(query): Query<HashMap<String, String>>,
+) -> Response {
     let checks = process.checks().into_iter().filter(|check| check.name == "started").collect();
     probe_response("startupz", checks, &[], query.contains_key("verbose"))
 }
 
 /// Always lists failing checks, and lists passing checks only if `is_verbose`.
-fn probe_response(probe: &str, checks: Vec<Check>, excluded: &[&str], is_verbose: bool) -> Response {
+fn probe_response(
+    probe: &str,
+    checks: Vec<Check>,
+    excluded: &[&str],
+    is_verbose: bool,
+) -> Response {
     let mut text = String::new();
     let mut is_ok = true;
     for check in checks {
@@ -93,11 +108,17 @@ fn probe_response(probe: &str, checks: Vec<Check>, excluded: &[&str], is_verbose
         match (is_excluded, check.is_ok) {
             (true, _) if is_verbose => text.push_str(&format!("[+]{} excluded: ok\n", check.name)),
             (false, true) if is_verbose => text.push_str(&format!("[+]{} ok\n", check.name)),
-            (false, false) => text.push_str(&format!("[-]{} failed: {}\n", check.name, check.detail)),
+            (false, false) => {
+                text.push_str(&format!("[-]{} failed: {}\n", check.name, check.detail))
+            }
             _ => {}
         }
     }
-    let (code, verdict) = if is_ok { (StatusCode::OK, "passed") } else { (StatusCode::SERVICE_UNAVAILABLE, "failed") };
+    let (code, verdict) = if is_ok {
+        (StatusCode::OK, "passed")
+    } else {
+        (StatusCode::SERVICE_UNAVAILABLE, "failed")
+    };
     if text.is_empty() {
         return (code, "ok\n").into_response();
     }

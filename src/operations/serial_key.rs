@@ -35,7 +35,10 @@ pub fn read_all(serials: &Serials) -> Result<(KeyRing, bool), String> {
     let name = "serials.more_key_files";
     let files = &serials.more_key_files;
     if files.len() >= SERIAL_KEYS_MAX {
-        return Err(format!("{name} must list fewer than {SERIAL_KEYS_MAX} files, but lists {}", files.len()));
+        return Err(format!(
+            "{name} must list fewer than {SERIAL_KEYS_MAX} files, but lists {}",
+            files.len()
+        ));
     }
     let KeyFile { key, mut is_for_development } = read(&serials.key_file)?;
     let mut keys = KeyRing::new(key);
@@ -43,7 +46,10 @@ pub fn read_all(serials: &Serials) -> Result<(KeyRing, bool), String> {
         let file = read_named(name, path)?;
         is_for_development |= file.is_for_development;
         if !keys.insert(file.key) {
-            return Err(format!("{name}: {} holds the same key as another key file", path.display()));
+            return Err(format!(
+                "{name}: {} holds the same key as another key file",
+                path.display()
+            ));
         }
     }
     Ok((keys, is_for_development))
@@ -57,12 +63,19 @@ pub(super) fn list(checks: &[KeyCheck]) -> String {
 /// Like [`read`]. `name` is the setting or flag that gave the path.
 pub(crate) fn read_named(name: &str, path: &Path) -> Result<KeyFile, String> {
     let shown = path.display();
-    let text = input::read_file(path).map_err(|error| format!("{name}: cannot read {shown}: {error}"))?;
+    let text =
+        input::read_file(path).map_err(|error| format!("{name}: cannot read {shown}: {error}"))?;
     let digits: String = input::content_lines(&text).flat_map(str::split_whitespace).collect();
     let key = parse(&digits).ok_or_else(|| {
-        format!("{name}: {shown} must contain {} hexadecimal digits, not counting # comment lines", KEY_BYTES * 2)
+        format!(
+            "{name}: {shown} must contain {} hexadecimal digits, not counting # comment lines",
+            KEY_BYTES * 2
+        )
     })?;
-    Ok(KeyFile { key: SerialKey::from_bytes(key), is_for_development: text.contains(DEVELOPMENT_MARK) })
+    Ok(KeyFile {
+        key: SerialKey::from_bytes(key),
+        is_for_development: text.contains(DEVELOPMENT_MARK),
+    })
 }
 
 fn parse(digits: &str) -> Option<[u8; KEY_BYTES]> {

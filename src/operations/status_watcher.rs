@@ -51,7 +51,11 @@ enum Change {
 impl StatusWatcher {
     #[must_use]
     pub fn new(configured: impl IntoIterator<Item = u64>) -> Self {
-        Self { leader_changes: AtomicU64::new(0), configured: configured.into_iter().collect(), reachability: Mutex::default() }
+        Self {
+            leader_changes: AtomicU64::new(0),
+            configured: configured.into_iter().collect(),
+            reachability: Mutex::default(),
+        }
     }
 
     #[must_use]
@@ -63,8 +67,10 @@ impl StatusWatcher {
     /// come from the configuration.
     #[must_use]
     pub fn peers(&self, status: &NodeStatus) -> Vec<(u64, String)> {
-        let members = status.members.iter().map(|member| member.node_id).filter(|id| *id != status.node_id);
-        let ids: Vec<u64> = if status.members.is_empty() { self.configured.clone() } else { members.collect() };
+        let members =
+            status.members.iter().map(|member| member.node_id).filter(|id| *id != status.node_id);
+        let ids: Vec<u64> =
+            if status.members.is_empty() { self.configured.clone() } else { members.collect() };
         ids.into_iter().map(|id| (id, id.to_string())).collect()
     }
 
@@ -76,7 +82,12 @@ impl StatusWatcher {
             if now.leader.is_some() {
                 self.leader_changes.fetch_add(1, Relaxed);
             }
-            tracing::info!(event = "leader_changed", leader = now.leader, term = now.term, "leader changed");
+            tracing::info!(
+                event = "leader_changed",
+                leader = now.leader,
+                term = now.term,
+                "leader changed"
+            );
         }
         if now.role != before.role {
             tracing::info!(event = "role_changed", role = ?now.role, term = now.term, "role changed");
@@ -85,7 +96,11 @@ impl StatusWatcher {
             tracing::info!(event = "cluster_made", "the cluster is initialised");
         }
         if now.snapshot != before.snapshot {
-            tracing::info!(event = "snapshot", index = now.snapshot.map(|position| position.index), "snapshot saved");
+            tracing::info!(
+                event = "snapshot",
+                index = now.snapshot.map(|position| position.index),
+                "snapshot saved"
+            );
         }
     }
 
@@ -95,11 +110,24 @@ impl StatusWatcher {
         let term = now.term;
         for change in changes {
             match change {
-                Change::Gone { peer } => tracing::warn!(event = "peer_gone", peer, term, "peer is unreachable"),
-                Change::Back { peer, after } => {
-                    tracing::info!(event = "peer_back", peer, term, away_seconds = after.as_secs(), "peer is reachable again");
+                Change::Gone { peer } => {
+                    tracing::warn!(event = "peer_gone", peer, term, "peer is unreachable")
                 }
-                Change::LeaderLost => tracing::warn!(event = "leader_lost", leader, term, "lost contact with the leader"),
+                Change::Back { peer, after } => {
+                    tracing::info!(
+                        event = "peer_back",
+                        peer,
+                        term,
+                        away_seconds = after.as_secs(),
+                        "peer is reachable again"
+                    );
+                }
+                Change::LeaderLost => tracing::warn!(
+                    event = "leader_lost",
+                    leader,
+                    term,
+                    "lost contact with the leader"
+                ),
                 Change::LeaderBack { after } => {
                     tracing::info!(
                         event = "leader_heard",
@@ -120,12 +148,18 @@ impl Reachability {
         of_leader.into_iter().chain(self.observe_followers(now, answer_within, at)).collect()
     }
 
-    fn observe_leader(&mut self, now: &NodeStatus, answer_within: Duration, at: Instant) -> Option<Change> {
+    fn observe_leader(
+        &mut self,
+        now: &NodeStatus,
+        answer_within: Duration,
+        at: Instant,
+    ) -> Option<Change> {
         if now.hears_leader || now.leads() || !now.initialized {
             let was = self.without_leader.take().filter(|without| without.is_logged)?;
             return Some(Change::LeaderBack { after: at.duration_since(was.since) });
         }
-        let without = self.without_leader.get_or_insert(WithoutLeader { since: at, is_logged: false });
+        let without =
+            self.without_leader.get_or_insert(WithoutLeader { since: at, is_logged: false });
         // An ordinary election is logged by its winner.
         if without.is_logged || at.duration_since(without.since) < answer_within {
             return None;
@@ -134,7 +168,12 @@ impl Reachability {
         Some(Change::LeaderLost)
     }
 
-    fn observe_followers(&mut self, now: &NodeStatus, answer_within: Duration, at: Instant) -> Vec<Change> {
+    fn observe_followers(
+        &mut self,
+        now: &NodeStatus,
+        answer_within: Duration,
+        at: Instant,
+    ) -> Vec<Change> {
         if !now.leads() {
             self.leads_since = None;
             return Vec::new();
@@ -184,7 +223,10 @@ mod tests {
 
     /// Status of node 2 as the leader, with the reachability of each member.
     fn leading(heard: &[(u64, bool)]) -> NodeStatus {
-        let member = |(node_id, heard): &(u64, bool)| MemberStatus { heard: Some(*heard), ..member(*node_id) };
+        let member = |(node_id, heard): &(u64, bool)| MemberStatus {
+            heard: Some(*heard),
+            ..member(*node_id)
+        };
         NodeStatus { role: Role::Leader, members: heard.iter().map(member).collect(), ..healthy() }
     }
 
@@ -192,7 +234,9 @@ mod tests {
     fn peer_is_logged_once_when_lost_and_once_when_back() {
         let mut others = Reachability::default();
         let start = Instant::now();
-        let mut look = |status: &NodeStatus, seconds| others.observe(status, WITHIN, start + Duration::from_secs(seconds));
+        let mut look = |status: &NodeStatus, seconds| {
+            others.observe(status, WITHIN, start + Duration::from_secs(seconds))
+        };
         let all = leading(&[(1, true), (2, true), (3, true)]);
         let without_3 = leading(&[(1, true), (2, true), (3, false)]);
         assert_eq!(look(&without_3, 0), [], "a new leader has not asked yet");
@@ -205,7 +249,11 @@ mod tests {
         assert_eq!(look(&without_3, 20), []);
         assert_eq!(look(&all, 25), [Change::Back { peer: 3, after: Duration::from_secs(15) }]);
         assert_eq!(look(&without_3, 30), [Change::Gone { peer: 3 }]);
-        assert_eq!(look(&leading(&[(1, true), (2, true)]), 31), [], "a removed member is not reported as back");
+        assert_eq!(
+            look(&leading(&[(1, true), (2, true)]), 31),
+            [],
+            "a removed member is not reported as back"
+        );
         assert_eq!(look(&all, 32), []);
     }
 
@@ -213,7 +261,9 @@ mod tests {
     fn only_prolonged_leader_loss_is_logged() {
         let mut others = Reachability::default();
         let start = Instant::now();
-        let mut look = |status: &NodeStatus, ms| others.observe(status, WITHIN, start + Duration::from_millis(ms));
+        let mut look = |status: &NodeStatus, ms| {
+            others.observe(status, WITHIN, start + Duration::from_millis(ms))
+        };
         let without = NodeStatus { hears_leader: false, ..healthy() };
         let unmade = NodeStatus { initialized: false, ..without.clone() };
         assert_eq!(look(&unmade, 0), []);

@@ -7,21 +7,38 @@
 use std::collections::BTreeMap;
 
 use lopdf::xref::{XrefEntry, XrefType};
-use lopdf::{DecompressError, Dictionary, Document, Error, LoadOptions, Object, ObjectId, ObjectStream, Stream};
+use lopdf::{
+    DecompressError, Dictionary, Document, Error, LoadOptions, Object, ObjectId, ObjectStream,
+    Stream,
+};
 
 use super::rejection::PRINT_AGAIN;
 use super::sections::{self, Linearized, broken_index, without_padding};
 use super::syntax::{Cursor, contains, unreadable};
 use super::{Rejection, RejectionKind};
-use crate::limits::{PDF_OBJECT_NUMBER_MAX, PDF_PADDING_BYTES_MAX, PDF_STREAM_BYTES_MAX, PDF_STREAMS_BYTES_MAX};
+use crate::limits::{
+    PDF_OBJECT_NUMBER_MAX, PDF_PADDING_BYTES_MAX, PDF_STREAM_BYTES_MAX, PDF_STREAMS_BYTES_MAX,
+};
 
 /// The type under which an object stream passes lopdf, which has no limit for all of them together.
 const UNOPENED: &str = "UnopenedObjStm";
 /// Readers look for `%PDF-` in this many bytes.
 const HEADER_WINDOW_BYTES: usize = 1024;
 /// Entries of a trailer that describe only its own cross-reference section.
-const SECTION_KEYS: [&str; 12] =
-    ["Size", "Prev", "XRefStm", "Type", "W", "Index", "Length", "Filter", "DecodeParms", "F", "FFilter", "DL"];
+const SECTION_KEYS: [&str; 12] = [
+    "Size",
+    "Prev",
+    "XRefStm",
+    "Type",
+    "W",
+    "Index",
+    "Length",
+    "Filter",
+    "DecodeParms",
+    "F",
+    "FFilter",
+    "DL",
+];
 
 /// A parsed PDF.
 pub(super) struct File<'a> {
@@ -35,13 +52,17 @@ impl<'a> File<'a> {
     pub(super) fn load(original: &'a [u8]) -> Result<Self, Rejection> {
         check_header(original)?;
         let bytes = without_padding(original)?;
-        let options =
-            LoadOptions { filter: Some(lighten), max_decompressed_size: Some(PDF_STREAM_BYTES_MAX), ..LoadOptions::default() };
-        let document = Document::load_mem_with_options(bytes, options).map_err(|error| match error {
-            Error::Decompress(DecompressError::MemoryLimitExceeded { .. }) => too_compressed(),
-            _ if contains(bytes, b"/Encrypt") => encrypted(),
-            _ => broken_index(),
-        })?;
+        let options = LoadOptions {
+            filter: Some(lighten),
+            max_decompressed_size: Some(PDF_STREAM_BYTES_MAX),
+            ..LoadOptions::default()
+        };
+        let document =
+            Document::load_mem_with_options(bytes, options).map_err(|error| match error {
+                Error::Decompress(DecompressError::MemoryLimitExceeded { .. }) => too_compressed(),
+                _ if contains(bytes, b"/Encrypt") => encrypted(),
+                _ => broken_index(),
+            })?;
         if document.trailer.has(b"Encrypt") || document.encryption_state.is_some() {
             return Err(encrypted());
         }
@@ -51,7 +72,11 @@ impl<'a> File<'a> {
         let mut file = Self { bytes, document, references: BTreeMap::new() };
         file.open_object_streams()?;
         file.check_objects()?;
-        let values = file.document.objects.values().chain(file.document.trailer.iter().map(|(_, value)| value));
+        let values = file
+            .document
+            .objects
+            .values()
+            .chain(file.document.trailer.iter().map(|(_, value)| value));
         values.for_each(|object| count_references(object, &mut file.references));
         file.check_one_reading(original)?;
         Ok(file)
@@ -59,17 +84,29 @@ impl<'a> File<'a> {
 
     /// Refuses a file that some readers would show differently once it has an update.
     fn check_one_reading(&self, original: &[u8]) -> Result<(), Rejection> {
-        let listed = self.document.reference_table.entries.values().filter(|entry| entry.is_normal()).count();
-        if original.len() - self.bytes.len() > PDF_PADDING_BYTES_MAX && !sections::has_no_leftovers(self.bytes, listed) {
+        let listed = self
+            .document
+            .reference_table
+            .entries
+            .values()
+            .filter(|entry| entry.is_normal())
+            .count();
+        if original.len() - self.bytes.len() > PDF_PADDING_BYTES_MAX
+            && !sections::has_no_leftovers(self.bytes, listed)
+        {
             return Err(Rejection::damaged("it has other data after its end"));
         }
-        // A reader may ignore objects beyond the size, unless that leaves it no catalogue at all, as
-        // in the files of `pdfunite`.
+        // A reader may ignore objects beyond the size, unless that leaves it no catalogue at all,
+        // as in the files of `pdfunite`.
         let size = self.size();
         let (catalog, _) = self.catalog()?.0;
-        let is_ignored = |(number, _): &ObjectId| *number > size && catalog <= size && self.references.contains_key(number);
+        let is_ignored = |(number, _): &ObjectId| {
+            *number > size && catalog <= size && self.references.contains_key(number)
+        };
         let linearized = Linearized::of(original)?;
-        if self.document.objects.keys().any(is_ignored) || linearized.is_some_and(|it| !self.agrees_with(&it)) {
+        if self.document.objects.keys().any(is_ignored)
+            || linearized.is_some_and(|it| !self.agrees_with(&it))
+        {
             return Err(broken_index());
         }
         Ok(())
@@ -81,7 +118,10 @@ impl<'a> File<'a> {
         u32::try_from(size.max(0)).unwrap_or(u32::MAX)
     }
 
-    fn agrees_with(&self, &Linearized { first_section, pages, first_page: (index, number) }: &Linearized) -> bool {
+    fn agrees_with(
+        &self,
+        &Linearized { first_section, pages, first_page: (index, number) }: &Linearized,
+    ) -> bool {
         let mut start = Cursor(&self.bytes[self.document.xref_start..]);
         self.bytes.len() - start.skip_space().0.len() == first_section
             && pages == Some(self.document.page_iter().count())
@@ -93,12 +133,19 @@ impl<'a> File<'a> {
         let mut budget = PDF_STREAMS_BYTES_MAX;
         let mut members = Vec::new();
         for (id, object) in objects.iter_mut() {
-            let Some(stream) = object.as_stream_mut().ok().filter(|stream| stream.dict.has_type(UNOPENED.as_bytes())) else {
+            let Some(stream) = object
+                .as_stream_mut()
+                .ok()
+                .filter(|stream| stream.dict.has_type(UNOPENED.as_bytes()))
+            else {
                 continue;
             };
-            let content =
-                stream.get_plain_content_with_limit(budget.min(PDF_STREAM_BYTES_MAX)).map_err(|error| match error {
-                    Error::Decompress(DecompressError::MemoryLimitExceeded { .. }) => too_compressed(),
+            let content = stream
+                .get_plain_content_with_limit(budget.min(PDF_STREAM_BYTES_MAX))
+                .map_err(|error| match error {
+                    Error::Decompress(DecompressError::MemoryLimitExceeded { .. }) => {
+                        too_compressed()
+                    }
                     _ => unreadable(),
                 })?;
             budget = budget.saturating_sub(content.len());
@@ -106,7 +153,8 @@ impl<'a> File<'a> {
             // A later update may have replaced a member.
             let is_current = |number| matches!(reference_table.get(number), Some(XrefEntry::Compressed { container, .. }) if *container == id.0);
             let parsed = ObjectStream::new(stream).map_err(|_| unreadable())?;
-            members.extend(parsed.objects.into_iter().filter(|((number, _), _)| is_current(*number)));
+            members
+                .extend(parsed.objects.into_iter().filter(|((number, _), _)| is_current(*number)));
         }
         objects.extend(members);
         Ok(())
@@ -123,7 +171,14 @@ impl<'a> File<'a> {
                     let Some(id) = first.header() else { continue };
                     match self.text_from(id) {
                         Some(current) if current.0.len() == first.0.len() => continue,
-                        _ if self.document.objects.get(&id).is_none_or(|object| object.as_stream().is_ok()) => continue,
+                        _ if self
+                            .document
+                            .objects
+                            .get(&id)
+                            .is_none_or(|object| object.as_stream().is_ok()) =>
+                        {
+                            continue;
+                        }
                         _ => return Err(broken_index()),
                     }
                 }
@@ -169,10 +224,15 @@ impl<'a> File<'a> {
 
     /// The value of `key`, unless it is missing or null.
     pub(super) fn get<'b>(&'b self, dictionary: &'b Dictionary, key: &str) -> Option<&'b Object> {
-        Some(self.locate(dictionary.as_hashmap().get(key.as_bytes())?).1).filter(|value| !value.is_null())
+        Some(self.locate(dictionary.as_hashmap().get(key.as_bytes())?).1)
+            .filter(|value| !value.is_null())
     }
 
-    pub(super) fn dictionary<'b>(&'b self, dictionary: &'b Dictionary, key: &str) -> Option<&'b Dictionary> {
+    pub(super) fn dictionary<'b>(
+        &'b self,
+        dictionary: &'b Dictionary,
+        key: &str,
+    ) -> Option<&'b Dictionary> {
         self.get(dictionary, key)?.as_dict().ok()
     }
 
@@ -219,7 +279,9 @@ impl<'a> File<'a> {
             }
         }
         if first > PDF_OBJECT_NUMBER_MAX - count {
-            return Err(Rejection::too_complex(format_args!("its object numbers reach {PDF_OBJECT_NUMBER_MAX}")));
+            return Err(Rejection::too_complex(format_args!(
+                "its object numbers reach {PDF_OBJECT_NUMBER_MAX}"
+            )));
         }
         Ok(first)
     }
@@ -233,14 +295,20 @@ impl<'a> File<'a> {
     /// The entries that the next trailer takes over, and its link to this one.
     pub(super) fn next_trailer(&self) -> Result<Vec<u8>, Rejection> {
         let start = self.document.xref_start;
-        Ok([sections::trailer(self.bytes, start)?.without(&SECTION_KEYS), format!("/Prev {start}").into_bytes()].concat())
+        Ok([
+            sections::trailer(self.bytes, start)?.without(&SECTION_KEYS),
+            format!("/Prev {start}").into_bytes(),
+        ]
+        .concat())
     }
 }
 
 /// lopdf's load filter. It keeps the changed `object`, and ignores the one that is returned.
 fn lighten(id: ObjectId, object: &mut Object) -> Option<(ObjectId, Object)> {
     match object {
-        Object::Stream(stream) if stream.dict.has_type(b"ObjStm") => stream.dict.set("Type", UNOPENED),
+        Object::Stream(stream) if stream.dict.has_type(b"ObjStm") => {
+            stream.dict.set("Type", UNOPENED)
+        }
         Object::Stream(stream) => (stream.content, stream.start_position) = (Vec::new(), None),
         _ => {}
     }
@@ -253,7 +321,9 @@ fn member(stream: &Stream, number: u32, position: u16) -> Option<Cursor<'_>> {
     let first = usize::try_from(stream.dict.get(b"First").and_then(Object::as_i64).ok()?).ok()?;
     let (index, objects) = stream.content.split_at_checked(first)?;
     let mut index = Cursor(index);
-    let pairs = std::iter::from_fn(|| Some((index.skip_space().digits::<u32>()?, index.skip_space().digits::<usize>()?)));
+    let pairs = std::iter::from_fn(|| {
+        Some((index.skip_space().digits::<u32>()?, index.skip_space().digits::<usize>()?))
+    });
     let listed: Vec<_> = pairs.enumerate().filter(|(_, (listed, _))| *listed == number).collect();
     let [(at, (_, offset))] = listed[..] else { return None };
     // lopdf keeps only 16 bits of a position.
@@ -280,14 +350,19 @@ fn check_header(bytes: &[u8]) -> Result<(), Rejection> {
             "the file is a picture, not a PDF: print it to a PDF, and stamp that file"
         }
         [b'P', b'K', ..] | [0xD0, 0xCF, ..] => {
-            "the file is a Word or Excel document, or an archive, not a PDF: save the document as a PDF, and stamp that file"
+            "the file is a Word or Excel document, or an archive, not a PDF: save the document as \
+             a PDF, and stamp that file"
         }
         [b'-', b'-', ..] if contains(start, b"form-data") => {
             "the body is a form upload, not a PDF: send the file itself as the body"
         }
-        _ if contains(start, b"JVBERi0") => "the file is a PDF in base64: decode it, and send its bytes",
+        _ if contains(start, b"JVBERi0") => {
+            "the file is a PDF in base64: decode it, and send its bytes"
+        }
         // Readers disagree on where such a file's offsets count from.
-        _ if contains(start, b"%PDF-") => return Err(Rejection::damaged("it has other data before its header")),
+        _ if contains(start, b"%PDF-") => {
+            return Err(Rejection::damaged("it has other data before its header"));
+        }
         _ => "the file is not a PDF: save or print the document as a PDF, and stamp that file",
     };
     Err(RejectionKind::NotAPdf.because(message))
@@ -296,11 +371,15 @@ fn check_header(bytes: &[u8]) -> Result<(), Rejection> {
 fn too_compressed() -> Rejection {
     let one = PDF_STREAM_BYTES_MAX >> 20;
     let all = PDF_STREAMS_BYTES_MAX >> 20;
-    Rejection::too_complex(format_args!("its structure decompresses to more than {one} MiB in one stream or {all} MiB in all"))
+    Rejection::too_complex(format_args!(
+        "its structure decompresses to more than {one} MiB in one stream or {all} MiB in all"
+    ))
 }
 
 fn encrypted() -> Rejection {
-    let message =
-        format!("the PDF is encrypted, even if it opens without a password: save it without protection, or {PRINT_AGAIN}");
+    let message = format!(
+        "the PDF is encrypted, even if it opens without a password: save it without protection, \
+         or {PRINT_AGAIN}"
+    );
     RejectionKind::Encrypted.because(message)
 }

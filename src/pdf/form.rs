@@ -25,7 +25,9 @@ impl Form {
         let no_form = Dictionary::new();
         let form = file.dictionary(catalog, "AcroForm").unwrap_or(&no_form);
         if file.get(form, "XFA").is_some() {
-            let message = format!("the PDF is an XFA form, on which readers would not show the label: {PRINT_AGAIN}");
+            let message = format!(
+                "the PDF is an XFA form, on which readers would not show the label: {PRINT_AGAIN}"
+            );
             return Err(RejectionKind::FormNotDrawn.because(message));
         }
         let mut fields = Fields { file, seen: BTreeSet::new(), found: Found::default() };
@@ -36,12 +38,12 @@ impl Form {
             return Err(locked());
         }
         let mut changes = Vec::new();
-        // Poppler draws no label while this is set. Once it is cleared, readers show the appearances
-        // in the file, which may be stale, or blank as LibreOffice writes them.
+        // Poppler draws no label while this is set. Once it is cleared, readers show the
+        // appearances in the file, which may be stale, or blank as LibreOffice writes them.
         if file.get(form, "NeedAppearances") == Some(&Object::Boolean(true)) {
             if found.has_value || found.has_drawn_field {
-                let cause =
-                    "the PDF is a form that leaves its values for the reader to draw, so they or the label would be hidden";
+                let cause = "the PDF is a form that leaves its values for the reader to draw, so \
+                             they or the label would be hidden";
                 return Err(RejectionKind::FormNotDrawn.because(format!("{cause}: {PRINT_AGAIN}")));
             }
             changes.push(("NeedAppearances", b"false".to_vec()));
@@ -51,8 +53,13 @@ impl Form {
         if !found.is_signed && flags & SIGNED_FLAGS != SIGNED_FLAGS {
             changes.push(("SigFlags", (flags | SIGNED_FLAGS).to_string().into_bytes()));
         }
-        let field_name = (1..).map(|number: u32| format!("Meterai{number}")).find(|name| !found.names.contains(name));
-        Ok(Self { field_name: field_name.expect("a file has fewer names than there are numbers"), changes })
+        let field_name = (1..)
+            .map(|number: u32| format!("Meterai{number}"))
+            .find(|name| !found.names.contains(name));
+        Ok(Self {
+            field_name: field_name.expect("a file has fewer names than there are numbers"),
+            changes,
+        })
     }
 }
 
@@ -63,7 +70,8 @@ fn check_permissions(file: &File<'_>, catalog: &Dictionary) -> Result<(), Reject
     }
     if ["UR", "UR3"].iter().any(|key| file.get(permissions, key).is_some()) {
         let cause = "the PDF has signed usage rights for Adobe Reader, which a stamp would break";
-        return Err(RejectionKind::Certified.because(format!("{cause}: save a copy without them, or {PRINT_AGAIN}")));
+        return Err(RejectionKind::Certified
+            .because(format!("{cause}: save a copy without them, or {PRINT_AGAIN}")));
     }
     Ok(())
 }
@@ -87,7 +95,13 @@ struct Found {
 }
 
 impl<'a> Fields<'a, '_> {
-    fn visit_all(&mut self, parent: &'a Dictionary, key: &str, kind: Option<&'a [u8]>, depth: usize) -> Result<(), Rejection> {
+    fn visit_all(
+        &mut self,
+        parent: &'a Dictionary,
+        key: &str,
+        kind: Option<&'a [u8]>,
+        depth: usize,
+    ) -> Result<(), Rejection> {
         let Some(Object::Array(fields)) = self.file.get(parent, key) else { return Ok(()) };
         if depth == PDF_NESTING_MAX {
             return Err(Rejection::too_deep());
@@ -110,14 +124,21 @@ impl<'a> Fields<'a, '_> {
 
     fn visit(&mut self, field: &Dictionary, kind: Option<&[u8]>) -> Result<(), Rejection> {
         let file = self.file;
-        self.found.names.extend(file.get(field, "T").and_then(|name| decode_text_string(name).ok()));
+        self.found
+            .names
+            .extend(file.get(field, "T").and_then(|name| decode_text_string(name).ok()));
         match file.get(field, "V") {
             Some(Object::Dictionary(signature)) => {
                 self.found.is_signed = true;
-                for reference in file.elements(signature, "Reference").filter_map(|reference| reference.as_dict().ok()) {
+                for reference in file
+                    .elements(signature, "Reference")
+                    .filter_map(|reference| reference.as_dict().ok())
+                {
                     match file.name(reference, "TransformMethod") {
                         Some(b"DocMDP") => return Err(certified()),
-                        Some(b"FieldMDP") => self.check_lock(file.dictionary(reference, "TransformParams"))?,
+                        Some(b"FieldMDP") => {
+                            self.check_lock(file.dictionary(reference, "TransformParams"))?
+                        }
                         _ => {}
                     }
                 }
@@ -128,7 +149,8 @@ impl<'a> Fields<'a, '_> {
             Some(_) => self.found.has_value = true,
         }
         self.found.has_value |= kind == Some(b"Btn");
-        self.found.has_drawn_field |= file.dictionary(field, "AP").is_some() && kind != Some(b"Sig");
+        self.found.has_drawn_field |=
+            file.dictionary(field, "AP").is_some() && kind != Some(b"Sig");
         Ok(())
     }
 
@@ -136,25 +158,28 @@ impl<'a> Fields<'a, '_> {
     /// new fields too, and one with `P` limits changes to the whole document.
     fn check_lock(&mut self, lock: Option<&Dictionary>) -> Result<(), Rejection> {
         let Some(lock) = lock else { return Ok(()) };
-        if self.file.name(lock, "Action") != Some(b"Include") || self.file.get(lock, "P").is_some() {
+        if self.file.name(lock, "Action") != Some(b"Include") || self.file.get(lock, "P").is_some()
+        {
             return Err(locked());
         }
         self.found.has_locked_field |= self.file.elements(lock, "Fields").next().is_some();
-        self.found.names.extend(self.file.elements(lock, "Fields").filter_map(|name| decode_text_string(name).ok()));
+        self.found.names.extend(
+            self.file.elements(lock, "Fields").filter_map(|name| decode_text_string(name).ok()),
+        );
         Ok(())
     }
 }
 
 fn certified() -> Rejection {
     RejectionKind::Certified.because(
-        "the PDF is certified, and a stamp would break the certification: ask its author for a copy that is unsigned or \
-         has an ordinary (approval) signature",
+        "the PDF is certified, and a stamp would break the certification: ask its author for a \
+         copy that is unsigned or has an ordinary (approval) signature",
     )
 }
 
 fn locked() -> Rejection {
     RejectionKind::Certified.because(
-        "a signature has locked the PDF or its form, and a stamp would break it: ask for a signature that neither locks nor \
-         certifies the document, and stamp it after that",
+        "a signature has locked the PDF or its form, and a stamp would break it: ask for a \
+         signature that neither locks nor certifies the document, and stamp it after that",
     )
 }

@@ -52,7 +52,8 @@ impl Label<'_> {
     /// The face value as Indonesians write it: `Rp10.000`.
     pub(super) fn face_value(&self) -> String {
         let digits = self.face_value_idr.to_string();
-        let groups: Vec<_> = digits.as_bytes().rchunks(3).rev().map(String::from_utf8_lossy).collect();
+        let groups: Vec<_> =
+            digits.as_bytes().rchunks(3).rev().map(String::from_utf8_lossy).collect();
         format!("Rp{}", groups.join("."))
     }
 
@@ -87,9 +88,10 @@ pub(super) fn specimen() -> Vec<u8> {
 pub(super) fn form_entries(turns: u8) -> String {
     let matrix = ["1 0 0 1", "0 1 -1 0", "-1 0 0 -1", "0 -1 1 0"][usize::from(turns % 4)];
     format!(
-        "/Type/XObject/Subtype/Form/BBox[0 0 100 130]/Matrix[{matrix} 0 0]/Resources<</ColorSpace<</C[/CalRGB<<\
-         /WhitePoint[.9505 1 1.089]/Gamma[2.2 2.2 2.2]/Matrix[.4124 .2126 .0193 .3576 .7152 .1192 .1805 .0722 .9505]>>]>>>>\
-         /Filter/FlateDecode"
+        "/Type/XObject/Subtype/Form/BBox[0 0 100 130]/Matrix[{matrix} 0 \
+         0]/Resources<</ColorSpace<</C[/CalRGB<</WhitePoint[.9505 1 1.089]/Gamma[2.2 2.2 \
+         2.2]/Matrix[.4124 .2126 .0193 .3576 .7152 .1192 .1805 .0722 \
+         .9505]>>]>>>>/Filter/FlateDecode"
     )
 }
 
@@ -97,15 +99,22 @@ pub(super) fn form_entries(turns: u8) -> String {
 pub(super) fn time(unix_ms: u64, offset_seconds: u64) -> [u32; 6] {
     let seconds = (unix_ms / 1_000 + offset_seconds).min(UNIX_SECONDS_MAX).cast_signed();
     let time = DateTime::from_timestamp(seconds, 0).expect("the year is at most 9999");
-    [time.year().cast_unsigned(), time.month(), time.day(), time.hour(), time.minute(), time.second()]
+    [
+        time.year().cast_unsigned(),
+        time.month(),
+        time.day(),
+        time.hour(),
+        time.minute(),
+        time.second(),
+    ]
 }
 
 /// Draws the frame and the title, and leaves `colour` as the fill. The perforation is a line of
 /// round dashes without length.
 fn frame(colour: &str, title: &str) -> String {
     format!(
-        "/C cs /C CS {WHITE} sc 0 0 100 130 re f {colour} sc .5 .5 99 129 re f {WHITE} sc 4.5 4.5 91 108.5 re f\n\
-         q {WHITE} SC 3.2 w 1 J [0 5] 0 d 0 0 100 130 re S Q\n{}{colour} sc\n",
+        "/C cs /C CS {WHITE} sc 0 0 100 130 re f {colour} sc .5 .5 99 129 re f {WHITE} sc 4.5 4.5 \
+         91 108.5 re f\nq {WHITE} SC 3.2 w 1 J [0 5] 0 d 0 0 100 130 re S Q\n{}{colour} sc\n",
         TITLE.draw(title)
     )
 }
@@ -123,7 +132,8 @@ fn qr_code(text: &str) -> String {
         let mut x = 0;
         for run in row.chunk_by(PartialEq::eq) {
             if run[0] == Color::Dark {
-                write!(operators, "{x} {y} {} 1 re ", run.len()).expect("a string takes every write");
+                write!(operators, "{x} {y} {} 1 re ", run.len())
+                    .expect("a string takes every write");
             }
             x += run.len();
         }
@@ -138,7 +148,8 @@ fn qr_modules(text: &str) -> (usize, Vec<Color>) {
     let encode = |version| {
         let mut bits = Bits::new(version);
         bits.push_byte_data(text.as_bytes()).and_then(|()| bits.push_terminator(LEVEL)).ok()?;
-        let (data, correction) = qrcode::ec::construct_codewords(&bits.into_bytes(), version, LEVEL).ok()?;
+        let (data, correction) =
+            qrcode::ec::construct_codewords(&bits.into_bytes(), version, LEVEL).ok()?;
         let mut canvas = Canvas::new(version, LEVEL);
         canvas.draw_all_functional_patterns();
         canvas.draw_data(&data, &correction);
@@ -150,5 +161,8 @@ fn qr_modules(text: &str) -> (usize, Vec<Color>) {
 
 fn compress(parts: &[String]) -> Vec<u8> {
     let mut encoder = ZlibEncoder::new(Vec::new(), Compression::default());
-    encoder.write_all(parts.concat().as_bytes()).and_then(|()| encoder.finish()).expect("a vector takes every write")
+    encoder
+        .write_all(parts.concat().as_bytes())
+        .and_then(|()| encoder.finish())
+        .expect("a vector takes every write")
 }

@@ -10,8 +10,13 @@ pub(super) const POINTS_PER_MM: f64 = 72.0 / 25.4;
 /// A suffix and its size in points. A percentage has no fixed size.
 type Unit = (&'static str, Option<f64>);
 
-const UNITS: [Unit; 5] =
-    [("pt", Some(1.0)), ("mm", Some(POINTS_PER_MM)), ("cm", Some(10.0 * POINTS_PER_MM)), ("in", Some(72.0)), ("%", None)];
+const UNITS: [Unit; 5] = [
+    ("pt", Some(1.0)),
+    ("mm", Some(POINTS_PER_MM)),
+    ("cm", Some(10.0 * POINTS_PER_MM)),
+    ("in", Some(72.0)),
+    ("%", None),
+];
 
 /// A distance such as `72`, `25mm`, `2,5 cm`, `1in` or `40%`. A bare number is in points.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
@@ -33,18 +38,26 @@ impl FromStr for Length {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let text = text.trim().to_ascii_lowercase();
-        let suffixed = UNITS.into_iter().find_map(|unit| Some((text.strip_suffix(unit.0)?.trim_end(), unit)));
+        let suffixed =
+            UNITS.into_iter().find_map(|unit| Some((text.strip_suffix(unit.0)?.trim_end(), unit)));
         let (number, unit) = suffixed.unwrap_or((&text, UNITS[0]));
         if number.starts_with('-') {
-            return Err("a length cannot be negative: measure from the top left corner of the page".to_owned());
+            return Err("a length cannot be negative: measure from the top left corner of the \
+                        page"
+                .to_owned());
         }
         if number.split_once(',').is_some_and(|(_, decimals)| decimals.len() == 3) {
-            return Err("a comma before three digits may separate thousands or decimals: write 1200 or 1.2".to_owned());
+            return Err("a comma before three digits may separate thousands or decimals: write \
+                        1200 or 1.2"
+                .to_owned());
         }
         let is_plain = number.bytes().all(|byte| byte.is_ascii_digit() || b".,".contains(&byte));
         match number.replace(',', ".").parse::<f64>() {
             Ok(amount) if is_plain && amount.is_finite() => Ok(Self { amount, unit }),
-            _ => Err("expected a length such as 25mm, 2.5cm, 1in, 72pt or 40% (of the page)".to_owned()),
+            _ => {
+                Err("expected a length such as 25mm, 2.5cm, 1in, 72pt or 40% (of the page)"
+                    .to_owned())
+            }
         }
     }
 }
@@ -78,9 +91,13 @@ mod tests {
         for text in ["72", "72pt", " 72.0 PT ", "25.4mm", "2,54 cm", "1in", "1.in", "36%", "36 %"] {
             let length: Length = text.parse().unwrap();
             assert!((length.points(200.0) - 72.0).abs() < 1e-9, "{text}");
-            assert_eq!(serde_json::from_str::<Length>(&serde_json::to_string(&length).unwrap()).unwrap(), length);
+            assert_eq!(
+                serde_json::from_str::<Length>(&serde_json::to_string(&length).unwrap()).unwrap(),
+                length
+            );
         }
-        for text in ["", "mm", "12px", "1e3", "NaN", "inf", "1.2.3", "1 2", "+5", &"9".repeat(400)] {
+        for text in ["", "mm", "12px", "1e3", "NaN", "inf", "1.2.3", "1 2", "+5", &"9".repeat(400)]
+        {
             assert!(text.parse::<Length>().unwrap_err().starts_with("expected a length"), "{text}");
         }
         assert!("-5mm".parse::<Length>().unwrap_err().contains("negative"));

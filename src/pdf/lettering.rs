@@ -17,7 +17,13 @@ static GLYPHS: LazyLock<BTreeMap<char, Glyph>> = LazyLock::new(|| {
         let id = face.glyph_index(character)?;
         let mut outline = Outline { scale, path: String::new(), at: (0.0, 0.0), pending: None };
         face.outline_glyph(id, &mut outline);
-        Some((character, Glyph { path: outline.path, advance: (f32::from(face.glyph_hor_advance(id)?) * scale).round() }))
+        Some((
+            character,
+            Glyph {
+                path: outline.path,
+                advance: (f32::from(face.glyph_hor_advance(id)?) * scale).round(),
+            },
+        ))
     };
     (' '..='~').filter_map(glyph).collect()
 });
@@ -44,10 +50,12 @@ impl Line {
         let y_scale = self.size / UNITS_PER_EM;
         let x_scale = y_scale.min(self.width_max / advance);
         let left = self.centre - advance * x_scale / 2.0;
-        let mut operators = format!("q {x_scale:.4} 0 0 {y_scale:.3} {left:.1} {} cm\n", self.baseline);
+        let mut operators =
+            format!("q {x_scale:.4} 0 0 {y_scale:.3} {left:.1} {} cm\n", self.baseline);
         for Glyph { path, advance } in glyphs() {
             let fill = if path.is_empty() { "" } else { "f " };
-            write!(operators, "{path}{fill}1 0 0 1 {advance} 0 cm ").expect("a string takes every write");
+            write!(operators, "{path}{fill}1 0 0 1 {advance} 0 cm ")
+                .expect("a string takes every write");
         }
         operators + "Q\n"
     }
@@ -77,7 +85,9 @@ impl Outline {
 
     /// Writes a cubic curve whose control points are `reach` of the way to `first` and `second`.
     fn curve(&mut self, first: Point, second: Point, end: Point, reach: f32) {
-        let towards = |from: Point, to: Point| (from.0 + reach * (to.0 - from.0), from.1 + reach * (to.1 - from.1));
+        let towards = |from: Point, to: Point| {
+            (from.0 + reach * (to.0 - from.0), from.1 + reach * (to.1 - from.1))
+        };
         self.push(&[towards(self.at, first), towards(end, second), end], 'c');
     }
 

@@ -64,30 +64,52 @@ pub(super) struct Page<'a> {
 
 impl<'a> Page<'a> {
     /// Finds page `wanted`, or the last one.
-    pub(super) fn find(file: &'a File<'_>, catalog: &'a Dictionary, wanted: Option<u32>) -> Result<Self, Rejection> {
-        let mut walk = Walk { file, wanted, seen: BTreeSet::new(), path: Vec::new(), pages: 0, found: None };
+    pub(super) fn find(
+        file: &'a File<'_>,
+        catalog: &'a Dictionary,
+        wanted: Option<u32>,
+    ) -> Result<Self, Rejection> {
+        let mut walk =
+            Walk { file, wanted, seen: BTreeSet::new(), path: Vec::new(), pages: 0, found: None };
         walk.visit(catalog.get(b"Pages").map_err(|_| broken_tree())?)?;
         let (id, path) = match (walk.found, walk.pages, wanted) {
             (Some(found), ..) => found,
             (None, pages @ 1.., Some(wanted)) => {
-                let choice =
-                    if pages == 1 { "it has only page 1".to_owned() } else { format!("choose a page from 1 to {pages}") };
-                return Err(RejectionKind::PlacementInvalid.because(format!("the PDF has no page {wanted}: {choice}")));
+                let choice = if pages == 1 {
+                    "it has only page 1".to_owned()
+                } else {
+                    format!("choose a page from 1 to {pages}")
+                };
+                return Err(RejectionKind::PlacementInvalid
+                    .because(format!("the PDF has no page {wanted}: {choice}")));
             }
-            (None, ..) => return Err(RejectionKind::Damaged.because("the PDF has no pages: save the document as a PDF again")),
+            (None, ..) => {
+                return Err(RejectionKind::Damaged
+                    .because("the PDF has no pages: save the document as a PDF again"));
+            }
         };
         let number = wanted.map_or(walk.pages, |wanted| wanted as usize);
         let dictionary = path[path.len() - 1];
         let owner = |key| path.iter().rfind(|node| file.get(node, key).is_some());
         let inherited_box = |key| Rect::read(file, owner(key)?, key);
-        let visible = inherited_box("MediaBox").and_then(|media| media.overlap(inherited_box("CropBox").unwrap_or(media)));
-        let visible = visible.filter(|Rect { x, y }| [x.0, x.1, y.0, y.1].iter().all(|edge| edge.abs() <= PDF_COORDINATE_MAX));
+        let visible = inherited_box("MediaBox")
+            .and_then(|media| media.overlap(inherited_box("CropBox").unwrap_or(media)));
+        let visible = visible.filter(|Rect { x, y }| {
+            [x.0, x.1, y.0, y.1].iter().all(|edge| edge.abs() <= PDF_COORDINATE_MAX)
+        });
         let points_per_unit = file.number(dictionary, "UserUnit").unwrap_or(1.0);
-        let visible = visible.filter(|_| points_per_unit > 0.0 && points_per_unit <= PDF_COORDINATE_MAX);
-        let visible = visible.ok_or_else(|| Rejection::damaged(format_args!("page {number} has no valid size")))?;
-        let degrees = owner("Rotate").and_then(|node| file.number(node, "Rotate")).unwrap_or(0.0).rem_euclid(360.0);
+        let visible =
+            visible.filter(|_| points_per_unit > 0.0 && points_per_unit <= PDF_COORDINATE_MAX);
+        let visible = visible
+            .ok_or_else(|| Rejection::damaged(format_args!("page {number} has no valid size")))?;
+        let degrees = owner("Rotate")
+            .and_then(|node| file.number(node, "Rotate"))
+            .unwrap_or(0.0)
+            .rem_euclid(360.0);
         let turns = (0..4).find(|turns| f64::from(*turns) * 90.0 == degrees);
-        let turns = turns.ok_or_else(|| Rejection::damaged(format_args!("page {number} is not rotated by a right angle")))?;
+        let turns = turns.ok_or_else(|| {
+            Rejection::damaged(format_args!("page {number} is not rotated by a right angle"))
+        })?;
         Ok(Self { id, dictionary, number, turns, visible, points_per_unit })
     }
 
@@ -110,11 +132,13 @@ impl<'a> Page<'a> {
     /// Converts a displayed rectangle to the page's own coordinates.
     pub(super) fn in_user_space(&self, displayed: Rect) -> Rect {
         let Rect { x: (left, right), y: (bottom, top) } = self.visible;
-        displayed.map(|x, y| (x / self.points_per_unit, y / self.points_per_unit)).map(|x, y| match self.turns {
-            0 => (left + x, top - y),
-            1 => (left + y, bottom + x),
-            2 => (right - x, bottom + y),
-            _ => (right - y, top - x),
+        displayed.map(|x, y| (x / self.points_per_unit, y / self.points_per_unit)).map(|x, y| {
+            match self.turns {
+                0 => (left + x, top - y),
+                1 => (left + y, bottom + x),
+                2 => (right - x, bottom + y),
+                _ => (right - y, top - x),
+            }
         })
     }
 
@@ -123,11 +147,15 @@ impl<'a> Page<'a> {
     pub(super) fn signatures(&self, file: &File<'_>) -> Vec<Rect> {
         let place = |annotation: &Dictionary| {
             let rect = Rect::read(file, annotation, "Rect")?.overlap(self.visible)?;
-            let flags = file.get(annotation, "F").and_then(|flags| flags.as_i64().ok()).unwrap_or(0);
+            let flags =
+                file.get(annotation, "F").and_then(|flags| flags.as_i64().ok()).unwrap_or(0);
             let counts = match file.name(annotation, "Subtype")? {
                 b"Widget" => {
-                    let fields = std::iter::successors(Some(annotation), |field| file.dictionary(field, "Parent"));
-                    fields.take(PDF_NESTING_MAX).find_map(|field| file.name(field, "FT")) == Some(b"Sig")
+                    let fields = std::iter::successors(Some(annotation), |field| {
+                        file.dictionary(field, "Parent")
+                    });
+                    fields.take(PDF_NESTING_MAX).find_map(|field| file.name(field, "FT"))
+                        == Some(b"Sig")
                 }
                 // One that covers most of the page is a watermark.
                 b"Stamp" | b"Ink" => rect.area() < self.visible.area() / 2.0,
@@ -135,7 +163,9 @@ impl<'a> Page<'a> {
             };
             (counts && flags & HIDDEN == 0).then(|| self.displayed(rect))
         };
-        file.elements(self.dictionary, "Annots").filter_map(|annotation| place(annotation.as_dict().ok()?)).collect()
+        file.elements(self.dictionary, "Annots")
+            .filter_map(|annotation| place(annotation.as_dict().ok()?))
+            .collect()
     }
 }
 
@@ -152,7 +182,9 @@ struct Walk<'a, 'b> {
 
 impl<'a> Walk<'a, '_> {
     fn visit(&mut self, node: &'a Object) -> Result<(), Rejection> {
-        let (Some(id), Object::Dictionary(node)) = self.file.locate(node) else { return Err(broken_tree()) };
+        let (Some(id), Object::Dictionary(node)) = self.file.locate(node) else {
+            return Err(broken_tree());
+        };
         if !self.seen.insert(id) {
             return Err(broken_tree());
         }

@@ -34,7 +34,8 @@ pub(crate) fn plan(original: &[u8], request: &Request) -> Result<Plan, Rejection
     let page = Page::find(&file, catalog, request.placement.page)?;
     let place = request.placement.place(page.number, page.size(), &page.signatures(&file))?;
 
-    let mut edits = Edits { file: &file, widget: file.free_numbers(NEW_OBJECTS)?, objects: Vec::new() };
+    let mut edits =
+        Edits { file: &file, widget: file.free_numbers(NEW_OBJECTS)?, objects: Vec::new() };
     edits.add_to_page(&page)?;
     edits.add_to_form(catalog_id, catalog, form.changes)?;
     let Edits { widget, mut objects, .. } = edits;
@@ -46,7 +47,9 @@ pub(crate) fn plan(original: &[u8], request: &Request) -> Result<Plan, Rejection
     let copied = || objects.iter().map(|(_, text)| text).chain([&trailer]);
     if copied().map(|text| text.0.len()).sum::<usize>() > COPIED_BYTES_MAX {
         let limit = COPIED_BYTES_MAX >> 10;
-        return Err(Rejection::too_complex(format_args!("the dictionaries of its page and form exceed {limit} KiB")));
+        return Err(Rejection::too_complex(format_args!(
+            "the dictionaries of its page and form exceed {limit} KiB"
+        )));
     }
     // Verification would find a code that was compressed until now.
     if copied().any(|text| !find_stamps(&text.0).is_empty()) {
@@ -61,18 +64,27 @@ pub(crate) fn plan(original: &[u8], request: &Request) -> Result<Plan, Rejection
         original_bytes: original.len(),
         objects,
         widget,
-        widget_entries: format!("/T({name})/P {page_number} {generation} R/Rect[{left} {bottom} {right} {top}]"),
+        widget_entries: format!(
+            "/T({name})/P {page_number} {generation} R/Rect[{left} {bottom} {right} {top}]"
+        ),
         turns: page.turns,
         trailer,
         has_xref_stream: file.has_xref_stream(),
     })
 }
 
-fn check_earlier_stamps(original: &[u8], file: &File<'_>, additional: bool) -> Result<(), Rejection> {
+fn check_earlier_stamps(
+    original: &[u8],
+    file: &File<'_>,
+    additional: bool,
+) -> Result<(), Rejection> {
     // A program that saves the file again may compress a key, which hides it from the byte search.
-    let count = |key: &str| file.dictionaries().filter(|dictionary| dictionary.has(&key.as_bytes()[1..])).count();
+    let count = |key: &str| {
+        file.dictionaries().filter(|dictionary| dictionary.has(&key.as_bytes()[1..])).count()
+    };
     if is_preview(original) || count(PREVIEW_KEY) > 0 {
-        let message = "the PDF is a preview with a specimen label: stamp the file from which the preview was made";
+        let message = "the PDF is a preview with a specimen label: stamp the file from which the \
+                       preview was made";
         return Err(RejectionKind::IsPreview.because(message));
     }
     let earlier = find_stamps(original);
@@ -83,21 +95,25 @@ fn check_earlier_stamps(original: &[u8], file: &File<'_>, additional: bool) -> R
     }
     if !additional {
         return Err(RejectionKind::AlreadyStamped.because(
-            "the PDF has a stamp already: to move its label, stamp the original file again; to pay for a further stamp, \
-             ask for an additional one",
+            "the PDF has a stamp already: to move its label, stamp the original file again; to \
+             pay for a further stamp, ask for an additional one",
         ));
     }
     if found != parsed && found <= STAMPS_PER_FILE_MAX || !stamps::are_intact(original) {
         return Err(broken_stamp());
     }
     if found >= STAMPS_PER_FILE_MAX {
-        let message = format!("the PDF has {STAMPS_PER_FILE_MAX} stamps, the most for one file: stamp a copy of the original");
+        let message = format!(
+            "the PDF has {STAMPS_PER_FILE_MAX} stamps, the most for one file: stamp a copy of the \
+             original"
+        );
         return Err(RejectionKind::TooManyStamps.because(message));
     }
     if earlier.last().and_then(|stamp| stamp.end) != Some(original.len()) {
         return Err(RejectionKind::EarlierStampBroken.because(
-            "the PDF was signed or changed after its earlier stamp, so it would never verify: all parties sign before the \
-             first stamp, and a further stamp goes on the file exactly as it was downloaded",
+            "the PDF was signed or changed after its earlier stamp, so it would never verify: all \
+             parties sign before the first stamp, and a further stamp goes on the file exactly as \
+             it was downloaded",
         ));
     }
     Ok(())
@@ -105,8 +121,8 @@ fn check_earlier_stamps(original: &[u8], file: &File<'_>, additional: bool) -> R
 
 fn broken_stamp() -> Rejection {
     RejectionKind::EarlierStampBroken.because(
-        "the PDF was changed, compressed or saved again after its earlier stamp, so it would never verify: add the stamp to \
-         the file exactly as it was downloaded",
+        "the PDF was changed, compressed or saved again after its earlier stamp, so it would \
+         never verify: add the stamp to the file exactly as it was downloaded",
     )
 }
 
@@ -126,11 +142,21 @@ impl Edits<'_> {
         Ok(())
     }
 
-    fn add_to_form(&mut self, id: ObjectId, catalog: &Dictionary, mut changes: Vec<(&str, Vec<u8>)>) -> Result<(), Rejection> {
+    fn add_to_form(
+        &mut self,
+        id: ObjectId,
+        catalog: &Dictionary,
+        mut changes: Vec<(&str, Vec<u8>)>,
+    ) -> Result<(), Rejection> {
         let catalog_entries = Entries::of(self.file.text(id)?)?;
         let no_form = Dictionary::new();
-        let (form_id, form, text) = match catalog.get(b"AcroForm").map(|form| self.file.locate(form)) {
-            Ok((Some(form_id), Object::Dictionary(form))) => (Some(form_id), form, self.file.text(form_id)?),
+        let (form_id, form, text) = match catalog
+            .get(b"AcroForm")
+            .map(|form| self.file.locate(form))
+        {
+            Ok((Some(form_id), Object::Dictionary(form))) => {
+                (Some(form_id), form, self.file.text(form_id)?)
+            }
             Ok((None, Object::Dictionary(form))) => (None, form, catalog_entries.get("AcroForm")?),
             Err(_) | Ok((_, Object::Null)) => (None, &no_form, &b"<<>>"[..]),
             Ok(_) => return Err(Rejection::damaged("its form is not a dictionary")),
@@ -150,17 +176,28 @@ impl Edits<'_> {
     /// Appends the widget to the array `key` of `owner`. Returns the new array, unless it is an
     /// object of its own that could be changed in place. A shared one cannot: the label would show
     /// on other pages too.
-    fn append(&mut self, owner: &Dictionary, entries: &Entries<'_>, key: &str) -> Result<Option<Vec<u8>>, Rejection> {
+    fn append(
+        &mut self,
+        owner: &Dictionary,
+        entries: &Entries<'_>,
+        key: &str,
+    ) -> Result<Option<Vec<u8>>, Rejection> {
         let value = owner.get(key.as_bytes()).unwrap_or(&Object::Null);
         let array = match self.file.locate(value) {
             (_, Object::Null) => b"[]",
             (None, Object::Array(_)) => entries.get(key)?,
-            (Some(id), Object::Array(_)) if *value == Object::Reference(id) && !self.file.is_shared(id) => {
+            (Some(id), Object::Array(_))
+                if *value == Object::Reference(id) && !self.file.is_shared(id) =>
+            {
                 self.objects.push((id, Text(appended(self.file.text(id)?, self.widget)?)));
                 return Ok(None);
             }
             (Some(id), Object::Array(_)) => self.file.text(id)?,
-            _ => return Err(Rejection::damaged("its list of annotations or fields is not an array")),
+            _ => {
+                return Err(Rejection::damaged(
+                    "its list of annotations or fields is not an array",
+                ));
+            }
         };
         appended(array, self.widget).map(Some)
     }

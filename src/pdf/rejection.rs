@@ -76,10 +76,14 @@ impl Rejection {
     }
 
     pub(crate) fn too_complex(cause: impl Display) -> Self {
-        RejectionKind::TooComplex.because(format!("the PDF is too complex ({cause}): {PRINT_AGAIN}"))
+        RejectionKind::TooComplex
+            .because(format!("the PDF is too complex ({cause}): {PRINT_AGAIN}"))
     }
 
     pub(super) fn too_deep() -> Self {
-        Self::too_complex(format_args!("it is nested {} or more levels deep", crate::limits::PDF_NESTING_MAX))
+        Self::too_complex(format_args!(
+            "it is nested {} or more levels deep",
+            crate::limits::PDF_NESTING_MAX
+        ))
     }
 }

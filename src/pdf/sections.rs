@@ -12,10 +12,14 @@ use super::{Rejection, RejectionKind};
 /// The file up to its last `%%EOF`. Downloads often add zeros or a web page after that.
 pub(super) fn without_padding(bytes: &[u8]) -> Result<&[u8], Rejection> {
     const END: &[u8] = b"%%EOF";
-    let cut_off = || RejectionKind::Damaged.because("the PDF is damaged (its end is missing): download or save it again");
+    let cut_off = || {
+        RejectionKind::Damaged
+            .because("the PDF is damaged (its end is missing): download or save it again")
+    };
     let end = bytes.windows(END.len()).rposition(|window| window == END).ok_or_else(cut_off)?;
     let (file, padding) = bytes.split_at(end + END.len());
-    let has_object = occurrences(padding, b"obj", b'j').any(|at| !padding[at..].starts_with(b"object"));
+    let has_object =
+        occurrences(padding, b"obj", b'j').any(|at| !padding[at..].starts_with(b"object"));
     if has_object || contains(padding, b"xref") || contains(padding, b"trailer") {
         return Err(cut_off());
     }
@@ -24,8 +28,11 @@ pub(super) fn without_padding(bytes: &[u8]) -> Result<&[u8], Rejection> {
 
 /// Whether a reader that searches for the objects and the trailer can find only the listed ones.
 pub(super) fn has_no_leftovers(file: &[u8], listed: usize) -> bool {
-    let follows_number = |at: &usize| file[..*at].iter().rfind(|byte| !is_space(**byte)).is_some_and(u8::is_ascii_digit);
-    occurrences(file, b"obj", b'j').filter(follows_number).count() <= listed && occurrences(file, b"/Root", b'R').count() == 1
+    let follows_number = |at: &usize| {
+        file[..*at].iter().rfind(|byte| !is_space(**byte)).is_some_and(u8::is_ascii_digit)
+    };
+    occurrences(file, b"obj", b'j').filter(follows_number).count() <= listed
+        && occurrences(file, b"/Root", b'R').count() == 1
 }
 
 /// Checks each section in the chain from `start`, and returns the trailer of that newest one.
@@ -35,7 +42,10 @@ pub(super) fn trailer(file: &[u8], start: usize) -> Result<Entries<'_>, Rejectio
     let mut newest = None;
     while let Some(offset) = waiting.pop() {
         if seen.insert(offset) {
-            let trailer = file.get(offset..).and_then(|text| section(Cursor(text))).ok_or_else(broken_index)?;
+            let trailer = file
+                .get(offset..)
+                .and_then(|text| section(Cursor(text)))
+                .ok_or_else(broken_index)?;
             for link in ["Prev", "XRefStm"] {
                 waiting.extend(trailer.integer(link).map_err(|_| broken_index())?);
             }
@@ -48,7 +58,9 @@ pub(super) fn trailer(file: &[u8], start: usize) -> Result<Entries<'_>, Rejectio
 /// The trailer of a table or a stream, unless it miscounts its rows or lists an object twice.
 fn section(mut text: Cursor<'_>) -> Option<Entries<'_>> {
     let mut ranges = Vec::new();
-    let read_range = |text: &mut Cursor<'_>| Some((text.skip_space().digits::<u64>()?, text.skip_space().digits::<u64>()?));
+    let read_range = |text: &mut Cursor<'_>| {
+        Some((text.skip_space().digits::<u64>()?, text.skip_space().digits::<u64>()?))
+    };
     let is_table = text.skip_space().expect(b"xref").is_some();
     while is_table && text.skip_space().expect(b"trailer").is_none() {
         let (first, count) = read_range(&mut text)?;
@@ -68,10 +80,14 @@ fn section(mut text: Cursor<'_>) -> Option<Entries<'_>> {
     }
     ranges.retain(|(_, count)| *count > 0);
     ranges.sort_unstable();
-    ranges.windows(2).all(|pair| pair[0].0.saturating_add(pair[0].1) <= pair[1].0).then_some(trailer)
+    ranges
+        .windows(2)
+        .all(|pair| pair[0].0.saturating_add(pair[0].1) <= pair[1].0)
+        .then_some(trailer)
 }
 
-/// The parameters of a linearized file that has had no update. Readers trust them until it gets one.
+/// The parameters of a linearized file that has had no update. Readers trust them until it gets
+/// one.
 pub(super) struct Linearized {
     /// The offset of the section that such a reader begins with, whatever the file's end says.
     pub(super) first_section: usize,
@@ -84,7 +100,9 @@ impl Linearized {
     pub(super) fn of(original: &[u8]) -> Result<Option<Self>, Rejection> {
         let mut text = Cursor(original);
         let first = text.header().and_then(|_| Entries::of(text.object().ok()?).ok());
-        let Some(parameters) = first.filter(|first| first.find("Linearized") != Ok(None)) else { return Ok(None) };
+        let Some(parameters) = first.filter(|first| first.find("Linearized") != Ok(None)) else {
+            return Ok(None);
+        };
         if parameters.integer("L")? != Some(original.len()) {
             return Ok(None);
         }

@@ -9,7 +9,9 @@ use std::ops::Range;
 
 use cms::cert::{CertificateChoices, IssuerAndSerialNumber};
 use cms::content_info::{CmsVersion, ContentInfo};
-use cms::signed_data::{EncapsulatedContentInfo, SignedAttributes, SignedData, SignerIdentifier, SignerInfo};
+use cms::signed_data::{
+    EncapsulatedContentInfo, SignedAttributes, SignedData, SignerIdentifier, SignerInfo,
+};
 use der::asn1::{ObjectIdentifier, OctetString};
 use der::{Any, Decode, Encode};
 use p256::ecdsa::signature::Signer as _;
@@ -30,12 +32,14 @@ const DATA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.7.
 const SIGNED_DATA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.7.2");
 const CONTENT_TYPE: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.9.3");
 const MESSAGE_DIGEST: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.9.4");
-const SIGNING_CERTIFICATE_V2: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.9.16.2.47");
+const SIGNING_CERTIFICATE_V2: ObjectIdentifier =
+    ObjectIdentifier::new_unwrap("1.2.840.113549.1.9.16.2.47");
 const SHA_256: ObjectIdentifier = ObjectIdentifier::new_unwrap("2.16.840.1.101.3.4.2.1");
 const SHA_256_WITH_RSA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.1.11");
 const ECDSA_WITH_SHA_256: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.10045.4.3.2");
 /// The extended key usages for documents: RFC 9336's, Microsoft's and Adobe's.
-const DOCUMENT_SIGNING: [&str; 3] = ["1.3.6.1.5.5.7.3.36", "1.3.6.1.4.1.311.10.3.12", "1.2.840.113583.1.1.5"];
+const DOCUMENT_SIGNING: [&str; 3] =
+    ["1.3.6.1.5.5.7.3.36", "1.3.6.1.4.1.311.10.3.12", "1.2.840.113583.1.1.5"];
 /// The longest DER form of a P-256 signature.
 const ECDSA_SIGNATURE_BYTES_MAX: usize = 72;
 
@@ -58,23 +62,35 @@ impl Signer {
         let key = Key::from_pem(key)?;
         let encoded: Vec<_> = CertificateDer::pem_slice_iter(tidy_pem(chain).as_bytes())
             .collect::<Result<_, _>>()
-            .map_err(|_| "the certificate file is not valid PEM: copy it again, with its BEGIN and END lines")?;
+            .map_err(|_| {
+                "the certificate file is not valid PEM: copy it again, with its BEGIN and END lines"
+            })?;
         let path = path_from(&key, &encoded)?;
         check_usage(&path[0].1)?;
-        let in_ms = |time: x509_parser::time::ASN1Time| u64::try_from(time.timestamp()).unwrap_or(0) * 1_000;
+        let in_ms = |time: x509_parser::time::ASN1Time| {
+            u64::try_from(time.timestamp()).unwrap_or(0) * 1_000
+        };
         let valid_ms = path.iter().fold(0..u64::MAX, |valid, (_, certificate)| {
             let validity = certificate.validity();
             valid.start.max(in_ms(validity.not_before))..valid.end.min(in_ms(validity.not_after))
         });
         if valid_ms.is_empty() {
-            return Err("the certificates are never all valid at once: use the issuer's current chain".to_owned());
+            return Err("the certificates are never all valid at once: use the issuer's current \
+                        chain"
+                .to_owned());
         }
         // The signature holds a certificate as it is encoded here, which must not change it.
-        let decode =
-            |der: &[u8]| Certificate::from_der(der).ok().filter(|decoded| decoded.to_der().is_ok_and(|again| again == der));
+        let decode = |der: &[u8]| {
+            Certificate::from_der(der)
+                .ok()
+                .filter(|decoded| decoded.to_der().is_ok_and(|again| again == der))
+        };
         let chain = path.iter().map(|(der, _)| decode(der)).collect::<Option<_>>();
-        let chain = chain.ok_or("a certificate is not encoded as RFC 5280 requires: ask the issuer for another")?;
-        let mut signer = Self { key, chain, subject: name_of(&path[0].1), valid_ms, signature_bytes_max: 0 };
+        let chain = chain.ok_or(
+            "a certificate is not encoded as RFC 5280 requires: ask the issuer for another",
+        )?;
+        let mut signer =
+            Self { key, chain, subject: name_of(&path[0].1), valid_ms, signature_bytes_max: 0 };
         signer.key.sign(b"").ok_or("the RSA key is inconsistent: export it again")?;
         // A reader needs its own copy of the root to trust it, so the root is the first to go.
         let has_root = path.len() > 1 && path.last().is_some_and(|(_, last)| is_issuer(last, last));
@@ -84,8 +100,9 @@ impl Signer {
         signer.signature_bytes_max = signer.measure()?;
         if signer.signature_bytes_max > SIGNATURE_BYTES_MAX {
             return Err(format!(
-                "the certificate chain makes a signature of {} bytes, and at most {SIGNATURE_BYTES_MAX} fit the \
-                 {UPDATE_BYTES_MAX} bytes that a stamp may add: leave out the issuers nearest to the root, or use shorter keys",
+                "the certificate chain makes a signature of {} bytes, and at most \
+                 {SIGNATURE_BYTES_MAX} fit the {UPDATE_BYTES_MAX} bytes that a stamp may add: \
+                 leave out the issuers nearest to the root, or use shorter keys",
                 signer.signature_bytes_max
             ));
         }
@@ -107,20 +124,23 @@ impl Signer {
 
     /// The detached signature of the bytes that have the digest `sha256`.
     pub(super) fn sign(&self, sha256: &[u8; 32]) -> Vec<u8> {
-        let sign = |attributes: &[u8]| self.key.sign(attributes).expect("the key signed when it was loaded");
+        let sign = |attributes: &[u8]| {
+            self.key.sign(attributes).expect("the key signed when it was loaded")
+        };
         self.encode(sha256, sign).expect("the same structure was encoded when it was loaded")
     }
 
     fn measure(&self) -> Result<usize, String> {
         let longest = self.encode(&[0; 32], |_| vec![0; self.key.signature_bytes_max()]);
-        longest
-            .map(|der| der.len())
-            .map_err(|error| format!("the certificates do not fit a signature ({error}): ask for others"))
+        longest.map(|der| der.len()).map_err(|error| {
+            format!("the certificates do not fit a signature ({error}): ask for others")
+        })
     }
 
     fn encode(&self, sha256: &[u8; 32], sign: impl Fn(&[u8]) -> Vec<u8>) -> der::Result<Vec<u8>> {
         let own = &self.chain[0];
-        let attribute = |oid, value: Any| Ok::<_, der::Error>(Attribute { oid, values: [value].try_into()? });
+        let attribute =
+            |oid, value: Any| Ok::<_, der::Error>(Attribute { oid, values: [value].try_into()? });
         // SigningCertificateV2 (RFC 5035) holds a list of identifiers, each of which holds a hash.
         let certificate_hash = OctetString::new(digest(&SHA256, &own.to_der()?).as_ref())?;
         let attributes = SignedAttributes::try_from([
@@ -141,7 +161,8 @@ impl Signer {
             signature_algorithm: self.key.algorithm(),
             unsigned_attrs: None,
         };
-        let certificates: Vec<_> = self.chain.iter().cloned().map(CertificateChoices::Certificate).collect();
+        let certificates: Vec<_> =
+            self.chain.iter().cloned().map(CertificateChoices::Certificate).collect();
         let signed = SignedData {
             version: CmsVersion::V1,
             digest_algorithms: [digest_alg].try_into()?,
@@ -169,42 +190,52 @@ impl Key {
     fn from_pem(pem: &[u8]) -> Result<Self, String> {
         let pem = tidy_pem(pem);
         if pem.contains("BEGIN ENCRYPTED") || pem.contains("4,ENCRYPTED") {
-            return Err("the key is encrypted: remove its passphrase with `openssl pkey -in KEY -out NEW`".to_owned());
+            return Err("the key is encrypted: remove its passphrase with `openssl pkey -in KEY \
+                        -out NEW`"
+                .to_owned());
         }
         let key = match PrivateKeyDer::from_pem_slice(pem.as_bytes()) {
-            Ok(PrivateKeyDer::Pkcs1(key)) => RsaKeyPair::from_der(key.secret_pkcs1_der()).ok().map(Self::Rsa),
-            Ok(PrivateKeyDer::Sec1(key)) => {
-                p256::SecretKey::from_sec1_der(key.secret_sec1_der()).ok().map(|key| Self::Ecdsa(key.into()))
+            Ok(PrivateKeyDer::Pkcs1(key)) => {
+                RsaKeyPair::from_der(key.secret_pkcs1_der()).ok().map(Self::Rsa)
             }
+            Ok(PrivateKeyDer::Sec1(key)) => p256::SecretKey::from_sec1_der(key.secret_sec1_der())
+                .ok()
+                .map(|key| Self::Ecdsa(key.into())),
             Ok(key) => {
-                let ecdsa = p256::ecdsa::SigningKey::from_pkcs8_der(key.secret_der()).ok().map(Self::Ecdsa);
+                let ecdsa =
+                    p256::ecdsa::SigningKey::from_pkcs8_der(key.secret_der()).ok().map(Self::Ecdsa);
                 ecdsa.or_else(|| RsaKeyPair::from_pkcs8(key.secret_der()).ok().map(Self::Rsa))
             }
             Err(_) => {
-                return Err(
-                    "the key file has no private key in PEM: convert a .p12 or .pfx with `openssl pkcs12 -nodes`".to_owned()
-                );
+                return Err("the key file has no private key in PEM: convert a .p12 or .pfx with \
+                            `openssl pkcs12 -nodes`"
+                    .to_owned());
             }
         };
         key.ok_or_else(|| {
-            "the key is neither ECDSA P-256 nor RSA of 2048, 3072 or 4096 bits: get a certificate for such a key".to_owned()
+            "the key is neither ECDSA P-256 nor RSA of 2048, 3072 or 4096 bits: get a certificate \
+             for such a key"
+                .to_owned()
         })
     }
 
     fn belongs_to(&self, certificate: &X509Certificate<'_>) -> bool {
         let public = &*certificate.public_key().subject_public_key.data;
         match self {
-            Self::Ecdsa(key) => {
-                p256::ecdsa::VerifyingKey::from_sec1_bytes(public).is_ok_and(|public| public == *key.verifying_key())
-            }
+            Self::Ecdsa(key) => p256::ecdsa::VerifyingKey::from_sec1_bytes(public)
+                .is_ok_and(|public| public == *key.verifying_key()),
             Self::Rsa(key) => key.public().as_ref() == public,
         }
     }
 
     fn algorithm(&self) -> AlgorithmIdentifierOwned {
         match self {
-            Self::Ecdsa(_) => AlgorithmIdentifierOwned { oid: ECDSA_WITH_SHA_256, parameters: None },
-            Self::Rsa(_) => AlgorithmIdentifierOwned { oid: SHA_256_WITH_RSA, parameters: Some(Any::null()) },
+            Self::Ecdsa(_) => {
+                AlgorithmIdentifierOwned { oid: ECDSA_WITH_SHA_256, parameters: None }
+            }
+            Self::Rsa(_) => {
+                AlgorithmIdentifierOwned { oid: SHA_256_WITH_RSA, parameters: Some(Any::null()) }
+            }
         }
     }
 
@@ -224,7 +255,13 @@ impl Key {
             Self::Rsa(key) => {
                 let mut signature = vec![0; self.signature_bytes_max()];
                 // This padding draws nothing from the generator.
-                key.sign(&RSA_PKCS1_SHA256, &ring::rand::SystemRandom::new(), message, &mut signature).ok()?;
+                key.sign(
+                    &RSA_PKCS1_SHA256,
+                    &ring::rand::SystemRandom::new(),
+                    message,
+                    &mut signature,
+                )
+                .ok()?;
                 Some(signature)
             }
         }
@@ -233,26 +270,33 @@ impl Key {
 
 /// Removes what editors and `cat` do to PEM: byte order marks, indentation and joined lines.
 fn tidy_pem(pem: &[u8]) -> String {
-    let text = String::from_utf8_lossy(pem).replace('\u{feff}', "").replace("-----BEGIN", "\n-----BEGIN");
+    let text =
+        String::from_utf8_lossy(pem).replace('\u{feff}', "").replace("-----BEGIN", "\n-----BEGIN");
     text.lines().flat_map(|line| [line.trim(), "\n"]).collect()
 }
 
 /// The key's certificate and then each issuer, as far as the file has them.
-fn path_from<'a>(key: &Key, encoded: &'a [CertificateDer<'_>]) -> Result<Vec<(&'a [u8], X509Certificate<'a>)>, String> {
+fn path_from<'a>(
+    key: &Key,
+    encoded: &'a [CertificateDer<'_>],
+) -> Result<Vec<(&'a [u8], X509Certificate<'a>)>, String> {
     let mut rest: Vec<(&[u8], X509Certificate<'_>)> = Vec::new();
     for der in encoded {
-        let (_, certificate) =
-            x509_parser::parse_x509_certificate(der).map_err(|_| "a certificate is damaged: copy the file again")?;
+        let (_, certificate) = x509_parser::parse_x509_certificate(der)
+            .map_err(|_| "a certificate is damaged: copy the file again")?;
         if rest.iter().all(|(known, _)| *known != der.as_ref()) {
             rest.push((der, certificate));
         }
     }
     if rest.is_empty() {
-        return Err("the certificate file has no certificate in PEM: convert it with `openssl x509 -inform der`".to_owned());
+        return Err("the certificate file has no certificate in PEM: convert it with `openssl \
+                    x509 -inform der`"
+            .to_owned());
     }
     let own = rest.iter().position(|(_, certificate)| key.belongs_to(certificate));
-    let mut path =
-        vec![rest.remove(own.ok_or("the key belongs to none of the certificates: use the key of the certificate request")?)];
+    let mut path = vec![rest.remove(own.ok_or(
+        "the key belongs to none of the certificates: use the key of the certificate request",
+    )?)];
     while let Some((_, last)) = path.last().filter(|(_, last)| !is_issuer(last, last)) {
         match (rest.iter().position(|(_, issuer)| is_issuer(issuer, last)), rest.first()) {
             (Some(issuer), _) => path.push(rest.remove(issuer)),
@@ -260,7 +304,10 @@ fn path_from<'a>(key: &Key, encoded: &'a [CertificateDer<'_>]) -> Result<Vec<(&'
             (None, Some((_, other))) => {
                 let other = name_of(other);
                 let last = name_of(last);
-                return Err(format!("the certificate of {other} did not issue that of {last}: use the issuer's own chain"));
+                return Err(format!(
+                    "the certificate of {other} did not issue that of {last}: use the issuer's \
+                     own chain"
+                ));
             }
         }
     }
@@ -270,7 +317,8 @@ fn path_from<'a>(key: &Key, encoded: &'a [CertificateDer<'_>]) -> Result<Vec<(&'
 /// The name decides alone if ring lacks the issuer's algorithm.
 fn is_issuer(issuer: &X509Certificate<'_>, certificate: &X509Certificate<'_>) -> bool {
     issuer.subject().to_string() == certificate.issuer().to_string()
-        && certificate.verify_signature(Some(issuer.public_key())) != Err(X509Error::SignatureVerificationError)
+        && certificate.verify_signature(Some(issuer.public_key()))
+            != Err(X509Error::SignatureVerificationError)
 }
 
 fn name_of(certificate: &X509Certificate<'_>) -> String {
@@ -279,22 +327,26 @@ fn name_of(certificate: &X509Certificate<'_>) -> String {
 
 /// Refuses a certificate whose usages make PDF readers reject it, such as one for TLS.
 fn check_usage(certificate: &X509Certificate<'_>) -> Result<(), String> {
-    let may_sign = certificate
-        .key_usage()
-        .is_ok_and(|usage| usage.is_none_or(|usage| usage.value.digital_signature() || usage.value.non_repudiation()));
+    let may_sign = certificate.key_usage().is_ok_and(|usage| {
+        usage.is_none_or(|usage| usage.value.digital_signature() || usage.value.non_repudiation())
+    });
     if !may_sign {
-        return Err(
-            "the certificate's key usage allows no signatures: get one with digitalSignature and nonRepudiation".to_owned()
-        );
+        return Err("the certificate's key usage allows no signatures: get one with \
+                    digitalSignature and nonRepudiation"
+            .to_owned());
     }
     let is_for_documents = |usage: &x509_parser::extensions::ExtendedKeyUsage<'_>| {
-        let is_listed = usage.other.iter().any(|oid| DOCUMENT_SIGNING.contains(&oid.to_id_string().as_str()));
+        let is_listed =
+            usage.other.iter().any(|oid| DOCUMENT_SIGNING.contains(&oid.to_id_string().as_str()));
         is_listed || usage.any || usage.email_protection || usage.code_signing
     };
-    if !certificate.extended_key_usage().is_ok_and(|usage| usage.is_none_or(|usage| is_for_documents(usage.value))) {
-        return Err(
-            "the certificate's extended key usage excludes documents, as for TLS: get one for document signing".to_owned()
-        );
+    if !certificate
+        .extended_key_usage()
+        .is_ok_and(|usage| usage.is_none_or(|usage| is_for_documents(usage.value)))
+    {
+        return Err("the certificate's extended key usage excludes documents, as for TLS: get \
+                    one for document signing"
+            .to_owned());
     }
     Ok(())
 }

@@ -25,7 +25,12 @@ pub(crate) struct FoundStamp {
 
 /// The stamps of a file in order, up to one more than a file may have.
 pub(crate) fn find_stamps(file: &[u8]) -> Vec<FoundStamp> {
-    search(file).map(|(code, range)| FoundStamp { code: code.to_owned(), end: range.map(|range| range.end) }).collect()
+    search(file)
+        .map(|(code, range)| FoundStamp {
+            code: code.to_owned(),
+            end: range.map(|range| range.end),
+        })
+        .collect()
 }
 
 /// Whether the file has a specimen label.
@@ -35,7 +40,8 @@ pub(crate) fn is_preview(file: &[u8]) -> bool {
 
 /// Whether each stamp is in place, and its signature names the digest of the bytes around it.
 pub(super) fn are_intact(file: &[u8]) -> bool {
-    search(file).all(|(_, range)| range.and_then(|range| range.has_own_digest(file)).unwrap_or(false))
+    search(file)
+        .all(|(_, range)| range.and_then(|range| range.has_own_digest(file)).unwrap_or(false))
 }
 
 /// The signed bytes: all before `end`, except those from `gap_start` to `gap_end`.
@@ -47,13 +53,15 @@ struct SignedRange {
 
 impl SignedRange {
     fn read(mut text: Cursor<'_>, file_bytes: usize) -> Option<Self> {
-        let mut number_after = |before: &[u8]| text.expect(before).and_then(|()| text.digits::<usize>());
+        let mut number_after =
+            |before: &[u8]| text.expect(before).and_then(|()| text.digits::<usize>());
         let gap_start = number_after(b"/ByteRange[0 ")?;
         let gap_end = number_after(b" ")?;
         let end = gap_end.checked_add(number_after(b" ")?)?;
         text.take_while(|byte| byte == b' ');
         text.expect(b"]/Contents")?;
-        let is_in_place = text.0.starts_with(b"<") && file_bytes - text.0.len() == gap_start && end <= file_bytes;
+        let is_in_place =
+            text.0.starts_with(b"<") && file_bytes - text.0.len() == gap_start && end <= file_bytes;
         is_in_place.then_some(Self { gap_start, gap_end, end })
     }
 
@@ -73,7 +81,10 @@ fn search(file: &[u8]) -> impl Iterator<Item = (&str, Option<SignedRange>)> {
         text.expect(b"(")?;
         let code = text.take_while(|byte| byte.is_ascii_digit() || byte.is_ascii_uppercase());
         text.expect(b")").filter(|()| code.len() == CODE_CHARS)?;
-        Some((str::from_utf8(code).ok()?, SignedRange::read(text, file.len()).filter(|_| is_as_written)))
+        Some((
+            str::from_utf8(code).ok()?,
+            SignedRange::read(text, file.len()).filter(|_| is_as_written),
+        ))
     });
     stamps.take(STAMPS_PER_FILE_MAX + 1)
 }
@@ -109,7 +120,13 @@ mod tests {
 
     #[test]
     fn search_ignores_other_codes_and_stops_past_the_limit() {
-        assert_eq!(ends("/Stampede_Code(CODE1) /Stampede_Code(A24) /Stampede_Codes(CODE) /Stampede_Code(CODE"), []);
+        assert_eq!(
+            ends(
+                "/Stampede_Code(CODE1) /Stampede_Code(A24) /Stampede_Codes(CODE) \
+                 /Stampede_Code(CODE"
+            ),
+            []
+        );
         assert_eq!(ends(&"/Stampede_Code(CODE)".repeat(50)).len(), STAMPS_PER_FILE_MAX + 1);
     }
 }

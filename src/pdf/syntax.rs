@@ -21,11 +21,21 @@ fn is_regular(byte: u8) -> bool {
 
 /// The offsets of `needle` in `text`. It skips to the needle's `anchor`, which should be a rare
 /// byte, because `skip_until` is several times faster than a comparison at each offset.
-pub(super) fn occurrences<'a>(text: &'a [u8], needle: &'a [u8], anchor: u8) -> impl Iterator<Item = usize> + 'a {
-    let lead = needle.iter().position(|byte| *byte == anchor).expect("the anchor is a byte of the needle") + 1;
+pub(super) fn occurrences<'a>(
+    text: &'a [u8],
+    needle: &'a [u8],
+    anchor: u8,
+) -> impl Iterator<Item = usize> + 'a {
+    let lead =
+        needle.iter().position(|byte| *byte == anchor).expect("the anchor is a byte of the needle")
+            + 1;
     let mut rest = text;
-    let anchors = std::iter::from_fn(move || (rest.skip_until(anchor).ok()? > 0).then(|| text.len() - rest.len()));
-    anchors.filter_map(move |after| after.checked_sub(lead)).filter(move |start| text[*start..].starts_with(needle))
+    let anchors = std::iter::from_fn(move || {
+        (rest.skip_until(anchor).ok()? > 0).then(|| text.len() - rest.len())
+    });
+    anchors
+        .filter_map(move |after| after.checked_sub(lead))
+        .filter(move |start| text[*start..].starts_with(needle))
 }
 
 pub(super) fn contains(text: &[u8], needle: &[u8]) -> bool {
@@ -39,7 +49,8 @@ pub(super) struct Cursor<'a>(pub(super) &'a [u8]);
 impl<'a> Cursor<'a> {
     pub(super) fn take_while(&mut self, wanted: impl Fn(u8) -> bool) -> &'a [u8] {
         let taken;
-        (taken, self.0) = self.0.split_at(self.0.iter().position(|byte| !wanted(*byte)).unwrap_or(self.0.len()));
+        (taken, self.0) =
+            self.0.split_at(self.0.iter().position(|byte| !wanted(*byte)).unwrap_or(self.0.len()));
         taken
     }
 
@@ -77,7 +88,9 @@ impl<'a> Cursor<'a> {
             [b'<', b'<', ..] | [b'>', b'>', ..] => 2,
             [b'<', ..] => start.iter().position(|byte| *byte == b'>')? + 1,
             [b'(', ..] => string_length(start)?,
-            [first, rest @ ..] if *first == b'/' || is_regular(*first) => 1 + Cursor(rest).take_while(is_regular).len(),
+            [first, rest @ ..] if *first == b'/' || is_regular(*first) => {
+                1 + Cursor(rest).take_while(is_regular).len()
+            }
             _ => 1,
         };
         self.0 = &start[length..];
@@ -161,9 +174,14 @@ impl<'a> Entries<'a> {
 
     /// The value of `key`. Readers disagree on a repeated key, so that is an error.
     pub(super) fn find(&self, key: &str) -> Result<Option<&'a [u8]>, Rejection> {
-        let mut values = self.0.iter().filter(|(name, _)| is_name(name, key)).map(|(_, value)| *value);
+        let mut values =
+            self.0.iter().filter(|(name, _)| is_name(name, key)).map(|(_, value)| *value);
         let value = values.next();
-        if values.next().is_some() { Err(Rejection::damaged("a dictionary repeats a key")) } else { Ok(value) }
+        if values.next().is_some() {
+            Err(Rejection::damaged("a dictionary repeats a key"))
+        } else {
+            Ok(value)
+        }
     }
 
     pub(super) fn get(&self, key: &str) -> Result<&'a [u8], Rejection> {
@@ -172,7 +190,9 @@ impl<'a> Entries<'a> {
 
     /// The value of `key`, which must be a direct integer if it is there.
     pub(super) fn integer(&self, key: &str) -> Result<Option<usize>, Rejection> {
-        let parse = |value| str::from_utf8(value).ok().and_then(|value| value.parse().ok()).ok_or_else(unreadable);
+        let parse = |value| {
+            str::from_utf8(value).ok().and_then(|value| value.parse().ok()).ok_or_else(unreadable)
+        };
         self.find(key)?.map(parse).transpose()
     }
 
@@ -184,15 +204,22 @@ impl<'a> Entries<'a> {
 
     /// The dictionary with `changes` in place of its own values.
     pub(super) fn with(&self, changes: &[(&str, Vec<u8>)]) -> Result<Vec<u8>, Rejection> {
-        let keys = changes.iter().map(|(key, _)| self.find(key).map(|_| *key)).collect::<Result<Vec<_>, _>>()?;
-        let changed = changes.iter().flat_map(|(key, value)| [b"/", key.as_bytes(), b" ", value]).collect::<Vec<_>>();
+        let keys = changes
+            .iter()
+            .map(|(key, _)| self.find(key).map(|_| *key))
+            .collect::<Result<Vec<_>, _>>()?;
+        let changed = changes
+            .iter()
+            .flat_map(|(key, value)| [b"/", key.as_bytes(), b" ", value])
+            .collect::<Vec<_>>();
         Ok([&b"<<"[..], &self.without(&keys), &changed.concat(), b">>"].concat())
     }
 }
 
 /// The array with a reference to the new object `number` at its end.
 pub(super) fn appended(array: &[u8], number: u32) -> Result<Vec<u8>, Rejection> {
-    Ok([array.strip_suffix(b"]").ok_or_else(unreadable)?, format!(" {number} 0 R]").as_bytes()].concat())
+    Ok([array.strip_suffix(b"]").ok_or_else(unreadable)?, format!(" {number} 0 R]").as_bytes()]
+        .concat())
 }
 
 #[cfg(test)]
@@ -206,7 +233,8 @@ mod tests {
         let annotations = appended(entries.get("Annots").unwrap(), 9).unwrap();
         assert_eq!(
             String::from_utf8(entries.with(&[("Annots", annotations)]).unwrap()).unwrap(),
-            "<</A 595.2799999999999727/B (a\\)(>>)\r)/D <3e>/E 4 0 R/F <</Annots 1>>/G /H/Annots [1 0 R%]\n 9 0 R]>>"
+            "<</A 595.2799999999999727/B (a\\)(>>)\r)/D <3e>/E 4 0 R/F <</Annots 1>>/G /H/Annots \
+             [1 0 R%]\n 9 0 R]>>"
         );
     }
 

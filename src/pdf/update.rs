@@ -83,7 +83,12 @@ pub(crate) struct Plan {
 impl Plan {
     /// An upper bound of the sealed file's size, whatever the stamp and the public URL.
     pub(crate) fn sealed_bytes_max(&self, signer: &Signer) -> u64 {
-        let longest = Label { code: &"0".repeat(CODE_CHARS), face_value_idr: u64::MAX, url: "", stamped_at_ms: 0 };
+        let longest = Label {
+            code: &"0".repeat(CODE_CHARS),
+            face_value_idr: u64::MAX,
+            url: "",
+            stamped_at_ms: 0,
+        };
         let (update, _) = self.write_unsigned(&[0; LABEL_BYTES_MAX], &longest, signer);
         (self.original_bytes + update.len()) as u64
     }
@@ -96,13 +101,20 @@ impl Plan {
     /// The update that stamps the file for which this plan was made.
     pub(crate) fn seal(&self, original: &Original, label: &Label<'_>, signer: &Signer) -> Update {
         let (mut bytes, gap) = self.write_unsigned(&label.drawing(), label, signer);
-        let signature = hex::encode(signer.sign(&original.sha256_with(&[&bytes[..gap.start], &bytes[gap.end..]])));
+        let signature = hex::encode(
+            signer.sign(&original.sha256_with(&[&bytes[..gap.start], &bytes[gap.end..]])),
+        );
         bytes[gap.start + 1..gap.end - 1][..signature.len()].copy_from_slice(signature.as_bytes());
         Update { sealed_sha256: original.sha256_with(&[&bytes]), bytes }
     }
 
     /// Returns the update with zeros for a signature, and the place of their string.
-    fn write_unsigned(&self, drawing: &[u8], label: &Label<'_>, signer: &Signer) -> (Vec<u8>, std::ops::Range<usize>) {
+    fn write_unsigned(
+        &self,
+        drawing: &[u8],
+        label: &Label<'_>,
+        signer: &Signer,
+    ) -> (Vec<u8>, std::ops::Range<usize>) {
         let number = self.widget + 2;
         let mut writer = self.write_field(drawing, &format!("/V {number} 0 R"));
         // A signature from before its certificate's start would be invalid.
@@ -110,8 +122,8 @@ impl Plan {
         let signed_at = signed_at.map(|part| format!("{part:02}")).concat();
         writer.begin((number, 0));
         writer.push(format!(
-            "<</Type/Sig/Filter/Adobe.PPKLite/SubFilter/ETSI.CAdES.detached/M(D:{signed_at}Z)\
-             /Reason(Meterai elektronik {}){CODE_KEY}({})/ByteRange[0 ",
+            "<</Type/Sig/Filter/Adobe.PPKLite/SubFilter/ETSI.CAdES.detached/M(D:{signed_at}Z)/\
+             Reason(Meterai elektronik {}){CODE_KEY}({})/ByteRange[0 ",
             label.face_value(),
             label.code
         ));
@@ -120,8 +132,12 @@ impl Plan {
         let gap = writer.push(format!("<{}>", "00".repeat(signer.signature_bytes_max())));
         writer.push(">>\nendobj\n");
         let mut bytes = writer.finish();
-        let numbers =
-            format!("{} {} {}", self.original_bytes + gap.start, self.original_bytes + gap.end, bytes.len() - gap.end);
+        let numbers = format!(
+            "{} {} {}",
+            self.original_bytes + gap.start,
+            self.original_bytes + gap.end,
+            bytes.len() - gap.end
+        );
         bytes[range][..numbers.len()].copy_from_slice(numbers.as_bytes());
         (bytes, gap)
     }
@@ -134,17 +150,26 @@ impl Plan {
         let appearance = self.widget + 1;
         // The flags are Print, which PDF/A requires, and Locked.
         let widget = format!(
-            "<</Type/Annot/Subtype/Widget/FT/Sig/F 132/TU(Meterai elektronik){}/AP<</N {appearance} 0 R>>{entries}>>",
+            "<</Type/Annot/Subtype/Widget/FT/Sig/F 132/TU(Meterai elektronik){}/AP<</N \
+             {appearance} 0 R>>{entries}>>",
             self.widget_entries
         );
         writer.object((self.widget, 0), widget.as_bytes());
-        writer.object((appearance, 0), &stream(label::form_entries(self.turns).as_bytes(), drawing));
+        writer
+            .object((appearance, 0), &stream(label::form_entries(self.turns).as_bytes(), drawing));
         writer
     }
 }
 
 fn stream(entries: &[u8], content: &[u8]) -> Vec<u8> {
-    [b"<<", entries, format!("/Length {}>>\nstream\n", content.len()).as_bytes(), content, b"\nendstream"].concat()
+    [
+        b"<<",
+        entries,
+        format!("/Length {}>>\nstream\n", content.len()).as_bytes(),
+        content,
+        b"\nendstream",
+    ]
+    .concat()
 }
 
 /// An update in progress. Objects are written in the order of their numbers.
@@ -203,7 +228,9 @@ impl Writer<'_> {
                     self.push(format!("{offset:010} {generation:05} n \n"));
                 }
             }
-            self.push([format!("trailer\n<</Size {next}").as_bytes(), &plan.trailer.0, b">>\n"].concat());
+            self.push(
+                [format!("trailer\n<</Size {next}").as_bytes(), &plan.trailer.0, b">>\n"].concat(),
+            );
         }
         self.push(format!("startxref\n{start}\n%%EOF\n"));
         self.bytes

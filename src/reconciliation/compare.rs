@@ -24,7 +24,8 @@ pub(crate) enum Verdict {
 }
 
 impl Verdict {
-    pub(crate) const ALL: [Self; 4] = [Self::Matches, Self::MissingInLedger, Self::MissingAtGateway, Self::Differs];
+    pub(crate) const ALL: [Self; 4] =
+        [Self::Matches, Self::MissingInLedger, Self::MissingAtGateway, Self::Differs];
 
     pub(crate) const fn name(self) -> &'static str {
         match self {
@@ -49,7 +50,12 @@ pub(super) struct Finding<'a> {
 }
 
 impl<'a> Finding<'a> {
-    const fn new(verdict: Verdict, entry: Option<&'a Entry>, recorded: Option<&'a Recorded>, problem: Option<Problem>) -> Self {
+    const fn new(
+        verdict: Verdict,
+        entry: Option<&'a Entry>,
+        recorded: Option<&'a Recorded>,
+        problem: Option<Problem>,
+    ) -> Self {
         Self { verdict, entry, recorded, problem, next: None, ids: Vec::new() }
     }
 }
@@ -77,9 +83,12 @@ impl<'a> Unpaired<'a> {
     fn pair(&mut self, is_same: impl Fn(&Entry, &Recorded) -> bool) -> Vec<Finding<'a>> {
         let mut findings = Vec::new();
         self.rows.retain(|entry| {
-            let Some(at) = self.ledger.iter().position(|recorded| is_same(entry, recorded)) else { return true };
+            let Some(at) = self.ledger.iter().position(|recorded| is_same(entry, recorded)) else {
+                return true;
+            };
             let recorded = self.ledger.remove(at);
-            let problem = (recorded.amount_idr != entry.amount_idr).then_some(Problem::AmountsDiffer);
+            let problem =
+                (recorded.amount_idr != entry.amount_idr).then_some(Problem::AmountsDiffer);
             let verdict = if problem.is_some() { Verdict::Differs } else { Verdict::Matches };
             findings.push(Finding::new(verdict, Some(*entry), Some(recorded), problem));
             false
@@ -102,7 +111,9 @@ impl Entry {
     /// Whether the ledger shows that another transaction paid `recorded`.
     fn is_other_transaction(&self, recorded: &Recorded) -> bool {
         let mut known = recorded.aliases.iter().filter(is_uuid).peekable();
-        self.transaction_id().is_some_and(|own| known.peek().is_some() && known.all(|id| !id.eq_ignore_ascii_case(own)))
+        self.transaction_id().is_some_and(|own| {
+            known.peek().is_some() && known.all(|id| !id.eq_ignore_ascii_case(own))
+        })
     }
 
     fn is_after(&self, recorded: &Recorded) -> bool {
@@ -129,38 +140,59 @@ impl Scope {
     }
 
     fn has_same_name(&self, entry: &Entry, recorded: &Recorded) -> bool {
-        let is_its = |id: &String| entry.key == Some(key_of(self.source, id)) || entry.linked_ids.contains(id);
+        let is_its = |id: &String| {
+            entry.key == Some(key_of(self.source, id)) || entry.linked_ids.contains(id)
+        };
         self.is_ours(recorded) && recorded.ids().any(is_its)
     }
 
     /// Several of Midtrans' transactions can share an order id. A refund's row may have its own.
     fn has_same_id(&self, entry: &Entry, recorded: &Recorded) -> bool {
-        self.has_same_name(entry, recorded) && (entry.movement.is_transfer() || !entry.is_other_transaction(recorded))
+        self.has_same_name(entry, recorded)
+            && (entry.movement.is_transfer() || !entry.is_other_transaction(recorded))
     }
 
     /// Whether it has the form of Midtrans' charge ids of this order, which a statement shows as
     /// they are.
     fn is_charge_of(&self, order: &str, recorded: &Recorded) -> bool {
         let named = parse_own_order(&recorded.payment_id);
-        self.source == Source::Midtrans && self.is_ours(recorded) && named.is_some_and(|named| named.to_string() == order)
+        self.source == Source::Midtrans
+            && self.is_ours(recorded)
+            && named.is_some_and(|named| named.to_string() == order)
     }
 
     /// Pairs a row whose id in the ledger cannot be known.
     fn is_same_money(&self, order: &str, entry: &Entry, recorded: &Recorded) -> bool {
-        let is_near = !entry.is_after(recorded) && recorded.at_ms < entry.time.end + STATEMENT_TIME_TOLERANCE_MS;
-        let is_alike = entry.amount_idr == recorded.amount_idr && is_near && !entry.is_other_transaction(recorded);
-        entry.notified_as.is_none() && self.is_ours(recorded) && !self.is_charge_of(order, recorded) && is_alike
+        let is_near = !entry.is_after(recorded)
+            && recorded.at_ms < entry.time.end + STATEMENT_TIME_TOLERANCE_MS;
+        let is_alike = entry.amount_idr == recorded.amount_idr
+            && is_near
+            && !entry.is_other_transaction(recorded);
+        entry.notified_as.is_none()
+            && self.is_ours(recorded)
+            && !self.is_charge_of(order, recorded)
+            && is_alike
     }
 
-    pub(super) fn compare<'a>(&self, id: &'a str, entries: &'a [Entry], ledger: &'a [Recorded]) -> Vec<Finding<'a>> {
+    pub(super) fn compare<'a>(
+        &self,
+        id: &'a str,
+        entries: &'a [Entry],
+        ledger: &'a [Recorded],
+    ) -> Vec<Finding<'a>> {
         let order = Order { id, entries, ledger, rows: Rows::of(entries, ledger) };
-        let mut unpaired = Unpaired { rows: order.rows.payments.clone(), ledger: ledger.iter().collect() };
-        let mut findings = unpaired.pair(|entry, recorded| self.has_same_transaction(entry, recorded));
+        let mut unpaired =
+            Unpaired { rows: order.rows.payments.clone(), ledger: ledger.iter().collect() };
+        let mut findings =
+            unpaired.pair(|entry, recorded| self.has_same_transaction(entry, recorded));
         findings.extend(unpaired.pair(|entry, recorded| self.has_same_id(entry, recorded)));
         findings.extend(unpaired.pair(|entry, recorded| self.is_same_money(id, entry, recorded)));
         let (owned, ownerless) = self.assign_returns(&order, &findings);
         let returns_of = |recorded: &Recorded| {
-            ledger.iter().position(|it| std::ptr::eq(it, recorded)).map_or(&[][..], |at| owned[at].as_slice())
+            ledger
+                .iter()
+                .position(|it| std::ptr::eq(it, recorded))
+                .map_or(&[][..], |at| owned[at].as_slice())
         };
         for finding in &mut findings {
             if finding.verdict == Verdict::Matches
@@ -169,38 +201,71 @@ impl Scope {
                 self.check_still_paid(&order, finding);
             }
         }
-        findings.extend(unpaired.rows.iter().map(|entry| self.missing_in_ledger(&order, entry, &unpaired.ledger)));
+        findings.extend(
+            unpaired
+                .rows
+                .iter()
+                .map(|entry| self.missing_in_ledger(&order, entry, &unpaired.ledger)),
+        );
         for (payment, rows) in ledger.iter().zip(&owned) {
-            findings.extend(Returns { payment, rows }.differences().into_iter().map(|(entry, problem, next)| Finding {
-                next: Some(next),
-                ..Finding::new(Verdict::Differs, Some(entry), Some(payment), Some(problem))
-            }));
+            findings.extend(Returns { payment, rows }.differences().into_iter().map(
+                |(entry, problem, next)| Finding {
+                    next: Some(next),
+                    ..Finding::new(Verdict::Differs, Some(entry), Some(payment), Some(problem))
+                },
+            ));
         }
-        let is_partial =
-            |it: &&Entry| it.takes_money() && (it.movement == Movement::PartlyReversed || it.way == Way::PartialRefund);
+        let is_partial = |it: &&Entry| {
+            it.takes_money()
+                && (it.movement == Movement::PartlyReversed || it.way == Way::PartialRefund)
+        };
         let is_whole = ownerless.iter().any(|it| it.movement == Movement::Reversed);
-        let partial = ownerless.into_iter().find(is_partial).filter(|_| order.rows.payments.is_empty() && !is_whole);
-        findings
-            .extend(partial.map(|it| Finding::new(Verdict::MissingInLedger, Some(it), None, Some(Problem::PartlyReturned))));
-        findings.extend(unpaired.ledger.iter().filter_map(|recorded| self.missing_at_gateway(recorded, returns_of(recorded))));
+        let partial = ownerless
+            .into_iter()
+            .find(is_partial)
+            .filter(|_| order.rows.payments.is_empty() && !is_whole);
+        findings.extend(partial.map(|it| {
+            Finding::new(Verdict::MissingInLedger, Some(it), None, Some(Problem::PartlyReturned))
+        }));
+        findings.extend(
+            unpaired
+                .ledger
+                .iter()
+                .filter_map(|recorded| self.missing_at_gateway(recorded, returns_of(recorded))),
+        );
         findings
     }
 
     /// Returns the index of the payment that a row of returned money names.
     fn named_by(&self, entry: &Entry, ledger: &[Recorded]) -> Option<usize> {
-        let has_transfer = |it: &Recorded| entry.transfer.as_ref().is_some_and(|key| it.transfer(key).is_some());
-        let by_owner = ledger.iter().position(|it| entry.owner.as_ref().is_some_and(|owner| *owner == it.name()));
+        let has_transfer =
+            |it: &Recorded| entry.transfer.as_ref().is_some_and(|key| it.transfer(key).is_some());
+        let by_owner = ledger
+            .iter()
+            .position(|it| entry.owner.as_ref().is_some_and(|owner| *owner == it.name()));
         by_owner
-            .or_else(|| ledger.iter().position(|it| has_transfer(it) || self.has_same_transaction(entry, it)))
+            .or_else(|| {
+                ledger
+                    .iter()
+                    .position(|it| has_transfer(it) || self.has_same_transaction(entry, it))
+            })
             .or_else(|| ledger.iter().position(|it| self.has_same_id(entry, it)))
     }
 
     /// Returns the rows of returned money of each payment in the ledger, and those of none.
-    fn assign_returns<'a>(&self, order: &Order<'a>, pairs: &[Finding<'a>]) -> (Vec<Vec<&'a Entry>>, Vec<&'a Entry>) {
+    fn assign_returns<'a>(
+        &self,
+        order: &Order<'a>,
+        pairs: &[Finding<'a>],
+    ) -> (Vec<Vec<&'a Entry>>, Vec<&'a Entry>) {
         let mut owned = vec![Vec::<&Entry>::new(); order.ledger.len()];
         let mut ownerless = Vec::new();
-        let row_of =
-            |at: usize| pairs.iter().find(|it| it.recorded.is_some_and(|it| std::ptr::eq(it, &order.ledger[at])))?.entry;
+        let row_of = |at: usize| {
+            pairs
+                .iter()
+                .find(|it| it.recorded.is_some_and(|it| std::ptr::eq(it, &order.ledger[at])))?
+                .entry
+        };
         let (named, unnamed): (Vec<_>, Vec<_>) = order
             .rows
             .returns
@@ -211,18 +276,23 @@ impl Scope {
             let is_its_row = |at: &usize| row_of(*at).is_some_and(|row| row.is_same_charge(entry));
             let may_be_its = |at: &usize| {
                 let recorded = &order.ledger[*at];
-                let is_free = entry.movement.is_transfer() || row_of(*at).is_none() || is_its_row(at);
+                let is_free =
+                    entry.movement.is_transfer() || row_of(*at).is_none() || is_its_row(at);
                 self.is_ours(recorded) && !self.is_charge_of(order.id, recorded) && is_free
             };
             let room_idr = |at: usize| {
-                let taken_idr =
-                    owned[at].iter().filter(|it| it.takes_money()).map(|it| it.amount_idr).fold(0, i64::saturating_add);
+                let taken_idr = owned[at]
+                    .iter()
+                    .filter(|it| it.takes_money())
+                    .map(|it| it.amount_idr)
+                    .fold(0, i64::saturating_add);
                 order.ledger[at].reversed_idr() + order.ledger[at].by_hand_idr - taken_idr
             };
             let has_room = |at: &usize| room_idr(*at) >= entry.amount_idr;
             let is_due = |at: &usize| room_idr(*at) + order.ledger[*at].due_idr >= entry.amount_idr;
             let candidates = || (0..order.ledger.len()).filter(may_be_its);
-            // Midtrans' order id also covers its further transactions, which are refunded as duplicates.
+            // Midtrans' order id also covers its further transactions, which are refunded as
+            // duplicates.
             let is_shared = |at: &usize| {
                 self.source == Source::Midtrans
                     && entry.movement.is_transfer()
@@ -234,7 +304,10 @@ impl Scope {
                     let all = || std::iter::once(at).chain(candidates());
                     all().find(has_room).or_else(|| all().find(is_due)).or(named)
                 }
-                None => candidates().find(is_its_row).or_else(|| candidates().find(has_room)).or_else(|| candidates().next()),
+                None => candidates()
+                    .find(is_its_row)
+                    .or_else(|| candidates().find(has_room))
+                    .or_else(|| candidates().next()),
             };
             match owner {
                 Some(at) => owned[at].push(entry),
@@ -252,12 +325,22 @@ impl Scope {
     /// show that. Otherwise it may only be older than the reversal.
     fn check_still_paid(&self, order: &Order<'_>, finding: &mut Finding<'_>) {
         let (Some(entry), Some(recorded)) = (finding.entry, finding.recorded) else { return };
-        let Some(last) = recorded.reversals().last().filter(|_| recorded.reversed_idr() >= recorded.amount_idr) else { return };
+        let Some(last) =
+            recorded.reversals().last().filter(|_| recorded.reversed_idr() >= recorded.amount_idr)
+        else {
+            return;
+        };
         // A chargeback comes weeks after its payment, and Midtrans then changes the row's status.
         let changes_status = self.source == Source::Midtrans && last.kind == Kind::Chargeback;
-        let was_paid_again = order.entries.iter().any(|it| it.movement == Movement::Denied && it.is_same_charge(entry));
+        let was_paid_again = order
+            .entries
+            .iter()
+            .any(|it| it.movement == Movement::Denied && it.is_same_charge(entry));
         let should_show = last.at_ms < self.period.end || changes_status || was_paid_again;
-        if should_show && entry.movement != Movement::Refunding && !self.may_have_unplaced_refund(entry) {
+        if should_show
+            && entry.movement != Movement::Refunding
+            && !self.may_have_unplaced_refund(entry)
+        {
             finding.verdict = Verdict::Differs;
             finding.problem = Some(Problem::ReversedOnlyInLedger);
             finding.next = Some(returns::undo_if_confirmed(recorded, last));
@@ -268,38 +351,60 @@ impl Scope {
     /// row of its own must bear the ids out.
     fn is_second_transaction(&self, order: &Order<'_>, entry: &Entry, recorded: &Recorded) -> bool {
         let has_row = || order.entries.iter().any(|it| self.has_same_transaction(it, recorded));
-        self.has_same_name(entry, recorded) && entry.is_other_transaction(recorded) && (entry.is_after(recorded) || has_row())
+        self.has_same_name(entry, recorded)
+            && entry.is_other_transaction(recorded)
+            && (entry.is_after(recorded) || has_row())
     }
 
     /// Decides whether a row without a payment in the ledger may be recorded. The first problem
     /// that applies is reported.
-    fn missing_in_ledger<'a>(&self, order: &Order<'a>, entry: &'a Entry, unpaired: &[&'a Recorded]) -> Finding<'a> {
+    fn missing_in_ledger<'a>(
+        &self,
+        order: &Order<'a>,
+        entry: &'a Entry,
+        unpaired: &[&'a Recorded],
+    ) -> Finding<'a> {
         let links_ids = self.level >= FeatureLevel::ONE;
-        let is_second =
-            self.level >= FeatureLevel::TWO && order.ledger.iter().any(|it| self.is_second_transaction(order, entry, it));
-        let is_name_taken = !is_second && order.ledger.iter().any(|it| self.has_same_name(entry, it));
+        let is_second = self.level >= FeatureLevel::TWO
+            && order.ledger.iter().any(|it| self.is_second_transaction(order, entry, it));
+        let is_name_taken =
+            !is_second && order.ledger.iter().any(|it| self.has_same_name(entry, it));
         // Only another charge that was recorded before this one was paid is surely other money.
         let is_earlier = |it: &Recorded| self.is_charge_of(order.id, it) && entry.is_after(it);
-        let other = unpaired.iter().copied().find(|it| !is_earlier(it) && !self.is_second_transaction(order, entry, it));
-        // The first transaction takes the order id as its name, so the others wait for a second run.
+        let other = unpaired
+            .iter()
+            .copied()
+            .find(|it| !is_earlier(it) && !self.is_second_transaction(order, entry, it));
+        // The first transaction takes the order id as its name, so the others wait for a second
+        // run.
         let shares_id = |it: &&Entry| {
-            let are_apart = links_ids && it.transaction_id().zip(entry.transaction_id()).is_some_and(|(a, b)| a != b);
-            !std::ptr::eq(*it, entry) && it.is_same_charge(entry) && !(are_apart && (is_second || entry.location < it.location))
+            let are_apart = links_ids
+                && it.transaction_id().zip(entry.transaction_id()).is_some_and(|(a, b)| a != b);
+            !std::ptr::eq(*it, entry)
+                && it.is_same_charge(entry)
+                && !(are_apart && (is_second || entry.location < it.location))
         };
         let may_be_its = |it: &&Entry| {
             it.takes_money()
                 && self.named_by(it, order.ledger).is_none_or(|at| {
-                    self.has_same_name(entry, &order.ledger[at]) && !self.has_same_transaction(it, &order.ledger[at])
+                    self.has_same_name(entry, &order.ledger[at])
+                        && !self.has_same_transaction(it, &order.ledger[at])
                 })
         };
         let ids: Vec<_> = match (&entry.notified_as, entry.transaction_id().filter(|_| links_ids)) {
             (Some(_), Some(transaction)) if is_second => vec![transaction.to_ascii_lowercase()],
-            (Some(id), transaction) => [id.clone()].into_iter().chain(transaction.map(|id| id.to_ascii_lowercase())).collect(),
+            (Some(id), transaction) => [id.clone()]
+                .into_iter()
+                .chain(transaction.map(|id| id.to_ascii_lowercase()))
+                .collect(),
             (None, _) => entry.linked_ids.iter().filter(|_| links_ids).cloned().collect(),
         };
         let checks = [
             (entry.movement == Movement::Unknown, Problem::UnknownType),
-            (entry.movement == Movement::Refunding || order.rows.returns.iter().any(may_be_its), Problem::MoneyReturned),
+            (
+                entry.movement == Movement::Refunding || order.rows.returns.iter().any(may_be_its),
+                Problem::MoneyReturned,
+            ),
             (self.may_have_unplaced_refund(entry), Problem::UnplacedRefund),
             (order.rows.payments.iter().any(shares_id), Problem::DuplicateId),
             (other.is_some() || is_name_taken, Problem::PossibleDuplicate),
@@ -314,11 +419,22 @@ impl Scope {
     }
 
     /// Reports a payment without a row, if the statement should have had one.
-    fn missing_at_gateway<'a>(&self, recorded: &'a Recorded, returns: &[&Entry]) -> Option<Finding<'a>> {
+    fn missing_at_gateway<'a>(
+        &self,
+        recorded: &'a Recorded,
+        returns: &[&Entry],
+    ) -> Option<Finding<'a>> {
         // A payment's row may show only that it was returned.
-        let is_its = |it: &&Entry| self.has_same_transaction(it, recorded) || self.has_same_id(it, recorded);
+        let is_its =
+            |it: &&Entry| self.has_same_transaction(it, recorded) || self.has_same_id(it, recorded);
         let is_replaced = returns.iter().any(|it| is_its(it) || !it.movement.is_transfer());
-        let is_expected = self.is_ours(recorded) && self.period.contains(&recorded.at_ms) && !is_replaced;
-        is_expected.then_some(Finding::new(Verdict::MissingAtGateway, None, Some(recorded), Some(Problem::NotInStatement)))
+        let is_expected =
+            self.is_ours(recorded) && self.period.contains(&recorded.at_ms) && !is_replaced;
+        is_expected.then_some(Finding::new(
+            Verdict::MissingAtGateway,
+            None,
+            Some(recorded),
+            Some(Problem::NotInStatement),
+        ))
     }
 }

@@ -1,6 +1,8 @@
 //! Payments of the ledger for the tests of statements and payout files.
 
-use crate::proto::v1::{FailedTransfer, Payment, PaymentName, Refund, RefundAttempt, Reversal, ReversalKind, Settlement};
+use crate::proto::v1::{
+    FailedTransfer, Payment, PaymentName, Refund, RefundAttempt, Reversal, ReversalKind, Settlement,
+};
 
 pub(super) const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
 /// 2026-11-03 09:30:07 in WIB.
@@ -12,7 +14,13 @@ pub(super) fn paid(name: &str) -> Payment {
     let name = name.replace('@', ORDER);
     let (gateway, payment_id) = name.split_once('/').unwrap();
     let name = Some(PaymentName { gateway: gateway.into(), payment_id: payment_id.into() });
-    Payment { name, order_id: ORDER.into(), amount_idr: 20_000, recorded_at_ms: PAID_AT_MS, ..Payment::default() }
+    Payment {
+        name,
+        order_id: ORDER.into(),
+        amount_idr: 20_000,
+        recorded_at_ms: PAID_AT_MS,
+        ..Payment::default()
+    }
 }
 
 impl Payment {
@@ -24,9 +32,21 @@ impl Payment {
         Self { aliases: vec![id.into()], ..self }
     }
 
-    pub(super) fn reversed(mut self, kind: ReversalKind, reference: &str, amount_idr: i64, reversed_at_ms: i64) -> Self {
+    pub(super) fn reversed(
+        mut self,
+        kind: ReversalKind,
+        reference: &str,
+        amount_idr: i64,
+        reversed_at_ms: i64,
+    ) -> Self {
         let reference = reference.into();
-        self.reversals.push(Reversal { reference, kind: kind.into(), amount_idr, reversed_at_ms, ..Reversal::default() });
+        self.reversals.push(Reversal {
+            reference,
+            kind: kind.into(),
+            amount_idr,
+            reversed_at_ms,
+            ..Reversal::default()
+        });
         self
     }
 
@@ -43,12 +63,21 @@ impl Payment {
         let reversal = self.reversals.pop().unwrap();
         let reference = reversal.reference.clone();
         let amount_idr = reversal.amount_idr;
-        self.failed_transfers.push(FailedTransfer { reference, amount_idr, reversal: Some(reversal), ..Default::default() });
+        self.failed_transfers.push(FailedTransfer {
+            reference,
+            amount_idr,
+            reversal: Some(reversal),
+            ..Default::default()
+        });
         self
     }
 
     pub(super) fn bounced(mut self, reference: &str, amount_idr: i64) -> Self {
-        self.failed_transfers.push(FailedTransfer { reference: reference.into(), amount_idr, ..FailedTransfer::default() });
+        self.failed_transfers.push(FailedTransfer {
+            reference: reference.into(),
+            amount_idr,
+            ..FailedTransfer::default()
+        });
         self
     }
 
@@ -69,12 +98,22 @@ impl Payment {
         let state = state.into();
         let reference = reference.into();
         let key = "stp-key-1".into();
-        let attempt = RefundAttempt { link, state, reference, key, amount_idr: 20_000, ..RefundAttempt::default() };
+        let attempt = RefundAttempt {
+            link,
+            state,
+            reference,
+            key,
+            amount_idr: 20_000,
+            ..RefundAttempt::default()
+        };
         self.refund.get_or_insert_default().attempt = Some(attempt);
         self
     }
 
     pub(super) fn paid_by_link(self, link: u32, reference: &str) -> Self {
-        Self { paid_links: vec![reference.into()], ..self.settled(reference, 20_000).attempt(link, "paid", reference) }
+        Self {
+            paid_links: vec![reference.into()],
+            ..self.settled(reference, 20_000).attempt(link, "paid", reference)
+        }
     }
 }

@@ -59,7 +59,11 @@ pub(crate) struct Intake {
 impl Intake {
     /// Reads a statement for the period `[from, until]`, in Unix milliseconds. A bound of 0 is
     /// taken from its payments. `advance` is given the bytes that were read.
-    pub(crate) fn read(mut statement: Statement, [from, until]: [i64; 2], advance: impl Fn(u64)) -> Result<Self, IntakeError> {
+    pub(crate) fn read(
+        mut statement: Statement,
+        [from, until]: [i64; 2],
+        advance: impl Fn(u64),
+    ) -> Result<Self, IntakeError> {
         let mut spool = Spool::new().map_err(IntakeError::TemporaryFile)?;
         let source = statement.source;
         let mut unplaced = Unplaced::default();
@@ -70,18 +74,24 @@ impl Intake {
                 _ if source == Source::Xendit && line.entry.movement.is_transfer() => {
                     unplaced.add(line).map_err(IntakeError::Statement)?;
                 }
-                Some(order) => {
-                    spool.add(&order.to_string(), &Item::Statement(line.entry)).map_err(IntakeError::TemporaryFile)?
+                Some(order) => spool
+                    .add(&order.to_string(), &Item::Statement(line.entry))
+                    .map_err(IntakeError::TemporaryFile)?,
+                None if line.entry.movement.is_payment() => {
+                    not_compared.add(line.entry.amount_idr, 0)
                 }
-                None if line.entry.movement.is_payment() => not_compared.add(line.entry.amount_idr, 0),
                 None => {}
             }
             let read = statement.table.bytes_read();
             advance(read - std::mem::replace(&mut reported, read));
         }
         advance(statement.table.bytes_read() - reported);
-        let span = statement.span.or((from > 0 && until > 0).then_some(from..until)).ok_or(IntakeError::UnknownPeriod)?;
-        let period = if from > 0 { from } else { span.start }..if until > 0 { until } else { span.end };
+        let span = statement
+            .span
+            .or((from > 0 && until > 0).then_some(from..until))
+            .ok_or(IntakeError::UnknownPeriod)?;
+        let period =
+            if from > 0 { from } else { span.start }..if until > 0 { until } else { span.end };
         Ok(Self { source, period, spool, unplaced, not_compared })
     }
 
@@ -99,9 +109,12 @@ impl Intake {
 
     /// `level` is the cluster's feature level.
     pub(crate) fn finish(mut self, level: FeatureLevel) -> io::Result<Reconciliation> {
-        self.unplaced.rest().try_for_each(|(order, entry)| self.spool.add(&order, &Item::Statement(entry)))?;
+        self.unplaced
+            .rest()
+            .try_for_each(|(order, entry)| self.spool.add(&order, &Item::Statement(entry)))?;
         let sorted = self.spool.sort()?;
-        let unplaced_refunds = if self.source == Source::Xendit { UnplacedRefunds::find(&sorted)? } else { None };
+        let unplaced_refunds =
+            if self.source == Source::Xendit { UnplacedRefunds::find(&sorted)? } else { None };
         let unplaced_refund_idr = unplaced_refunds.map(|refunds| refunds.smallest_idr);
         let scope = Scope { source: self.source, period: self.period, unplaced_refund_idr, level };
         Ok(Reconciliation { scope, sorted, not_compared: self.not_compared, unplaced_refunds })
@@ -121,8 +134,10 @@ impl UnplacedRefunds {
         let mut found = Self { count: 0, example: Location::default(), smallest_idr: i64::MAX };
         for order in sorted.orders()? {
             let Order { entries, ledger, .. } = order?;
-            let has_payment = !ledger.is_empty() || entries.iter().any(|entry| !entry.movement.is_transfer());
-            let refunds = if has_payment { Vec::new() } else { Rows::of(&entries, &ledger).returns };
+            let has_payment =
+                !ledger.is_empty() || entries.iter().any(|entry| !entry.movement.is_transfer());
+            let refunds =
+                if has_payment { Vec::new() } else { Rows::of(&entries, &ledger).returns };
             for refund in refunds.into_iter().filter(|entry| entry.takes_money()) {
                 found.count += 1;
                 found.example = refund.location;
@@ -150,9 +165,12 @@ impl Reconciliation {
     /// Compares one order after another. Every call gives the same results in the same sequence.
     pub(crate) fn comparisons(&self) -> io::Result<impl Iterator<Item = io::Result<Comparison>>> {
         Ok(self.sorted.orders()?.flat_map(|order| match order {
-            Ok(Order { id, entries, ledger }) => {
-                self.scope.compare(&id, &entries, &ledger).iter().map(|finding| Ok(self.comparison(&id, finding))).collect()
-            }
+            Ok(Order { id, entries, ledger }) => self
+                .scope
+                .compare(&id, &entries, &ledger)
+                .iter()
+                .map(|finding| Ok(self.comparison(&id, finding)))
+                .collect(),
             Err(error) => vec![Err(error)],
         }))
     }
@@ -180,7 +198,11 @@ impl Reconciliation {
             order_id: order.to_owned(),
             amount_idr: entry.amount_idr,
             other_ids: ids.collect(),
-            method: entry.method.clone().filter(|_| self.scope.level >= FeatureLevel::TWO).unwrap_or_default(),
+            method: entry
+                .method
+                .clone()
+                .filter(|_| self.scope.level >= FeatureLevel::TWO)
+                .unwrap_or_default(),
             ..RecordPaymentRequest::default()
         })
     }
@@ -234,7 +256,8 @@ pub(crate) struct Totals {
 impl Totals {
     pub(crate) fn add(&mut self, comparison: &Comparison) {
         let gateway_idr = comparison.gateway_idr.unwrap_or(0);
-        let ledger_idr = comparison.ledger_idr.filter(|_| comparison.verdict != Verdict::MissingInLedger);
+        let ledger_idr =
+            comparison.ledger_idr.filter(|_| comparison.verdict != Verdict::MissingInLedger);
         self.by_verdict[comparison.verdict as usize].add(gateway_idr, ledger_idr.unwrap_or(0));
         if comparison.request.is_some() {
             self.recordable.add(gateway_idr, 0);
@@ -247,6 +270,7 @@ impl Totals {
 
     /// Counts the payments that do not match.
     pub(crate) fn differences(&self) -> u64 {
-        self.by_verdict.iter().map(|sum| sum.payments).sum::<u64>() - self.with_verdict(Verdict::Matches).payments
+        self.by_verdict.iter().map(|sum| sum.payments).sum::<u64>()
+            - self.with_verdict(Verdict::Matches).payments
     }
 }

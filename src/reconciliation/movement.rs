@@ -15,7 +15,8 @@ pub(super) const STATUS: Column = Column::new("status", &["transactionstatus", "
 pub(super) const TYPE: Column = Column::new("type", &["transactiontype", "type"]);
 pub(super) const LINE_TYPE: Column = Column::new("line-type", &["linetype"]);
 pub(super) const DIRECTION: Column = Column::new("direction", &["debitorcredit"]);
-pub(super) const METHOD: Column = Column::new("method", &["paymentmethod", "paymenttype", "channel"]);
+pub(super) const METHOD: Column =
+    Column::new("method", &["paymentmethod", "paymenttype", "channel"]);
 pub(super) const CHANNEL: Column = Column::new("channel", &["paymentchannel", "channelname"]);
 const FEE: Column = Column::new("fee", &["fee", "totalfee"]);
 
@@ -126,11 +127,19 @@ fn kind_of(word: &str) -> Kind {
 
 /// Returns what the current row states, or `None` if it concerns no buyer's money. `link` is the
 /// payout link that its reference names.
-pub(super) fn read(source: Source, table: &Table, link: Option<u32>) -> Result<Option<(Movement, Way)>, String> {
+pub(super) fn read(
+    source: Source,
+    table: &Table,
+    link: Option<u32>,
+) -> Result<Option<(Movement, Way)>, String> {
     let kind = table.word(TYPE)?;
     let class = match kind_of(&kind) {
         // Some exports have no type, or name the method in its place.
-        _ if source == Source::Midtrans && (kind.is_empty() || method_in(source, table, &[TYPE]).is_some()) => Kind::Payment,
+        _ if source == Source::Midtrans
+            && (kind.is_empty() || method_in(source, table, &[TYPE]).is_some()) =>
+        {
+            Kind::Payment
+        }
         Kind::Payout | Kind::Unknown if link.is_some() => Kind::Payout,
         Kind::Payout | Kind::Other => return Ok(None),
         class => class,
@@ -148,13 +157,20 @@ pub(super) fn read(source: Source, table: &Table, link: Option<u32>) -> Result<O
         _ if table.has(LINE_TYPE) && table.has(DIRECTION) => of_balance_line(table, &class)?,
         Kind::Return | Kind::Payout => Some(of_transfer(table, &status, &kind, sign)?),
         // Only the sign shows that the amount is the refund's, and not the payment's.
-        Kind::Payment if is_debit && is_return(&status) && !is_undoing(&status) => Some(Movement::Sent),
+        Kind::Payment if is_debit && is_return(&status) && !is_undoing(&status) => {
+            Some(Movement::Sent)
+        }
         Kind::Payment => of_payment(source, table, &status)?,
         _ if is_debit => None,
-        _ => of_payment(source, table, &status).ok().flatten().filter(|it| it.is_payment()).map(|_| Movement::Unknown),
+        _ => of_payment(source, table, &status)
+            .ok()
+            .flatten()
+            .filter(|it| it.is_payment())
+            .map(|_| Movement::Unknown),
     };
     if is_debit && movement.is_some_and(Movement::is_payment) {
-        return Err(table.bad(AMOUNT, "is negative, but the row is a payment: correct its type or its sign"));
+        return Err(table
+            .bad(AMOUNT, "is negative, but the row is a payment: correct its type or its sign"));
     }
     Ok(movement.map(|movement| (movement, way)))
 }
@@ -165,13 +181,21 @@ fn unknown_status(table: &Table) -> String {
 
 fn of_payment(source: Source, table: &Table, status: &str) -> Result<Option<Movement>, String> {
     Ok(Some(match status {
-        "pending" | "authorize" | "challenge" | "expire" | "expired" | "failure" | "failed" => return Ok(None),
-        "cancel" | "cancelled" | "canceled" | "deny" | "denied" => return Ok(Some(Movement::Denied)),
+        "pending" | "authorize" | "challenge" | "expire" | "expired" | "failure" | "failed" => {
+            return Ok(None);
+        }
+        "cancel" | "cancelled" | "canceled" | "deny" | "denied" => {
+            return Ok(Some(Movement::Denied));
+        }
         "refundpending" => Movement::Refunding,
         _ if is_return(status) && status.contains("partial") => Movement::PartlyReversed,
         _ if is_return(status) => Movement::Reversed,
         "settlement" | "settled" => Movement::Paid,
-        "success" | "successful" | "succeeded" if source == Source::Xendit || is_success_final(table) => Movement::Paid,
+        "success" | "successful" | "succeeded"
+            if source == Source::Xendit || is_success_final(table) =>
+        {
+            Movement::Paid
+        }
         "capture" | "success" | "successful" => Movement::Captured,
         _ => return Err(unknown_status(table)),
     }))
@@ -182,16 +206,16 @@ fn of_payment(source: Source, table: &Table, status: &str) -> Result<Option<Move
 fn is_success_final(table: &Table) -> bool {
     let has_transaction_status = STATUS.alternatives().take(1).any(|column| table.has(column));
     let is_balance = table.has(TYPE) && table.has(FEE) && !has_transaction_status;
-    is_balance || method(Source::Midtrans, table).is_some_and(|method| method != PaymentMethod::Card)
+    is_balance
+        || method(Source::Midtrans, table).is_some_and(|method| method != PaymentMethod::Card)
 }
 
 fn of_transfer(table: &Table, status: &str, kind: &str, sign: Sign) -> Result<Movement, String> {
     let undoes_return = is_undoing(kind) && (kind.contains("refund") || is_chargeback(kind));
     Ok(match status {
         "pending" | "refundpending" | "requested" | "processing" | "accepted" => Movement::Sending,
-        "failed" | "failure" | "cancel" | "cancelled" | "canceled" | "deny" | "denied" | "rejected" | "expire" | "expired" => {
-            Movement::Failed
-        }
+        "failed" | "failure" | "cancel" | "cancelled" | "canceled" | "deny" | "denied"
+        | "rejected" | "expire" | "expired" => Movement::Failed,
         // The reversal of a payment has that word as its type and as its status.
         _ if is_undoing(status) && !is_undoing(kind) => Movement::CameBack,
         "settlement" | "settled" | "success" | "successful" | "succeeded" | "completed"
@@ -199,7 +223,9 @@ fn of_transfer(table: &Table, status: &str, kind: &str, sign: Sign) -> Result<Mo
         {
             Movement::CameBack
         }
-        "settlement" | "settled" | "success" | "successful" | "succeeded" | "completed" => Movement::Sent,
+        "settlement" | "settled" | "success" | "successful" | "succeeded" | "completed" => {
+            Movement::Sent
+        }
         _ if undoes_return && is_return(status) => Movement::CameBack,
         _ if is_return(status) => Movement::Sent,
         _ => return Err(unknown_status(table)),
@@ -210,8 +236,14 @@ fn of_balance_line(table: &Table, class: &Kind) -> Result<Option<Movement>, Stri
     let is_reversal = match table.word(LINE_TYPE)?.as_str() {
         "transaction" => false,
         "transactionreversal" => true,
-        line if *class == Kind::Unknown || has_any(line, &["fee", "vat", "tax"]) => return Ok(None),
-        _ => return Err(table.bad(LINE_TYPE, "must be TRANSACTION, FEE or VAT, or a reversal of one")),
+        line if *class == Kind::Unknown || has_any(line, &["fee", "vat", "tax"]) => {
+            return Ok(None);
+        }
+        _ => {
+            return Err(
+                table.bad(LINE_TYPE, "must be TRANSACTION, FEE or VAT, or a reversal of one")
+            );
+        }
     };
     let is_credit = match table.word(DIRECTION)?.as_str() {
         "credit" | "kredit" | "cr" => true,
@@ -234,6 +266,10 @@ pub(super) fn method(source: Source, table: &Table) -> Option<PaymentMethod> {
 }
 
 fn method_in(source: Source, table: &Table, columns: &[Column]) -> Option<PaymentMethod> {
-    let of_word = |word| if source == Source::Midtrans { midtrans_method(word) } else { xendit_method(&[word]) };
-    columns.iter().find_map(|column| of_word(table.raw(*column)).filter(|method| *method != PaymentMethod::Other))
+    let of_word = |word| {
+        if source == Source::Midtrans { midtrans_method(word) } else { xendit_method(&[word]) }
+    };
+    columns.iter().find_map(|column| {
+        of_word(table.raw(*column)).filter(|method| *method != PaymentMethod::Other)
+    })
 }

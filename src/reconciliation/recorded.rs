@@ -18,7 +18,8 @@ pub(super) struct Recorded {
     pub(super) by_hand_idr: i64,
     /// What is still due of its refund.
     pub(super) due_idr: i64,
-    /// The number of its latest payout link, if the latest attempt is one, and the link's reference.
+    /// The number of its latest payout link, if the latest attempt is one, and the link's
+    /// reference.
     pub(super) link: Option<(u32, String)>,
 }
 
@@ -64,18 +65,22 @@ impl Recorded {
         let attempt = refund.attempt.unwrap_or_default();
         let mut transfers = Vec::new();
         let mut add = |kind, reference: &String, amount_idr, at_ms| {
-            let is_link = matches!(kind, Kind::Refund | Kind::ByHand) && payment.paid_links.contains(reference);
+            let is_link = matches!(kind, Kind::Refund | Kind::ByHand)
+                && payment.paid_links.contains(reference);
             let kind = if is_link { Kind::Link } else { kind };
             transfers.push(Transfer { kind, reference: reference.clone(), amount_idr, at_ms });
         };
         for it in &payment.reversals {
-            let kind = if it.kind() == ReversalKind::Chargeback { Kind::Chargeback } else { Kind::Refund };
+            let kind =
+                if it.kind() == ReversalKind::Chargeback { Kind::Chargeback } else { Kind::Refund };
             add(kind, &it.reference, it.amount_idr, it.reversed_at_ms);
         }
         let due_idr = if refund.settled.is_none() { refund.amount_idr } else { 0 };
         let mut paid_idr = refund.returned_idr + refund.amount_idr - due_idr;
-        let parts = refund.parts.into_iter().filter_map(|part| Some((part.settlement?, part.amount_idr)));
-        for (Settlement { reference, settled_at_ms, .. }, idr) in parts.chain(refund.settled.map(|it| (it, refund.amount_idr)))
+        let parts =
+            refund.parts.into_iter().filter_map(|part| Some((part.settlement?, part.amount_idr)));
+        for (Settlement { reference, settled_at_ms, .. }, idr) in
+            parts.chain(refund.settled.map(|it| (it, refund.amount_idr)))
         {
             if payment.reversals.iter().all(|reversal| reversal.reference != reference) {
                 paid_idr -= if payment.paid_links.contains(&reference) { idr } else { 0 };
@@ -83,7 +88,12 @@ impl Recorded {
             }
         }
         for it in &payment.failed_transfers {
-            add(if it.reversal.is_some() { Kind::Undone } else { Kind::Failed }, &it.reference, it.amount_idr, it.failed_at_ms);
+            add(
+                if it.reversal.is_some() { Kind::Undone } else { Kind::Failed },
+                &it.reference,
+                it.amount_idr,
+                it.failed_at_ms,
+            );
         }
         payment.open_disputes.iter().for_each(|reference| add(Kind::Dispute, reference, 0, 0));
         if attempt.state == "open" {
@@ -98,7 +108,9 @@ impl Recorded {
             aliases: payment.aliases.clone(),
             transfers,
             due_idr,
-            by_hand_idr: (paid_idr - payment.reversals.iter().map(|it| it.refund_part_idr).sum::<i64>()).max(0),
+            by_hand_idr: (paid_idr
+                - payment.reversals.iter().map(|it| it.refund_part_idr).sum::<i64>())
+            .max(0),
             link: (attempt.link > 0).then_some((attempt.link, attempt.reference)),
         }
     }
@@ -113,7 +125,9 @@ impl Recorded {
 
     /// Returns the transfer whose reference has this key, as Xendit's reports spell it.
     pub(super) fn transfer(&self, key: &str) -> Option<&Transfer> {
-        self.transfers.iter().find(|it| !it.reference.is_empty() && key_of(Source::Xendit, &it.reference) == key)
+        self.transfers
+            .iter()
+            .find(|it| !it.reference.is_empty() && key_of(Source::Xendit, &it.reference) == key)
     }
 
     pub(super) fn transfers_of(&self, kind: Kind) -> impl Iterator<Item = &Transfer> {

@@ -15,13 +15,20 @@ pub(super) type Difference<'a> = (&'a Entry, Problem, String);
 
 /// Returns the command that undoes a transfer.
 pub(super) fn undo(payment: &Recorded, transfer: &Transfer) -> String {
-    let command = if matches!(transfer.kind, Kind::Chargeback | Kind::Dispute) { "payment reinstate" } else { "refund bounce" };
+    let command = if matches!(transfer.kind, Kind::Chargeback | Kind::Dispute) {
+        "payment reinstate"
+    } else {
+        "refund bounce"
+    };
     format!("stampede {command} {} --reference {}", payment.name(), transfer.reference)
 }
 
 /// Like [`undo`], for a transfer that the statement does not identify.
 pub(super) fn undo_if_confirmed(payment: &Recorded, transfer: &Transfer) -> String {
-    format!("if the gateway confirms that the buyer does not have this money: {}", undo(payment, transfer))
+    format!(
+        "if the gateway confirms that the buyer does not have this money: {}",
+        undo(payment, transfer)
+    )
 }
 
 /// One payment and its rows.
@@ -32,9 +39,16 @@ pub(super) struct Returns<'a, 'b> {
 
 impl<'a> Returns<'a, '_> {
     pub(super) fn differences(&self) -> Vec<Difference<'a>> {
-        let failures = self.rows.iter().filter(|row| row.movement.is_failure()).filter_map(|row| self.failure(row));
+        let failures = self
+            .rows
+            .iter()
+            .filter(|row| row.movement.is_failure())
+            .filter_map(|row| self.failure(row));
         let links = self.rows.iter().filter(|row| row.is_link() && row.movement == Movement::Sent);
-        failures.chain(links.filter_map(|row| self.paid_link(row))).chain(self.shortfall()).collect()
+        failures
+            .chain(links.filter_map(|row| self.paid_link(row)))
+            .chain(self.shortfall())
+            .collect()
     }
 
     fn named(&self, row: &Entry) -> Option<&'a Transfer> {
@@ -43,8 +57,12 @@ impl<'a> Returns<'a, '_> {
 
     /// The rows by which money left, without transfers that the ledger knows to have come back.
     fn debits(&self) -> impl Iterator<Item = &'a Entry> {
-        let has_failed = |row: &Entry| self.named(row).is_some_and(|it| matches!(it.kind, Kind::Undone | Kind::Failed));
-        self.rows.iter().copied().filter(move |row| row.takes_money() && row.movement != Movement::Sending && !has_failed(row))
+        let has_failed = |row: &Entry| {
+            self.named(row).is_some_and(|it| matches!(it.kind, Kind::Undone | Kind::Failed))
+        };
+        self.rows.iter().copied().filter(move |row| {
+            row.takes_money() && row.movement != Movement::Sending && !has_failed(row)
+        })
     }
 
     /// The least that the gateway has returned. A payment's status and its refunds' rows state the
@@ -54,7 +72,8 @@ impl<'a> Returns<'a, '_> {
             Movement::Reversed | Movement::Denied => row.amount_idr.min(self.payment.amount_idr),
             _ => 1,
         });
-        let by_rows = self.debits().filter(|row| row.movement.is_transfer()).map(|row| row.amount_idr);
+        let by_rows =
+            self.debits().filter(|row| row.movement.is_transfer()).map(|row| row.amount_idr);
         by_rows.fold(0, i64::saturating_add).max(by_status.max().unwrap_or(0))
     }
 
@@ -62,14 +81,17 @@ impl<'a> Returns<'a, '_> {
     fn failure(&self, row: &'a Entry) -> Option<Difference<'a>> {
         let is_sent_again = |it: &&Entry| {
             it.movement == Movement::Sent
-                && (it.transfer.is_some() && it.transfer == row.transfer || row.is_link() && it.way == row.way)
+                && (it.transfer.is_some() && it.transfer == row.transfer
+                    || row.is_link() && it.way == row.way)
         };
         if self.rows.iter().any(is_sent_again) {
             return None;
         }
         let (transfer, next) = match self.named(row) {
             Some(transfer) => (transfer, undo(self.payment, transfer)),
-            None => self.likely(row).map(|transfer| (transfer, undo_if_confirmed(self.payment, transfer)))?,
+            None => self
+                .likely(row)
+                .map(|transfer| (transfer, undo_if_confirmed(self.payment, transfer)))?,
         };
         match transfer.kind {
             Kind::Chargeback | Kind::Dispute => Some((row, Problem::ChargebackUndone, next)),
@@ -89,22 +111,32 @@ impl<'a> Returns<'a, '_> {
         // A refund that was recorded well after the row is a new attempt. One that failed outright
         // was recorded when it was made, if at all.
         let is_its_time = |it: &&Transfer| {
-            let is_recent = row.movement == Movement::CameBack || it.at_ms >= row.time.start - STATEMENT_TIME_TOLERANCE_MS;
-            row.way == Way::Chargeback || is_recent && it.at_ms < row.time.end + STATEMENT_TIME_TOLERANCE_MS
+            let is_recent = row.movement == Movement::CameBack
+                || it.at_ms >= row.time.start - STATEMENT_TIME_TOLERANCE_MS;
+            row.way == Way::Chargeback
+                || is_recent && it.at_ms < row.time.end + STATEMENT_TIME_TOLERANCE_MS
         };
         let is_spare = payment.reversed_idr() - self.returned_idr() >= row.amount_idr;
         let kind = if row.way == Way::Chargeback { Kind::Chargeback } else { Kind::Refund };
         let undone = payment.transfers_of(Kind::Undone).find(is_alike);
-        let reversal = || payment.transfers_of(kind).filter(is_alike).find(is_its_time).filter(|_| is_spare);
-        undone.or_else(reversal).or_else(|| payment.transfers_of(Kind::Dispute).find(|_| kind == Kind::Chargeback))
+        let reversal =
+            || payment.transfers_of(kind).filter(is_alike).find(is_its_time).filter(|_| is_spare);
+        undone
+            .or_else(reversal)
+            .or_else(|| payment.transfers_of(Kind::Dispute).find(|_| kind == Kind::Chargeback))
     }
 
     /// The ledger knows of every link up to its latest, and of how each ended.
     fn paid_link(&self, row: &'a Entry) -> Option<Difference<'a>> {
-        let is_link = |it: &Transfer| matches!(it.kind, Kind::Link | Kind::OpenLink) && it.amount_idr == row.amount_idr;
-        let has_bounced = |it: &Transfer| it.kind == Kind::Failed && it.amount_idr == row.amount_idr;
-        let is_known = self.named(row).is_some() || self.payment.transfers.iter().any(|it| is_link(it) || has_bounced(it));
-        let next = "pay nothing more for it, and give this report to `stampede refund settle --file`";
+        let is_link = |it: &Transfer| {
+            matches!(it.kind, Kind::Link | Kind::OpenLink) && it.amount_idr == row.amount_idr
+        };
+        let has_bounced =
+            |it: &Transfer| it.kind == Kind::Failed && it.amount_idr == row.amount_idr;
+        let is_known = self.named(row).is_some()
+            || self.payment.transfers.iter().any(|it| is_link(it) || has_bounced(it));
+        let next =
+            "pay nothing more for it, and give this report to `stampede refund settle --file`";
         (!is_known).then(|| (row, Problem::LinkNotRecorded, next.to_owned()))
     }
 
@@ -115,19 +147,27 @@ impl<'a> Returns<'a, '_> {
         let is_chargeback = self.debits().any(|row| row.way == Way::Chargeback);
         let sum = |kind| payment.transfers_of(kind).map(|it| it.amount_idr).sum::<i64>();
         // A statement may be older than a return that the ledger knows, unless it shows that too.
-        let shown =
-            self.rows.iter().filter(|it| it.movement.is_failure() || self.named(it).is_some_and(|it| it.kind == Kind::Undone));
-        let undone_idr = sum(Kind::Undone).saturating_sub(shown.map(|it| it.amount_idr).fold(0, i64::saturating_add)).max(0);
+        let shown = self.rows.iter().filter(|it| {
+            it.movement.is_failure() || self.named(it).is_some_and(|it| it.kind == Kind::Undone)
+        });
+        let undone_idr = sum(Kind::Undone)
+            .saturating_sub(shown.map(|it| it.amount_idr).fold(0, i64::saturating_add))
+            .max(0);
         // A chargeback is never the payout of a refund.
-        let refunds_idr = if is_chargeback { 0 } else { payment.by_hand_idr + sum(Kind::OpenRefund) };
+        let refunds_idr =
+            if is_chargeback { 0 } else { payment.by_hand_idr + sum(Kind::OpenRefund) };
         let known_idr = payment.reversed_idr() + undone_idr + refunds_idr;
         let missing_idr = Some(self.returned_idr() - known_idr).filter(|idr| *idr > 0)?;
 
         let is_exact = self.debits().any(|row| row.movement != Movement::PartlyReversed);
         let kind = if is_chargeback { "chargeback" } else { "refund" };
         let amount = if is_exact { missing_idr.to_string() } else { "RUPIAH".to_owned() };
-        let reverse =
-            |id| format!("stampede payment reverse {} --kind {kind} --amount-idr {amount} --reference {id}", payment.name());
+        let reverse = |id| {
+            format!(
+                "stampede payment reverse {} --kind {kind} --amount-idr {amount} --reference {id}",
+                payment.name()
+            )
+        };
         if let Some(dispute) = payment.transfers_of(Kind::Dispute).find(|_| is_chargeback) {
             return Some((
                 row,
@@ -135,7 +175,15 @@ impl<'a> Returns<'a, '_> {
                 format!("once the dispute is lost: {}", reverse(dispute.reference.as_str())),
             ));
         }
-        let problem = if known_idr == 0 { Problem::ReversalNotRecorded } else { Problem::ReversalTooSmall };
-        Some((row, problem, format!("resend its notification, or check it at the gateway and run: {}", reverse("ID"))))
+        let problem =
+            if known_idr == 0 { Problem::ReversalNotRecorded } else { Problem::ReversalTooSmall };
+        Some((
+            row,
+            problem,
+            format!(
+                "resend its notification, or check it at the gateway and run: {}",
+                reverse("ID")
+            ),
+        ))
     }
 }

@@ -26,14 +26,16 @@ impl Entry {
 
     /// Whether both rows are about one payment or transfer, as in exports that overlap.
     fn is_same_subject(&self, other: &Self) -> bool {
-        let is_alike =
-            self.is_same_charge(other) && (self.amount_idr, &self.transaction) == (other.amount_idr, &other.transaction);
+        let is_alike = self.is_same_charge(other)
+            && (self.amount_idr, &self.transaction) == (other.amount_idr, &other.transaction);
         // Otherwise only a time of day tells a repeat from a second one of the same amount.
-        let is_identified = self.has_own_id || self.time == other.time && self.time.end - self.time.start == 1;
+        let is_identified =
+            self.has_own_id || self.time == other.time && self.time.end - self.time.start == 1;
         // A chargeback that was won can be made again.
         is_alike
             && is_identified
-            && (!self.movement.is_transfer() || (&self.time, &self.transfer) == (&other.time, &other.transfer))
+            && (!self.movement.is_transfer()
+                || (&self.time, &self.transfer) == (&other.time, &other.transfer))
     }
 }
 
@@ -41,16 +43,25 @@ impl<'a> Rows<'a> {
     pub(super) fn of(entries: &'a [Entry], ledger: &[Recorded]) -> Self {
         let was_paid = |entry: &Entry| {
             let is_in_ledger = |id| ledger.iter().flat_map(Recorded::ids).any(|it| it == id);
-            let has_row = |id| entries.iter().any(|it| it.movement.is_payment() && it.transaction.as_ref() == Some(id));
+            let has_row = |id| {
+                entries
+                    .iter()
+                    .any(|it| it.movement.is_payment() && it.transaction.as_ref() == Some(id))
+            };
             entry.transaction.as_ref().is_some_and(|id| has_row(id) || is_in_ledger(id))
         };
         let mut payments = Vec::<&Entry>::new();
         let mut returns = Vec::<&Entry>::new();
-        for entry in entries.iter().filter(|entry| entry.movement != Movement::Denied || was_paid(entry)) {
+        for entry in
+            entries.iter().filter(|entry| entry.movement != Movement::Denied || was_paid(entry))
+        {
             // A credit has a row beside its debit. Any other state replaces an earlier one.
             let group = |it: &Entry| (it.movement.is_transfer(), it.movement == Movement::CameBack);
             let rows = if entry.movement.is_payment() { &mut payments } else { &mut returns };
-            match rows.iter_mut().find(|seen| group(seen) == group(entry) && seen.is_same_subject(entry)) {
+            match rows
+                .iter_mut()
+                .find(|seen| group(seen) == group(entry) && seen.is_same_subject(entry))
+            {
                 Some(seen) if seen.movement < entry.movement => *seen = entry,
                 Some(_) => {}
                 None => rows.push(entry),
@@ -58,13 +69,22 @@ impl<'a> Rows<'a> {
         }
         for credit in returns.clone().into_iter().filter(|it| it.movement == Movement::CameBack) {
             let is_debit = |it: &Entry| {
-                let is_same_way = it.way == credit.way || it.way == Way::PartialRefund && credit.way == Way::Refund;
+                let is_same_way = it.way == credit.way
+                    || it.way == Way::PartialRefund && credit.way == Way::Refund;
                 it.movement == Movement::Sent && it.amount_idr == credit.amount_idr && is_same_way
             };
-            let by_id = returns.iter().position(|it| is_debit(it) && it.transfer.is_some() && it.transfer == credit.transfer);
+            let by_id = returns.iter().position(|it| {
+                is_debit(it) && it.transfer.is_some() && it.transfer == credit.transfer
+            });
             // Two refunds with ids differ, and a later transfer is one that was sent again.
-            let may_be_its = |it: &Entry| it.way != Way::Refund || it.transfer.is_none() || credit.transfer.is_none();
-            let by_amount = || returns.iter().position(|it| is_debit(it) && may_be_its(it) && it.time.start < credit.time.end);
+            let may_be_its = |it: &Entry| {
+                it.way != Way::Refund || it.transfer.is_none() || credit.transfer.is_none()
+            };
+            let by_amount = || {
+                returns.iter().position(|it| {
+                    is_debit(it) && may_be_its(it) && it.time.start < credit.time.end
+                })
+            };
             if let Some(debit) = by_id.or_else(by_amount) {
                 returns.remove(debit);
             }

@@ -36,7 +36,10 @@ impl Spool {
     pub(super) fn new() -> io::Result<Self> {
         let mut builder = SorterBuilder::new(Concatenate);
         builder.dump_threshold(RECONCILE_SORT_BYTES);
-        Ok(Self { sorter: builder.chunk_creator(TemporaryFiles).build(), sorted: tempfile::tempfile()? })
+        Ok(Self {
+            sorter: builder.chunk_creator(TemporaryFiles).build(),
+            sorted: tempfile::tempfile()?,
+        })
     }
 
     pub(super) fn add(&mut self, order: &str, item: &Item) -> io::Result<()> {
@@ -57,7 +60,8 @@ pub(super) struct Sorted(File);
 
 impl Sorted {
     pub(super) fn orders(&self) -> io::Result<impl Iterator<Item = io::Result<Order>>> {
-        let mut cursor = Reader::new(&self.0).and_then(Reader::into_cursor).map_err(io::Error::other)?;
+        let mut cursor =
+            Reader::new(&self.0).and_then(Reader::into_cursor).map_err(io::Error::other)?;
         let next = move || {
             let found = cursor.move_on_next().map_err(io::Error::other).transpose()?;
             Some(found.and_then(|(key, items)| decode(key, items)))
@@ -67,7 +71,10 @@ impl Sorted {
 }
 
 fn decode(key: &[u8], items: &[u8]) -> io::Result<Order> {
-    let mut order = Order { id: String::from_utf8_lossy(&key[size_of::<usize>()..]).into_owned(), ..Order::default() };
+    let mut order = Order {
+        id: String::from_utf8_lossy(&key[size_of::<usize>()..]).into_owned(),
+        ..Order::default()
+    };
     for item in serde_json::Deserializer::from_slice(items).into_iter() {
         match item? {
             Item::Statement(entry) => order.entries.push(entry),
@@ -117,7 +124,11 @@ mod tests {
         }
         let orders: Vec<_> = spool.sort().unwrap().orders().unwrap().map(Result::unwrap).collect();
         for order in &orders {
-            assert!(order.ledger.len() == 12 && order.ledger.is_sorted_by_key(|payment| payment.at_ms), "{}", order.id);
+            assert!(
+                order.ledger.len() == 12 && order.ledger.is_sorted_by_key(|payment| payment.at_ms),
+                "{}",
+                order.id
+            );
         }
         ids.sort_by_key(|id| (crc32c::crc32c(id.as_bytes()) as usize % RECONCILE_PARTITIONS, *id));
         assert_eq!(orders.iter().map(|order| &order.id).collect::<Vec<_>>(), ids);
@@ -127,9 +138,14 @@ mod tests {
     fn every_pass_reads_all_orders() {
         for count in [0, 1, 500] {
             let mut spool = Spool::new().unwrap();
-            (0..count).for_each(|order| spool.add(&order.to_string(), &payment(0, String::new())).unwrap());
+            (0..count).for_each(|order| {
+                spool.add(&order.to_string(), &payment(0, String::new())).unwrap()
+            });
             let sorted = spool.sort().unwrap();
-            assert_eq!([(); 2].map(|()| sorted.orders().unwrap().map(Result::unwrap).count()), [count; 2]);
+            assert_eq!(
+                [(); 2].map(|()| sorted.orders().unwrap().map(Result::unwrap).count()),
+                [count; 2]
+            );
         }
     }
 }

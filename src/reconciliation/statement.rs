@@ -9,7 +9,9 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-use super::movement::{self, AMOUNT, CHANNEL, DIRECTION, LINE_TYPE, METHOD, Movement, STATUS, TYPE, Way};
+use super::movement::{
+    self, AMOUNT, CHANNEL, DIRECTION, LINE_TYPE, METHOD, Movement, STATUS, TYPE, Way,
+};
 use crate::domain::payment::key::link_of_key;
 use crate::domain::{OrderId, PaymentId};
 use crate::input::gateway::{Source, parse_extended_order, parse_own_order};
@@ -42,7 +44,8 @@ pub(super) const TIME: Column = Column::new(
     ],
 );
 /// The time of day, beside a date without one.
-const CLOCK: Column = Column::new("clock", &["time", "transactiontime", "paymenttime", "jam", "waktu"]);
+const CLOCK: Column =
+    Column::new("clock", &["time", "transactiontime", "paymenttime", "jam", "waktu"]);
 const ZONE: Column = Column::new("zone", &["timezone"]);
 /// Version 2 of the transactions report has the first in place of the second.
 const PRODUCT_ID: Column = Column::new("product-id", &["productid", "paymentid"]);
@@ -54,7 +57,14 @@ const MIDTRANS: Layout = Layout {
     optional: &[TYPE, TRANSACTION_ID, METHOD, CLOCK, ZONE, CURRENCY],
 };
 const XENDIT: Layout = Layout {
-    required: &[&[REFERENCE], &[AMOUNT], &[TYPE], &[TIME], &[STATUS, LINE_TYPE], &[STATUS, DIRECTION]],
+    required: &[
+        &[REFERENCE],
+        &[AMOUNT],
+        &[TYPE],
+        &[TIME],
+        &[STATUS, LINE_TYPE],
+        &[STATUS, DIRECTION],
+    ],
     optional: &[PRODUCT_ID, INVOICE_ID, METHOD, CHANNEL, CLOCK, ZONE, CURRENCY],
 };
 
@@ -96,9 +106,15 @@ pub(super) struct Line {
 
 /// Returns the key of an id. Xendit's reports drop its prefix, such as `ewc_` or `py-`.
 pub(super) fn key_of(source: Source, id: &str) -> String {
-    let is_prefix =
-        |prefix: &str| source == Source::Xendit && prefix.len() <= 5 && prefix.bytes().all(|byte| byte.is_ascii_lowercase());
-    let id = id.split_once(['_', '-']).filter(|(prefix, _)| is_prefix(prefix)).map_or(id, |(_, rest)| rest);
+    let is_prefix = |prefix: &str| {
+        source == Source::Xendit
+            && prefix.len() <= 5
+            && prefix.bytes().all(|byte| byte.is_ascii_lowercase())
+    };
+    let id = id
+        .split_once(['_', '-'])
+        .filter(|(prefix, _)| is_prefix(prefix))
+        .map_or(id, |(_, rest)| rest);
     blake3::hash(id.as_bytes()).to_hex()[..32].to_owned()
 }
 
@@ -123,7 +139,12 @@ impl Statement {
         mappings: &[Mapping],
         notify: Notify,
     ) -> Result<Self, String> {
-        let table = Table::open(file, if source == Source::Midtrans { MIDTRANS } else { XENDIT }, mappings, notify)?;
+        let table = Table::open(
+            file,
+            if source == Source::Midtrans { MIDTRANS } else { XENDIT },
+            mappings,
+            notify,
+        )?;
         Ok(Self { table, source, zone, date_order, span: None })
     }
 
@@ -138,7 +159,9 @@ impl Statement {
                 if line.entry.movement.is_payment() {
                     let span = self.span.take();
                     let time = line.entry.time.clone();
-                    self.span = Some(span.map_or(time.clone(), |span| span.start.min(time.start)..span.end.max(time.end)));
+                    self.span = Some(span.map_or(time.clone(), |span| {
+                        span.start.min(time.start)..span.end.max(time.end)
+                    }));
                 }
                 return Ok(Some(line));
             }
@@ -166,28 +189,44 @@ impl Statement {
         let meaning = movement::read(self.source, table, link.map(|(_, link)| link));
         // At Xendit, the reference of a refund may be its own, so any refund may be ours.
         let may_be_ours = order.is_some()
-            || self.source == Source::Xendit && self.is_rupiah() && matches!(meaning, Ok(Some((it, _))) if it.is_transfer());
+            || self.source == Source::Xendit
+                && self.is_rupiah()
+                && matches!(meaning, Ok(Some((it, _))) if it.is_transfer());
         let is_unknown = matches!(meaning, Ok(Some((Movement::Unknown, _))));
-        match meaning.and_then(|meaning| meaning.map(|meaning| self.entry(meaning, may_be_ours)).transpose()) {
+        match meaning
+            .and_then(|meaning| meaning.map(|meaning| self.entry(meaning, may_be_ours)).transpose())
+        {
             Err(why) if may_be_ours && !is_unknown => Err(why),
             // The flag concerns the whole file, whose period depends on every payment.
             Err(why) if why.ends_with(dates::AMBIGUOUS) => Err(why),
             Err(why) => {
                 let is_transaction = self.table.rupiah(AMOUNT).is_ok() && !lacks_id;
-                let cause = why.strip_prefix(&format!("{}, ", self.table.location())).unwrap_or(&why);
+                let cause =
+                    why.strip_prefix(&format!("{}, ", self.table.location())).unwrap_or(&why);
                 self.table.skip(if is_transaction { cause } else { "it is not a transaction" });
                 Ok(None)
             }
             // Nothing shows that this payment is another system's.
-            Ok(Some(entry)) if lacks_id && self.source == Source::Midtrans && entry.movement.is_payment() && !is_unknown => {
+            Ok(Some(entry))
+                if lacks_id
+                    && self.source == Source::Midtrans
+                    && entry.movement.is_payment()
+                    && !is_unknown =>
+            {
                 Err(table.text(ORDER_ID).err().unwrap_or_else(|| table.bad(ORDER_ID, "is empty")))
             }
-            Ok(entry) => Ok(entry.filter(|_| order.is_some() || !is_unknown).map(|entry| Line { order, reference, entry })),
+            Ok(entry) => Ok(entry.filter(|_| order.is_some() || !is_unknown).map(|entry| Line {
+                order,
+                reference,
+                entry,
+            })),
         }
     }
 
     fn is_rupiah(&self) -> bool {
-        self.table.word(CURRENCY).is_ok_and(|currency| ["", "idr", "rp"].contains(&currency.as_str()))
+        self.table
+            .word(CURRENCY)
+            .is_ok_and(|currency| ["", "idr", "rp"].contains(&currency.as_str()))
     }
 
     /// The ids are read only if the row `is_compared`.
@@ -202,20 +241,33 @@ impl Statement {
         let text = |column| if is_compared { table.text(column) } else { Ok("") };
         let id = table.raw(self.merchant_id());
         let (notified_as, own_id, transaction, transfer) = match source {
-            Source::Midtrans => {
-                (parse_own_order(text(ORDER_ID)?).map(|_| id), id, table.text(TRANSACTION_ID).unwrap_or_default(), "")
-            }
+            Source::Midtrans => (
+                parse_own_order(text(ORDER_ID)?).map(|_| id),
+                id,
+                table.text(TRANSACTION_ID).unwrap_or_default(),
+                "",
+            ),
             Source::Xendit => {
                 let invoice = text(INVOICE_ID)?;
                 // The other id of an invoice's payment is not used, so it may be unusable.
-                let product = if invoice.is_empty() { text(PRODUCT_ID)? } else { table.text(PRODUCT_ID).unwrap_or_default() };
+                let product = if invoice.is_empty() {
+                    text(PRODUCT_ID)?
+                } else {
+                    table.text(PRODUCT_ID).unwrap_or_default()
+                };
                 let own_id = if invoice.is_empty() { product } else { invoice };
                 // A spreadsheet may have turned it into a number.
-                (PaymentId::new(invoice).ok().map(|_| invoice), own_id, "", if movement.is_transfer() { product } else { "" })
+                (
+                    PaymentId::new(invoice).ok().map(|_| invoice),
+                    own_id,
+                    "",
+                    if movement.is_transfer() { product } else { "" },
+                )
             }
         };
         let key = |id: &str| (!id.is_empty()).then(|| key_of(source, id));
-        let is_linked = source == Source::Xendit && notified_as.is_none() && !movement.is_transfer();
+        let is_linked =
+            source == Source::Xendit && notified_as.is_none() && !movement.is_transfer();
         Ok(Entry {
             location: table.location(),
             movement,
@@ -238,8 +290,14 @@ impl Statement {
 }
 
 /// Returns the time of the current row. `zone` holds unless the file names one.
-pub(super) fn time_of(table: &Table, zone: Zone, date_order: Option<DateOrder>) -> Result<Range<i64>, String> {
-    let has_date = |column: &Column| !["", "-"].contains(&table.raw(*column)) && !dates::is_clock(table.raw(*column));
+pub(super) fn time_of(
+    table: &Table,
+    zone: Zone,
+    date_order: Option<DateOrder>,
+) -> Result<Range<i64>, String> {
+    let has_date = |column: &Column| {
+        !["", "-"].contains(&table.raw(*column)) && !dates::is_clock(table.raw(*column))
+    };
     let column = TIME.alternatives().find(has_date).unwrap_or(TIME);
     let clock = CLOCK.alternatives().find(|clock| dates::is_clock(table.raw(*clock)));
     let zone = match table.text(ZONE)? {
@@ -253,8 +311,13 @@ pub(super) fn time_of(table: &Table, zone: Zone, date_order: Option<DateOrder>) 
         Some(clock) => {
             // Only the standard form of a date takes a fraction of a second.
             let of_day = table.text(clock)?;
-            let of_day = if of_day.matches(':').count() == 2 { of_day.split('.').next().unwrap_or(of_day) } else { of_day };
-            span(&format!("{text} {of_day}")).map_err(|_| table.bad(clock, "must be a time of day such as 10:14:51"))
+            let of_day = if of_day.matches(':').count() == 2 {
+                of_day.split('.').next().unwrap_or(of_day)
+            } else {
+                of_day
+            };
+            span(&format!("{text} {of_day}"))
+                .map_err(|_| table.bad(clock, "must be a time of day such as 10:14:51"))
         }
         None => Ok(time),
     }
@@ -262,15 +325,22 @@ pub(super) fn time_of(table: &Table, zone: Zone, date_order: Option<DateOrder>) 
 
 /// Xendit's ids are UUIDs or 24 hexadecimal digits. Anything else was altered by a spreadsheet.
 fn linked_ids(table: &Table, product_id: &str, reference: &str) -> Vec<String> {
-    let uuid = product_id.get(product_id.len().saturating_sub(36)..).and_then(|tail| OrderId::parse(tail).ok());
+    let uuid = product_id
+        .get(product_id.len().saturating_sub(36)..)
+        .and_then(|tail| OrderId::parse(tail).ok());
     let is_hex = product_id.len() == 24 && product_id.bytes().all(|byte| byte.is_ascii_hexdigit());
     // Without that column, the row may be an invoice's, whose notification has another id.
-    if !table.has(INVOICE_ID) || PaymentId::new(product_id).is_err() || (uuid.is_none() && !is_hex) {
+    if !table.has(INVOICE_ID) || PaymentId::new(product_id).is_err() || (uuid.is_none() && !is_hex)
+    {
         return Vec::new();
     }
     // The first API of two wallets has no id of its own, so the ledger names its payments so.
     let channel = table::word(table.raw(CHANNEL).as_bytes()).to_ascii_uppercase();
-    let wallet =
-        ["DANA", "LINKAJA"].into_iter().find(|wallet| channel.ends_with(wallet) && parse_own_order(reference).is_some());
-    [Some(product_id.to_owned()), wallet.map(|wallet| format!("{wallet}-{reference}"))].into_iter().flatten().collect()
+    let wallet = ["DANA", "LINKAJA"]
+        .into_iter()
+        .find(|wallet| channel.ends_with(wallet) && parse_own_order(reference).is_some());
+    [Some(product_id.to_owned()), wallet.map(|wallet| format!("{wallet}-{reference}"))]
+        .into_iter()
+        .flatten()
+        .collect()
 }

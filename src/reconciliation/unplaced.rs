@@ -31,10 +31,22 @@ impl Unplaced {
         }
         let clues = match link_of_key(&reference) {
             Some((payment, _)) => vec![Some(payment.to_string())],
-            None => vec![stem(&reference), entry.transfer.clone(), entry.key.clone().filter(|_| entry.key != entry.transfer)],
+            None => vec![
+                stem(&reference),
+                entry.transfer.clone(),
+                entry.key.clone().filter(|_| entry.key != entry.transfer),
+            ],
         };
-        clues.into_iter().flatten().for_each(|clue| self.by_clue.entry(clue).or_default().push(self.rows.len()));
-        let apart = || format!("transfer {}", entry.transfer.clone().unwrap_or_else(|| entry.location.to_string()));
+        clues
+            .into_iter()
+            .flatten()
+            .for_each(|clue| self.by_clue.entry(clue).or_default().push(self.rows.len()));
+        let apart = || {
+            format!(
+                "transfer {}",
+                entry.transfer.clone().unwrap_or_else(|| entry.location.to_string())
+            )
+        };
         self.rows.push(Some((order.map_or_else(apart, |order| order.to_string()), entry)));
         Ok(())
     }
@@ -46,13 +58,17 @@ impl Unplaced {
         }
         let mut clues = vec![payment.name()];
         if payment.gateway == Source::Xendit.name() {
-            let ids = payment.ids().chain(payment.transfers.iter().map(|transfer| &transfer.reference));
+            let ids =
+                payment.ids().chain(payment.transfers.iter().map(|transfer| &transfer.reference));
             clues.extend(ids.map(|id| key_of(Source::Xendit, id)));
-            if let (Ok(gateway), Ok(payment_id)) = (Gateway::new(&payment.gateway), PaymentId::new(&payment.payment_id)) {
+            if let (Ok(gateway), Ok(payment_id)) =
+                (Gateway::new(&payment.gateway), PaymentId::new(&payment.payment_id))
+            {
                 clues.extend(stem(refund_key(&PaymentName { gateway, payment_id }, 1).as_str()));
             }
         }
-        let mut indexes: Vec<_> = clues.iter().filter_map(|clue| self.by_clue.remove(clue)).flatten().collect();
+        let mut indexes: Vec<_> =
+            clues.iter().filter_map(|clue| self.by_clue.remove(clue)).flatten().collect();
         indexes.sort_unstable();
         let rows = indexes.into_iter().filter_map(|index| self.rows[index].take());
         rows.map(|(_, entry)| Entry { owner: Some(payment.name()), ..entry }).collect()

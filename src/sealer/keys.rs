@@ -34,18 +34,30 @@ pub(super) struct Reloads {
 impl Keys {
     /// Reads the files, and reloads them for as long as the runtime lives.
     pub(super) fn watch(settings: &Settings) -> Result<Self, Failure> {
-        let reloads = ["signing_certificate", "https_certificate", "credentials"]
-            .map(|files| Arc::new(Reloads { files, failures: Counter::default(), is_failing: AtomicBool::new(false) }));
+        let reloads = ["signing_certificate", "https_certificate", "credentials"].map(|files| {
+            Arc::new(Reloads {
+                files,
+                failures: Counter::default(),
+                is_failing: AtomicBool::new(false),
+            })
+        });
         let [of_signer, of_https, of_credentials] = reloads.clone();
         let paths = |pair: &PairFiles| vec![pair.certificate.clone(), pair.key.clone()];
 
         let pair = settings.signing.clone();
         let signer = watch(of_signer, paths(&pair), move |_| read_signer(&pair))?;
-        let https = settings.https.clone().map(|pair| watch(of_https, paths(&pair), move |_| read_https(&pair))).transpose()?;
-        let in_folder = settings.tls_dir.iter().flat_map(|folder| tls_dir::FILES.map(|name| folder.join(name)));
+        let https = settings
+            .https
+            .clone()
+            .map(|pair| watch(of_https, paths(&pair), move |_| read_https(&pair)))
+            .transpose()?;
+        let in_folder =
+            settings.tls_dir.iter().flat_map(|folder| tls_dir::FILES.map(|name| folder.join(name)));
         let credentials = in_folder.chain(settings.api_key_file.clone()).collect();
         let settings = settings.clone();
-        let connections = watch(of_credentials, credentials, move |previous| Connections::new(&settings, previous))?;
+        let connections = watch(of_credentials, credentials, move |previous| {
+            Connections::new(&settings, previous)
+        })?;
         Ok(Self { signer, https, connections, reloads })
     }
 }
@@ -60,7 +72,11 @@ fn watch<T: Send + Sync + 'static>(
     let watched = Files::new(paths);
     let hangups = reload::hangups()?;
     let first = read(None).map_err(|problem| {
-        Failure::new(Code::Configuration, problem, "docs/operate/sealer.md says what each file must contain")
+        Failure::new(
+            Code::Configuration,
+            problem,
+            "docs/operate/sealer.md says what each file must contain",
+        )
     })?;
     let report = move |attempt: Attempt| {
         reloads.is_failing.store(attempt != Attempt::Loaded, Ordering::Relaxed);
@@ -79,11 +95,19 @@ fn watch<T: Send + Sync + 'static>(
 fn read_signer(pair: &PairFiles) -> Result<Signer, String> {
     let chain = read_pem(&pair.certificate)?;
     let key = read_pem(&pair.key)?;
-    let of_pair =
-        |problem: &str| format!("cannot sign with {} and {}: {problem}", pair.certificate.display(), pair.key.display());
-    let signer = Signer::from_pem(chain.as_bytes(), key.as_bytes()).map_err(|problem| of_pair(&problem))?;
+    let of_pair = |problem: &str| {
+        format!(
+            "cannot sign with {} and {}: {problem}",
+            pair.certificate.display(),
+            pair.key.display()
+        )
+    };
+    let signer =
+        Signer::from_pem(chain.as_bytes(), key.as_bytes()).map_err(|problem| of_pair(&problem))?;
     match (signer.valid_ms(), clock::unix_ms()) {
-        (valid, now) if now < valid.start => Err(of_pair("the certificate is not valid yet: check this machine's clock")),
+        (valid, now) if now < valid.start => {
+            Err(of_pair("the certificate is not valid yet: check this machine's clock"))
+        }
         (valid, now) if now >= valid.end => Err(of_pair("the certificate has expired")),
         _ => Ok(signer),
     }
@@ -92,6 +116,8 @@ fn read_signer(pair: &PairFiles) -> Result<Signer, String> {
 fn read_https(pair: &PairFiles) -> Result<HttpsCertificate, String> {
     let read = KeyPair::from_pem(&read_pem(&pair.certificate)?, &read_pem(&pair.key)?);
     // The error names the files of a TLS folder.
-    let by_flag = |problem: String| problem.replace(tls_dir::CERTIFICATE, "--https-cert").replace(tls_dir::KEY, "--https-key");
+    let by_flag = |problem: String| {
+        problem.replace(tls_dir::CERTIFICATE, "--https-cert").replace(tls_dir::KEY, "--https-key")
+    };
     Ok(HttpsCertificate::from(&read.map_err(by_flag)?))
 }

@@ -35,14 +35,21 @@ pub(super) struct Requests {
 impl Requests {
     /// Every reason that an alert may watch starts at 0. A node's refusals appear when they occur.
     pub(super) fn new() -> Self {
-        let faults = Reason::ALL.iter().filter(|reason| reason.effect() == Effect::Retry || **reason == Reason::OutcomeUnknown);
+        let faults = Reason::ALL.iter().filter(|reason| {
+            reason.effect() == Effect::Retry || **reason == Reason::OutcomeUnknown
+        });
         let reasons = faults.map(|reason| reason.name()).chain(problems::reasons()).chain([OK]);
-        let counts = reasons.flat_map(|reason| [((STAMP, reason), 0), ((PREVIEW, reason), 0)]).collect();
+        let counts =
+            reasons.flat_map(|reason| [((STAMP, reason), 0), ((PREVIEW, reason), 0)]).collect();
         Self { counts: Mutex::new(counts), durations: Latencies::default() }
     }
 
     pub(super) fn record(&self, is_preview: bool, error: Option<&'static str>, duration: Duration) {
-        *self.counts.lock().entry((if is_preview { PREVIEW } else { STAMP }, error.unwrap_or(OK))).or_default() += 1;
+        *self
+            .counts
+            .lock()
+            .entry((if is_preview { PREVIEW } else { STAMP }, error.unwrap_or(OK)))
+            .or_default() += 1;
         self.durations.record(duration);
     }
 }
@@ -71,7 +78,9 @@ impl Collector for Scrape {
         page.counters(
             "stampede_sealer_requests",
             "Requests to stamp or preview a document, by the reason of their error, or OK",
-            counts.into_iter().map(|((kind, reason), count)| ([("kind", kind), ("reason", reason)], count)),
+            counts
+                .into_iter()
+                .map(|((kind, reason), count)| ([("kind", kind), ("reason", reason)], count)),
         )?;
         page.latencies(
             "stampede_sealer_request_duration_seconds",
@@ -84,8 +93,16 @@ impl Collector for Scrape {
             sealer.budget.in_flight() as u64,
         )?;
         let is_ready = sealer.checks().iter().all(|check| check.is_ok);
-        page.gauge("stampede_sealer_ready", "1 while every check of /readyz passes", u64::from(is_ready))?;
-        page.counter("stampede_sealer_worker_restarts", "Worker processes that were lost", sealer.pool.restarts.get())?;
+        page.gauge(
+            "stampede_sealer_ready",
+            "1 while every check of /readyz passes",
+            u64::from(is_ready),
+        )?;
+        page.counter(
+            "stampede_sealer_worker_restarts",
+            "Worker processes that were lost",
+            sealer.pool.restarts.get(),
+        )?;
         encode_keys(&mut page, &sealer.keys)?;
         process::encode(&mut page, sealer.started_at_ms)
     }
@@ -94,11 +111,15 @@ impl Collector for Scrape {
 fn encode_keys(page: &mut Page<'_>, keys: &Keys) -> fmt::Result {
     let signing = keys.signer.load().valid_ms();
     let periods = [
-        ("signing", Some(Validity { not_before: signing.start / 1_000, not_after: signing.end / 1_000 })),
+        (
+            "signing",
+            Some(Validity { not_before: signing.start / 1_000, not_after: signing.end / 1_000 }),
+        ),
         ("https", keys.https.as_ref().map(|https| https.load().validity)),
         ("client", keys.connections.load().validity),
     ];
-    let periods = periods.map(|(name, period)| ([("certificate", name)], period.unwrap_or_default()));
+    let periods =
+        periods.map(|(name, period)| ([("certificate", name)], period.unwrap_or_default()));
     page.gauges(
         "stampede_sealer_certificate_expiry_timestamp_seconds",
         "Unix time at which a certificate in use expires; 0 if there is none",
@@ -107,7 +128,9 @@ fn encode_keys(page: &mut Page<'_>, keys: &Keys) -> fmt::Result {
     page.gauges(
         "stampede_sealer_certificate_lifetime_seconds",
         "Time from the start to the end of that certificate's validity; 0 if there is none",
-        periods.map(|(labels, period)| (labels, as_f64(period.not_after.saturating_sub(period.not_before)))),
+        periods.map(|(labels, period)| {
+            (labels, as_f64(period.not_after.saturating_sub(period.not_before)))
+        }),
     )?;
     page.counters(
         "stampede_sealer_reload_failures",
@@ -117,6 +140,8 @@ fn encode_keys(page: &mut Page<'_>, keys: &Keys) -> fmt::Result {
     page.gauges(
         "stampede_sealer_reload_failing",
         "1 while changed files are refused, and their previous version stays in use",
-        keys.reloads.iter().map(|reloads| ([("files", reloads.files)], u64::from(reloads.is_failing.load(Ordering::Relaxed)))),
+        keys.reloads.iter().map(|reloads| {
+            ([("files", reloads.files)], u64::from(reloads.is_failing.load(Ordering::Relaxed)))
+        }),
     )
 }

@@ -47,27 +47,46 @@ use crate::transport::{ConnectionLimits, HTTP1_LIMITS, Http1Server, Listener};
 /// # Errors
 /// It could not start, or a second signal ended its shutdown.
 pub(crate) async fn run(settings: Settings, mut requests: StopRequests) -> Result<(), Failure> {
-    tracing::info!(event = "sealer_starting", version = env!("CARGO_PKG_VERSION"), workers = settings.workers, "starting");
+    tracing::info!(
+        event = "sealer_starting",
+        version = env!("CARGO_PKG_VERSION"),
+        workers = settings.workers,
+        "starting"
+    );
     for warning in settings.check_exposure()? {
         tracing::warn!(event = "configuration", "{warning}");
     }
     worker::forbid_core_dumps().map_err(|error| {
-        Failure::new(Code::Failed, format!("cannot turn off core dumps: {error}"), "allow the system calls prlimit and prctl")
+        Failure::new(
+            Code::Failed,
+            format!("cannot turn off core dumps: {error}"),
+            "allow the system calls prlimit and prctl",
+        )
     })?;
     let sealer = Arc::new(Sealer::start(&settings).await?);
     let (tcp, listen) = bind("--listen", settings.listen).await?;
     let (metrics_tcp, metrics) = bind("--metrics-listen", settings.metrics_listen).await?;
-    let acceptor = sealer.keys.https.clone().map_or(Acceptor::Plaintext, |https| Acceptor::Https(https, Arc::default()));
+    let acceptor = sealer
+        .keys
+        .https
+        .clone()
+        .map_or(Acceptor::Plaintext, |https| Acceptor::Https(https, Arc::default()));
 
     // The probes answer until the process ends, so that a supervisor sees the shutdown.
     tokio::spawn(http::serve_monitored(metrics_tcp.into(), sealer.clone(), std::future::pending()));
     tokio::spawn(watch_cluster(sealer.clone()));
     let (stop, stopped) = watch::channel(false);
-    let server = Http1Server::new(ConnectionLimits { response_timeout: SEALER_DRAIN_TIMEOUT, ..HTTP1_LIMITS }, || (), stopped);
+    let server = Http1Server::new(
+        ConnectionLimits { response_timeout: SEALER_DRAIN_TIMEOUT, ..HTTP1_LIMITS },
+        || (),
+        stopped,
+    );
     let serving = sealer.clone();
-    let port = tokio::spawn(server.run(Listener { acceptor, ..tcp.into() }, move |request, remote: &Remote| {
-        steps::respond(serving.clone(), request, remote.clone())
-    }));
+    let port = tokio::spawn(
+        server.run(Listener { acceptor, ..tcp.into() }, move |request, remote: &Remote| {
+            steps::respond(serving.clone(), request, remote.clone())
+        }),
+    );
     let signer = sealer.keys.signer.load().subject().to_owned();
     tracing::info!(event = "sealer_listening", %listen, %metrics, signer, "all ports are open");
     supervisor::notify(NotifyState::Ready);
@@ -78,7 +97,8 @@ pub(crate) async fn run(settings: Settings, mut requests: StopRequests) -> Resul
     sealer.is_stopping.store(true, Ordering::Relaxed);
     stop.send_replace(true);
     // A request outlives its connection if the client has gone.
-    let drained = timeout(SEALER_DRAIN_TIMEOUT, async { (port.await, sealer.budget.until_idle().await) });
+    let drained =
+        timeout(SEALER_DRAIN_TIMEOUT, async { (port.await, sealer.budget.until_idle().await) });
     tokio::select! {
         drained = drained => if drained.is_err() {
             tracing::warn!(event = "shutdown_timeout", "some requests did not complete in time: their clients must send them again");
@@ -94,10 +114,16 @@ pub(crate) async fn run(settings: Settings, mut requests: StopRequests) -> Resul
 
 /// Also returns the address, in which port 0 is replaced by the real one.
 async fn bind(flag: &str, address: SocketAddr) -> Result<(TcpListener, SocketAddr), Failure> {
-    let bound = TcpListener::bind(address).await.and_then(|tcp| tcp.local_addr().map(|address| (tcp, address)));
+    let bound = TcpListener::bind(address)
+        .await
+        .and_then(|tcp| tcp.local_addr().map(|address| (tcp, address)));
     bound.map_err(|error| {
         let message = format!("{flag}: cannot listen on {address}: {error}");
-        Failure::new(Code::Failed, message, "find the process that uses the port, or choose a different one")
+        Failure::new(
+            Code::Failed,
+            message,
+            "find the process that uses the port, or choose a different one",
+        )
     })
 }
 

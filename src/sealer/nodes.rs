@@ -51,12 +51,16 @@ impl Connections {
             if pair.is_none() && previous.is_some_and(|previous| previous.validity.is_some()) {
                 return Err(tls_dir::within(folder, "tls.crt and tls.key are missing"));
             }
-            (of_callers, own) = (client::dialer(folder, None)?, client::dialer(folder, pair.as_ref())?);
+            (of_callers, own) =
+                (client::dialer(folder, None)?, client::dialer(folder, pair.as_ref())?);
             let certificate = pair.map(|pair| pair.certificate()).transpose()?;
-            validity = certificate.map(|it| Validity { not_before: it.not_before, not_after: it.not_after });
+            validity = certificate
+                .map(|it| Validity { not_before: it.not_before, not_after: it.not_after });
         }
         let own_key = settings.api_key_file.as_deref().map(client::read_key).transpose()?;
-        let link = |address: &String| Ok(Link { of_callers: connect(address, &of_callers)?, own: connect(address, &own)? });
+        let link = |address: &String| {
+            Ok(Link { of_callers: connect(address, &of_callers)?, own: connect(address, &own)? })
+        };
         let links = settings.servers.iter().map(link).collect::<Result<_, String>>()?;
         Ok(Self { links, own_key: own_key.and_then(|key| authorization(&key.reveal())), validity })
     }
@@ -134,12 +138,19 @@ enum Verdict {
 }
 
 fn classify(status: &Status) -> (Verdict, Option<Reason>) {
-    let Some(reason) = status.get_details_error_info().and_then(|info| Reason::from_name(&info.reason)) else {
-        return (if is_connect_error(status) { Verdict::Unreachable } else { Verdict::Uncertain }, None);
+    let Some(reason) =
+        status.get_details_error_info().and_then(|info| Reason::from_name(&info.reason))
+    else {
+        return (
+            if is_connect_error(status) { Verdict::Unreachable } else { Verdict::Uncertain },
+            None,
+        );
     };
     let verdict = match (Refusal::of_reason(reason.name(), ""), reason.effect()) {
         // An older node, the wrong port, or a sealer without --tls-dir: no fault of the caller's.
-        _ if matches!(reason, Reason::Unsupported | Reason::TlsRequired) => return (Verdict::Unreachable, None),
+        _ if matches!(reason, Reason::Unsupported | Reason::TlsRequired) => {
+            return (Verdict::Unreachable, None);
+        }
         (Some(refusal), _) => Verdict::Refused { is_final: !refusal.may_pass() },
         (None, Effect::None) => Verdict::Refused { is_final: reason == Reason::InvalidField },
         (None, Effect::Retry) => Verdict::NotDone,
@@ -159,8 +170,13 @@ impl Nodes {
         Self { connections, first: AtomicUsize::new(0) }
     }
 
-    pub(super) async fn check_sealing(&self, party: &Party) -> Result<CheckSealingResponse, Failed> {
-        let send = |channel, request| async move { DocumentServiceClient::new(channel).check_sealing(request).await };
+    pub(super) async fn check_sealing(
+        &self,
+        party: &Party,
+    ) -> Result<CheckSealingResponse, Failed> {
+        let send = |channel, request| async move {
+            DocumentServiceClient::new(channel).check_sealing(request).await
+        };
         self.call(party, IfUnreachable::Fail, CheckSealingRequest {}, send).await
     }
 
@@ -169,7 +185,9 @@ impl Nodes {
     pub(super) async fn check_own_credentials(&self) -> Result<(), String> {
         match self.check_sealing(&Party::Sealer).await {
             Ok(rights) if rights.may_record_seals => Ok(()),
-            Ok(_) => Err("the credentials in --tls-dir or --api-key-file do not have the role sealer".to_owned()),
+            Ok(_) => Err("the credentials in --tls-dir or --api-key-file do not have the role \
+                          sealer"
+                .to_owned()),
             Err(failed) if failed.reason.is_some() => Err(failed.cause()),
             Err(failed) => Err(format!("no node in --server can be used: {}", failed.cause())),
         }
@@ -184,7 +202,8 @@ impl Nodes {
         send: impl Fn(Channel, Request<Q>) -> F,
     ) -> Result<T, Failed> {
         // A shortened last attempt would time out, and turn a certain outcome into an unknown one.
-        let last_start = Instant::now() + limits::SEALER_CALL_TIMEOUT - limits::SEALER_ATTEMPT_TIMEOUT;
+        let last_start =
+            Instant::now() + limits::SEALER_CALL_TIMEOUT - limits::SEALER_ATTEMPT_TIMEOUT;
         let mut is_uncertain = false;
         loop {
             let connections = self.connections.load_full();
@@ -204,21 +223,39 @@ impl Nodes {
                 if let Some(key) = key {
                     request.metadata_mut().insert("authorization", key.clone());
                 }
-                let status = match timeout(limits::SEALER_ATTEMPT_TIMEOUT, send(channel.clone(), request)).await {
-                    Ok(Ok(response)) => return Ok(response.into_inner()),
-                    Ok(Err(status)) => status,
-                    Err(_) => Status::deadline_exceeded("no response in time"),
-                };
+                let status =
+                    match timeout(limits::SEALER_ATTEMPT_TIMEOUT, send(channel.clone(), request))
+                        .await
+                    {
+                        Ok(Ok(response)) => return Ok(response.into_inner()),
+                        Ok(Err(status)) => status,
+                        Err(_) => Status::deadline_exceeded("no response in time"),
+                    };
                 let (verdict, reason) = classify(&status);
-                is_uncertain = verdict == Verdict::Uncertain || is_uncertain && verdict != Verdict::Refused { is_final: true };
+                is_uncertain = verdict == Verdict::Uncertain
+                    || is_uncertain && verdict != Verdict::Refused { is_final: true };
                 is_reachable |= verdict != Verdict::Unreachable;
-                delay = delay.max(status.get_details_retry_info().and_then(|retry| retry.retry_delay).unwrap_or_default());
+                delay = delay.max(
+                    status
+                        .get_details_retry_info()
+                        .and_then(|retry| retry.retry_delay)
+                        .unwrap_or_default(),
+                );
                 let is_refused = matches!(verdict, Verdict::Refused { .. });
                 if !is_refused {
-                    let _ = self.first.compare_exchange(at, (at + 1) % count, Ordering::Relaxed, Ordering::Relaxed);
+                    let _ = self.first.compare_exchange(
+                        at,
+                        (at + 1) % count,
+                        Ordering::Relaxed,
+                        Ordering::Relaxed,
+                    );
                 }
-                let is_hopeless = tried == count && !is_reachable && !is_uncertain && if_unreachable == IfUnreachable::Fail;
-                let next_start = if tried == count { Instant::now() + delay } else { Instant::now() };
+                let is_hopeless = tried == count
+                    && !is_reachable
+                    && !is_uncertain
+                    && if_unreachable == IfUnreachable::Fail;
+                let next_start =
+                    if tried == count { Instant::now() + delay } else { Instant::now() };
                 if is_refused || is_hopeless || next_start > last_start {
                     return Err(Failed { status, reason, is_uncertain });
                 }
@@ -239,12 +276,15 @@ mod tests {
     async fn outcome_of(script: &[Option<Reason>]) -> Result<(), bool> {
         let channel = connect("127.0.0.1:1", &Dialer::Plaintext).unwrap();
         let link = || Link { of_callers: channel.clone(), own: channel.clone() };
-        let connections = Connections { links: vec![link(), link()], own_key: None, validity: None };
+        let connections =
+            Connections { links: vec![link(), link()], own_key: None, validity: None };
         let nodes = Nodes::new(Arc::new(ArcSwap::from_pointee(connections)));
         let script = Mutex::new(script.iter());
         let send = |_: Channel, _: Request<()>| {
             let next = script.lock().next().expect("no attempt follows the last");
-            std::future::ready(next.map_or(Ok(Response::new(())), |reason| Err(Failure::new(reason, "").status())))
+            std::future::ready(
+                next.map_or(Ok(Response::new(())), |reason| Err(Failure::new(reason, "").status())),
+            )
         };
         let result = nodes.call(&Party::Sealer, IfUnreachable::Fail, (), send).await;
         assert_eq!(script.lock().len(), 0, "it gave up early");
@@ -253,13 +293,25 @@ mod tests {
 
     #[tokio::test]
     async fn refusal_is_certain_only_if_no_earlier_attempt_can_have_used_a_stamp() {
-        use Reason::{BalanceExhausted, CredentialsInvalid, LeaderChanged, NoLeader, OrderExhausted, TrafficHeld, Unsupported};
+        use Reason::{
+            BalanceExhausted, CredentialsInvalid, LeaderChanged, NoLeader, OrderExhausted,
+            TrafficHeld, Unsupported,
+        };
         let table: [(&[Option<Reason>], _); 8] = [
             (&[Some(NoLeader), Some(LeaderChanged), Some(NoLeader), None], Ok(())),
             (&[Some(NoLeader), Some(BalanceExhausted)], Err(false)),
             (&[Some(TrafficHeld)], Err(false)),
             (&[Some(Unsupported), Some(Unsupported)], Err(false)),
-            (&[Some(LeaderChanged), Some(Unsupported), Some(Unsupported), Some(Unsupported), None], Ok(())),
+            (
+                &[
+                    Some(LeaderChanged),
+                    Some(Unsupported),
+                    Some(Unsupported),
+                    Some(Unsupported),
+                    None,
+                ],
+                Ok(()),
+            ),
             (&[Some(LeaderChanged), Some(NoLeader), Some(BalanceExhausted)], Err(true)),
             (&[Some(LeaderChanged), Some(CredentialsInvalid)], Err(true)),
             (&[Some(LeaderChanged), Some(OrderExhausted)], Err(false)),

@@ -19,8 +19,8 @@ use tokio::time::{sleep, timeout};
 use super::{problems, worker};
 use crate::counters::Counter;
 use crate::limits::{
-    PLAN_BYTES_MAX, WORKER_HEAP_BYTES, WORKER_HEAP_FILES, WORKER_QUEUE_TIMEOUT, WORKER_START_TIMEOUT, WORKER_TIME_LIMIT,
-    WORKER_TIME_STEPS,
+    PLAN_BYTES_MAX, WORKER_HEAP_BYTES, WORKER_HEAP_FILES, WORKER_QUEUE_TIMEOUT,
+    WORKER_START_TIMEOUT, WORKER_TIME_LIMIT, WORKER_TIME_STEPS,
 };
 use crate::pdf::{Plan, Rejection, Request};
 use crate::transport::rest::problem::Problem;
@@ -51,12 +51,18 @@ impl Pool {
     pub(super) async fn start(workers: usize, file_bytes_max: u64) -> io::Result<Self> {
         let heap_bytes = WORKER_HEAP_BYTES + WORKER_HEAP_FILES * file_bytes_max;
         let idle = try_join_all((0..workers).map(|_| Worker::start(heap_bytes))).await?;
-        Ok(Self { turns: Semaphore::new(workers), idle: Mutex::new(idle), heap_bytes, restarts: Counter::default() })
+        Ok(Self {
+            turns: Semaphore::new(workers),
+            idle: Mutex::new(idle),
+            heap_bytes,
+            restarts: Counter::default(),
+        })
     }
 
     pub(super) async fn plan(&self, document: &[u8], request: &Request) -> Result<Plan, Problem> {
         let turn = timeout(WORKER_QUEUE_TIMEOUT, self.turns.acquire()).await;
-        let _turn = turn.map_err(|_| problems::overloaded("all of the sealer's workers are busy"))?;
+        let _turn =
+            turn.map_err(|_| problems::overloaded("all of the sealer's workers are busy"))?;
         let mut worker = self.take().await.map_err(|error| {
             tracing::error!(event = "worker_not_started", %error, "failed to start a worker: check the resource limits");
             problems::unavailable("the sealer cannot start a worker process")
@@ -75,11 +81,17 @@ impl Pool {
         };
         self.count(loss);
         let excess = match loss {
-            Loss::Killed => return Err(problems::unavailable("the worker process that read the document was killed")),
+            Loss::Killed => {
+                return Err(problems::unavailable(
+                    "the worker process that read the document was killed",
+                ));
+            }
             Loss::TimedOut => "time",
             Loss::Crashed | Loss::BadPlan => "memory",
         };
-        Err(problems::rejected(Rejection::too_complex(format_args!("reading it takes too much {excess}"))))
+        Err(problems::rejected(Rejection::too_complex(format_args!(
+            "reading it takes too much {excess}"
+        ))))
     }
 
     /// Returns an idle worker that is still alive, or else a new one.
@@ -102,7 +114,11 @@ impl Pool {
             Loss::BadPlan => "bad_plan",
             Loss::Killed => "killed",
         };
-        tracing::warn!(event = "worker_lost", cause, "a worker process has ended, and will be replaced");
+        tracing::warn!(
+            event = "worker_lost",
+            cause,
+            "a worker process has ended, and will be replaced"
+        );
     }
 }
 
@@ -126,17 +142,29 @@ impl Worker {
         // The sealer's environment may hold secrets.
         command.env_clear().envs([worker::heap_variable(heap_bytes)]);
         command.envs(std::env::vars_os().filter(|(name, _)| name == "LD_LIBRARY_PATH"));
-        let mut process =
-            command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null()).kill_on_drop(true).spawn()?;
-        let (input, output) = process.stdin.take().zip(process.stdout.take()).expect("both are piped");
-        let mut worker = Self { process, input: BufWriter::new(input), output: BufReader::new(output) };
+        let mut process = command
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped())
+            .stderr(Stdio::null())
+            .kill_on_drop(true)
+            .spawn()?;
+        let (input, output) =
+            process.stdin.take().zip(process.stdout.take()).expect("both are piped");
+        let mut worker =
+            Self { process, input: BufWriter::new(input), output: BufReader::new(output) };
         match timeout(WORKER_START_TIMEOUT, worker.read_frame()).await? {
             Ok(_) => Ok(worker),
-            Err(_) => Err(io::Error::other("it ended before it had set its limits with prlimit and prctl")),
+            Err(_) => Err(io::Error::other(
+                "it ended before it had set its limits with prlimit and prctl",
+            )),
         }
     }
 
-    async fn exchange(&mut self, document: &[u8], request: &Request) -> io::Result<Result<Plan, Rejection>> {
+    async fn exchange(
+        &mut self,
+        document: &[u8],
+        request: &Request,
+    ) -> io::Result<Result<Plan, Rejection>> {
         let request = serde_json::to_vec(request).expect("requests serialize");
         for frame in [&request[..], document] {
             self.input.write_all(&worker::length_of(frame)).await?;

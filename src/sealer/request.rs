@@ -20,10 +20,12 @@ pub(super) const PDF: &str = "application/pdf";
 pub(super) const ACCOUNT_ROUTE: &str = "/v1/accounts/{account_id}/documents";
 pub(super) const ORDER_ROUTE: &str = "/v1/orders/{order_id}/documents";
 /// The remedy for every body that is not the file itself.
-pub(super) const SEND_THE_FILE: &str = "send the bytes of the PDF as the whole body, as curl --data-binary @file.pdf does";
+pub(super) const SEND_THE_FILE: &str =
+    "send the bytes of the PDF as the whole body, as curl --data-binary @file.pdf does";
 const QUERY_KEYS: &str = "page, x, y, width, document_ref, additional, max_bytes and preview";
 /// A blank `preview` stays true, so that it never uses a stamp.
-const OMITTED_IF_BLANK: [&str; 7] = ["page", "x", "y", "width", "document_ref", "additional", "max_bytes"];
+const OMITTED_IF_BLANK: [&str; 7] =
+    ["page", "x", "y", "width", "document_ref", "additional", "max_bytes"];
 
 /// A route, with the id in it still unchecked.
 #[derive(Debug, Clone)]
@@ -37,7 +39,8 @@ impl Route {
         let id_of = |route: &str| {
             let before = route.split_once('{')?.0;
             let after = route.split_once('}')?.1;
-            let id = path.strip_prefix(before)?.strip_suffix(after).filter(|id| !id.contains('/'))?;
+            let id =
+                path.strip_prefix(before)?.strip_suffix(after).filter(|id| !id.contains('/'))?;
             Some(id_in(id))
         };
         id_of(ACCOUNT_ROUTE).map(Self::Account).or_else(|| id_of(ORDER_ROUTE).map(Self::Order))
@@ -75,9 +78,14 @@ impl Query {
         let mut query = Self::default();
         let mut seen = Vec::new();
         for pair in head.uri.query().unwrap_or_default().split('&') {
-            let Some((key, text)) = form_urlencoded::parse(pair.as_bytes()).next() else { continue };
+            let Some((key, text)) = form_urlencoded::parse(pair.as_bytes()).next() else {
+                continue;
+            };
             // A form sends its empty fields. A key without `=` is meant as a flag instead.
-            if pair.contains('=') && text.trim().is_empty() && OMITTED_IF_BLANK.contains(&key.as_ref()) {
+            if pair.contains('=')
+                && text.trim().is_empty()
+                && OMITTED_IF_BLANK.contains(&key.as_ref())
+            {
                 continue;
             }
             if seen.contains(&key) {
@@ -91,14 +99,19 @@ impl Query {
 
     fn set(&mut self, key: &str, text: &str) -> Result<(), Failure> {
         let invalid = |limit: &str| Failure::invalid(key, limit);
-        let length = || text.parse::<Length>().map(Some).map_err(|problem| invalid(&format!("is invalid: {problem}")));
+        let length = || {
+            text.parse::<Length>()
+                .map(Some)
+                .map_err(|problem| invalid(&format!("is invalid: {problem}")))
+        };
         let flag = || input::boolean(text).ok_or_else(|| invalid("must be true or false"));
         let placement = &mut self.layout.placement;
         match key {
             "page" if text.eq_ignore_ascii_case("last") => placement.page = None,
             "page" => {
                 let page = typed::count::<u32>(text).ok().filter(|page| *page > 0);
-                placement.page = Some(page.ok_or_else(|| invalid("must be a page number from 1, or `last`"))?);
+                placement.page =
+                    Some(page.ok_or_else(|| invalid("must be a page number from 1, or `last`"))?);
             }
             "x" => placement.x = length()?,
             "y" => placement.y = length()?,
@@ -106,15 +119,20 @@ impl Query {
             "document_ref" => self.reference = validate::new_document_ref(text)?,
             "additional" => self.layout.additional = flag()?,
             "max_bytes" => {
-                let bytes = typed::count::<u64>(text).ok().or_else(|| text.parse().ok().map(Size::bytes));
-                self.max_bytes =
-                    Some(bytes.ok_or_else(|| invalid("must be a number of bytes, or a size such as 1MB or 900KiB"))?);
+                let bytes =
+                    typed::count::<u64>(text).ok().or_else(|| text.parse().ok().map(Size::bytes));
+                self.max_bytes = Some(bytes.ok_or_else(|| {
+                    invalid("must be a number of bytes, or a size such as 1MB or 900KiB")
+                })?);
             }
             // Only this flag may stand without a value: the mistake would use no stamp.
             "preview" => self.is_preview = text.is_empty() || flag()?,
             _ => {
                 let quoted: String = key.chars().take(SEALER_QUOTED_CHARS_MAX).collect();
-                return Err(Failure::invalid(quoted, format!("is not a parameter: there are {QUERY_KEYS}")));
+                return Err(Failure::invalid(
+                    quoted,
+                    format!("is not a parameter: there are {QUERY_KEYS}"),
+                ));
             }
         }
         Ok(())
@@ -130,12 +148,16 @@ pub(super) fn content_type(headers: &HeaderMap) -> String {
 /// Refuses the headers that promise something which the sealer does not do. Any other content type
 /// is accepted, because many clients declare a default one.
 pub(super) fn check_headers(headers: &HeaderMap, query: &Query) -> Result<(), Problem> {
-    let unsupported = |message: &str| Err(Problem::unsupported(StatusCode::UNSUPPORTED_MEDIA_TYPE, message));
+    let unsupported =
+        |message: &str| Err(Problem::unsupported(StatusCode::UNSUPPORTED_MEDIA_TYPE, message));
     let declared = content_type(headers);
     if declared.starts_with("multipart/") {
         return unsupported(&format!("the body is a multipart form: {SEND_THE_FILE}"));
     }
-    if headers.get(CONTENT_ENCODING).is_some_and(|encoding| !encoding.as_bytes().eq_ignore_ascii_case(b"identity")) {
+    if headers
+        .get(CONTENT_ENCODING)
+        .is_some_and(|encoding| !encoding.as_bytes().eq_ignore_ascii_case(b"identity"))
+    {
         return Err(Problem::compressed());
     }
     // A page on another site can make a browser send a form or text, but never a declared PDF.
@@ -143,10 +165,15 @@ pub(super) fn check_headers(headers: &HeaderMap, query: &Query) -> Result<(), Pr
         return unsupported("a browser must send the header Content-Type: application/pdf");
     }
     if headers.contains_key(drill_ledger::METADATA_KEY) {
-        return Err(Failure::invalid(drill_ledger::METADATA_KEY, "must not be sent: a sealer uses only real stamps").into());
+        return Err(Failure::invalid(
+            drill_ledger::METADATA_KEY,
+            "must not be sent: a sealer uses only real stamps",
+        )
+        .into());
     }
     if headers.contains_key("idempotency-key") && query.reference.is_none() {
-        let limit = "has no effect here: put the key in the query as document_ref, which makes a retry safe";
+        let limit = "has no effect here: put the key in the query as document_ref, which makes a \
+                     retry safe";
         return Err(Failure::invalid("Idempotency-Key", limit).into());
     }
     Ok(())

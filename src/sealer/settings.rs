@@ -39,18 +39,28 @@ impl Settings {
     /// There is plaintext that is not.
     pub(super) fn check_exposure(&self) -> Result<Vec<String>, Failure> {
         let listener = (self.https.is_none() && !self.listen.ip().is_loopback()).then(|| {
-            let next = "pass --https-cert and --https-key, listen on 127.0.0.1, or add --allow-plaintext if a proxy ends TLS";
+            let next = "pass --https-cert and --https-key, listen on 127.0.0.1, or add \
+                        --allow-plaintext if a proxy ends TLS";
             (format!("--listen is {}", self.listen), next)
         });
-        let is_remote = |server: &&String| !server.rsplit_once(':').is_some_and(|(host, _)| is_loopback(host));
-        let server = self.servers.iter().find(is_remote).filter(|_| self.tls_dir.is_none()).map(|server| {
-            let next = "pass --tls-dir with the cluster's ca.crt, or add --allow-plaintext and keep the network private";
-            (format!("--server has {server}"), next)
-        });
+        let is_remote =
+            |server: &&String| !server.rsplit_once(':').is_some_and(|(host, _)| is_loopback(host));
+        let server =
+            self.servers.iter().find(is_remote).filter(|_| self.tls_dir.is_none()).map(|server| {
+                let next = "pass --tls-dir with the cluster's ca.crt, or add --allow-plaintext \
+                            and keep the network private";
+                (format!("--server has {server}"), next)
+            });
         let warning = |(setting, next)| {
-            let message =
-                format!("{setting}, which is not a loopback address, so API keys would cross the network in plaintext");
-            if self.allows_plaintext { Ok(message) } else { Err(Failure::new(Code::Configuration, message, next)) }
+            let message = format!(
+                "{setting}, which is not a loopback address, so API keys would cross the network \
+                 in plaintext"
+            );
+            if self.allows_plaintext {
+                Ok(message)
+            } else {
+                Err(Failure::new(Code::Configuration, message, next))
+            }
         };
         listener.into_iter().chain(server).map(warning).collect()
     }
@@ -73,7 +83,10 @@ pub(crate) fn public_url(text: &str) -> Result<String, String> {
         return Err("must not end in /verify, which the sealer adds".to_owned());
     }
     if url.len() > PUBLIC_URL_CHARS_MAX {
-        return Err(format!("has {} characters, but the label's QR code has room for {PUBLIC_URL_CHARS_MAX}", url.len()));
+        return Err(format!(
+            "has {} characters, but the label's QR code has room for {PUBLIC_URL_CHARS_MAX}",
+            url.len()
+        ));
     }
     Ok(url)
 }
@@ -118,12 +131,25 @@ mod tests {
             api_key_file: None,
         };
         let open = Settings { listen: ([0, 0, 0, 0], 1).into(), ..local.clone() };
-        let remote = Settings { servers: vec!["localhost:1".to_owned(), "node.invalid:1".to_owned()], ..local.clone() };
+        let remote = Settings {
+            servers: vec!["localhost:1".to_owned(), "node.invalid:1".to_owned()],
+            ..local.clone()
+        };
         for exposed in [&open, &remote] {
             assert_eq!(exposed.check_exposure().unwrap_err().code, Code::Configuration);
-            assert_eq!(Settings { allows_plaintext: true, ..exposed.clone() }.check_exposure().unwrap().len(), 1);
+            assert_eq!(
+                Settings { allows_plaintext: true, ..exposed.clone() }
+                    .check_exposure()
+                    .unwrap()
+                    .len(),
+                1
+            );
         }
-        for safe in [local, Settings { https: Some(pair), ..open }, Settings { tls_dir: Some(PathBuf::new()), ..remote }] {
+        for safe in [
+            local,
+            Settings { https: Some(pair), ..open },
+            Settings { tls_dir: Some(PathBuf::new()), ..remote },
+        ] {
             assert_eq!(safe.check_exposure(), Ok(Vec::new()));
         }
     }

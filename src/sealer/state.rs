@@ -36,9 +36,15 @@ impl Sealer {
     /// Reads the keys, and starts the workers.
     pub(super) async fn start(settings: &Settings) -> Result<Self, Failure> {
         let keys = Keys::watch(settings)?;
-        let pool = Pool::start(settings.workers, settings.file_size_max.bytes()).await.map_err(|error| {
-            Failure::new(Code::Failed, format!("cannot start a worker process: {error}"), "check the machine's resource limits")
-        })?;
+        let pool = Pool::start(settings.workers, settings.file_size_max.bytes()).await.map_err(
+            |error| {
+                Failure::new(
+                    Code::Failed,
+                    format!("cannot start a worker process: {error}"),
+                    "check the machine's resource limits",
+                )
+            },
+        )?;
         Ok(Self {
             public_url: settings.public_url.clone(),
             nodes: Nodes::new(keys.connections.clone()),
@@ -58,8 +64,14 @@ impl Sealer {
         let before = std::mem::replace(&mut *self.cluster.lock(), checked.clone());
         match &checked {
             _ if checked == before => {}
-            Ok(()) => tracing::info!(event = "sealing_allowed", "the cluster accepts this sealer's seals"),
-            Err(reason) => tracing::warn!(event = "sealing_stopped", reason, "no document is stamped until this is corrected"),
+            Ok(()) => {
+                tracing::info!(event = "sealing_allowed", "the cluster accepts this sealer's seals")
+            }
+            Err(reason) => tracing::warn!(
+                event = "sealing_stopped",
+                reason,
+                "no document is stamped until this is corrected"
+            ),
         }
         checked.is_ok()
     }
@@ -78,7 +90,10 @@ pub(super) fn check_signer(signer: &Signer) -> Result<(), String> {
     let now = clock::unix_ms();
     let shown = |ms| humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(ms));
     if now < valid.start {
-        return Err(format!("it is valid only from {}: check this machine's clock", shown(valid.start)));
+        return Err(format!(
+            "it is valid only from {}: check this machine's clock",
+            shown(valid.start)
+        ));
     }
     if Duration::from_millis(valid.end.saturating_sub(now)) < SEALER_CERTIFICATE_MARGIN {
         return Err(format!("its validity ends at {}: renew it", shown(valid.end)));
@@ -96,10 +111,19 @@ impl Monitored for Sealer {
         let checks = [
             // The port of the probes opens last.
             ("started", Ok(())),
-            ("not_stopping", if is_stopping { Err("the sealer is shutting down".to_owned()) } else { Ok(()) }),
+            (
+                "not_stopping",
+                if is_stopping { Err("the sealer is shutting down".to_owned()) } else { Ok(()) },
+            ),
             ("signing_certificate", check_signer(&self.keys.signer.load())),
             ("cluster", self.cluster.lock().clone()),
         ];
-        checks.map(|(name, result)| Check { name, is_ok: result.is_ok(), detail: result.err().unwrap_or_default() }).into()
+        checks
+            .map(|(name, result)| Check {
+                name,
+                is_ok: result.is_ok(),
+                detail: result.err().unwrap_or_default(),
+            })
+            .into()
     }
 }

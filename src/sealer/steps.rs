@@ -22,7 +22,9 @@ use super::state::{Sealer, check_signer};
 use super::{openapi, problems, transfer};
 use crate::domain::stamping::DocumentRef;
 use crate::limits::SEALER_TRANSFER_TIMEOUT;
-use crate::pdf::{FoundStamp, Label, Original, Plan, Rejection, RejectionKind, Signer, find_stamps};
+use crate::pdf::{
+    FoundStamp, Label, Original, Plan, Rejection, RejectionKind, Signer, find_stamps,
+};
 use crate::planted::DocumentBug;
 use crate::proto::v1;
 use crate::proto::v1::document_service_client::DocumentServiceClient;
@@ -35,21 +37,31 @@ use crate::transport::rest::problem::Problem;
 use crate::transport::rest::{JSON, RELEASED_OPENAPI_PATH as OPENAPI_PATH, discard};
 use crate::transport::security::Remote;
 
-pub(super) async fn respond(sealer: Arc<Sealer>, request: Request<Incoming>, remote: Remote) -> Response<Body> {
+pub(super) async fn respond(
+    sealer: Arc<Sealer>,
+    request: Request<Incoming>,
+    remote: Remote,
+) -> Response<Body> {
     let mut envelope = Envelope::new(&request, &remote, true);
     let (request, _) = discard::rest_of_body_on_drop(request, SEALER_TRANSFER_TIMEOUT);
     let responded = dispatch(sealer, request, &mut envelope).await;
     envelope.close(responded)
 }
 
-async fn dispatch(sealer: Arc<Sealer>, request: Request<Body>, envelope: &mut Envelope) -> Result<Response<Body>, Problem> {
+async fn dispatch(
+    sealer: Arc<Sealer>,
+    request: Request<Body>,
+    envelope: &mut Envelope,
+) -> Result<Response<Body>, Problem> {
     check_host(&request)?;
     let (head, body) = request.into_parts();
     match (Route::of(head.uri.path()), head.uri.path() == OPENAPI_PATH) {
         // In a task of its own, a request that has used a stamp ends even if its client has gone.
         (Some(route), _) if head.method == Method::POST => {
             envelope.name("StampPdf");
-            tokio::spawn(serve_and_count(sealer, route, head, body)).await.unwrap_or_else(|error| Err(panicked(error)))
+            tokio::spawn(serve_and_count(sealer, route, head, body))
+                .await
+                .unwrap_or_else(|error| Err(panicked(error)))
         }
         (Some(_), _) => Err(Problem::wrong_method(&["POST"])),
         (None, true) if [Method::GET, Method::HEAD].contains(&head.method) => {
@@ -58,7 +70,9 @@ async fn dispatch(sealer: Arc<Sealer>, request: Request<Body>, envelope: &mut En
         }
         (None, true) => Err(Problem::wrong_method(&["GET"])),
         (None, false) => {
-            let message = format!("no such route: a sealer has {ACCOUNT_ROUTE}, {ORDER_ROUTE} and {OPENAPI_PATH}");
+            let message = format!(
+                "no such route: a sealer has {ACCOUNT_ROUTE}, {ORDER_ROUTE} and {OPENAPI_PATH}"
+            );
             Err(Problem::unsupported(StatusCode::NOT_FOUND, message))
         }
     }
@@ -69,11 +83,17 @@ fn panicked(_: JoinError) -> Problem {
     problems::unknown("the sealer failed")
 }
 
-async fn serve_and_count(sealer: Arc<Sealer>, route: Route, head: Parts, body: Body) -> Result<Response<Body>, Problem> {
+async fn serve_and_count(
+    sealer: Arc<Sealer>,
+    route: Route,
+    head: Parts,
+    body: Body,
+) -> Result<Response<Body>, Problem> {
     let begun = Instant::now();
     let query = Query::of(&head);
     let is_preview = query.as_ref().is_ok_and(|query| query.is_preview);
-    let served = async { serve(&sealer, &Source::try_from(&route)?, &query?, &head, body).await }.await;
+    let served =
+        async { serve(&sealer, &Source::try_from(&route)?, &query?, &head, body).await }.await;
     sealer.requests.record(is_preview, served.as_ref().err().map(Problem::reason), begun.elapsed());
     served
 }
@@ -104,15 +124,20 @@ async fn serve(
         return Err(problems::result_too_large(sealed_bytes_max, max_bytes));
     }
     if query.is_preview {
-        return spawn_blocking(move || preview(document, &plan, sealed_bytes_max)).await.map_err(panicked);
+        return spawn_blocking(move || preview(document, &plan, sealed_bytes_max))
+            .await
+            .map_err(panicked);
     }
     let hashed = document.clone();
     let original = spawn_blocking(move || Original::new(&hashed)).await.map_err(panicked)?;
     if !sealer.may_record_seals().await {
-        return Err(problems::unavailable("the cluster does not accept this sealer's seals, and its /readyz says why"));
+        return Err(problems::unavailable(
+            "the cluster does not accept this sealer's seals, and its /readyz says why",
+        ));
     }
-    check_signer(&signer)
-        .map_err(|problem| problems::unavailable(&format!("the signing certificate is unusable: {problem}")))?;
+    check_signer(&signer).map_err(|problem| {
+        problems::unavailable(&format!("the signing certificate is unusable: {problem}"))
+    })?;
     let stamp = use_stamp(sealer, &caller, source, query.reference, original.sha256()).await?;
     seal(sealer, document, (plan, original, signer), stamp).await
 }
@@ -121,12 +146,19 @@ async fn serve(
 async fn authenticate(sealer: &Sealer, caller: &Party) -> Result<(), Problem> {
     let failure = match sealer.nodes.check_sealing(caller).await {
         Ok(rights) if rights.may_stamp => return Ok(()),
-        Ok(_) => Failure::new(Reason::NotPermitted, "the role of this API key may not stamp documents: use a portal's"),
-        Err(Failed { reason: Some(Reason::CredentialsInvalid), .. }) if matches!(caller, Party::Caller(None)) => Failure::new(
-            Reason::CredentialsInvalid,
-            "a sealer needs an API key, in the header Authorization: Bearer KEY, because it cannot pass on a client \
-             certificate: make one with `stampede key create`",
+        Ok(_) => Failure::new(
+            Reason::NotPermitted,
+            "the role of this API key may not stamp documents: use a portal's",
         ),
+        Err(Failed { reason: Some(Reason::CredentialsInvalid), .. })
+            if matches!(caller, Party::Caller(None)) =>
+        {
+            Failure::new(
+                Reason::CredentialsInvalid,
+                "a sealer needs an API key, in the header Authorization: Bearer KEY, because it \
+                 cannot pass on a client certificate: make one with `stampede key create`",
+            )
+        }
         // A read has no effect, whatever became of it.
         Err(failed) => return Err(not_done(failed)),
     };
@@ -138,28 +170,41 @@ async fn check_earlier_stamps(sealer: &Sealer, document: Bytes) -> Result<(), Pr
     let checks = spawn_blocking(move || {
         let check = |stamp: FoundStamp| {
             let sealed = &document[..stamp.end.unwrap_or(document.len())];
-            v1::CheckStampRequest { code: stamp.code, document_sha256: Original::new(sealed).sha256().to_vec() }
+            v1::CheckStampRequest {
+                code: stamp.code,
+                document_sha256: Original::new(sealed).sha256().to_vec(),
+            }
         };
         find_stamps(&document).into_iter().map(check).collect::<Vec<_>>()
     });
-    let send = |channel, request| async move { StampServiceClient::new(channel).check_stamp(request).await };
+    let send = |channel, request| async move {
+        StampServiceClient::new(channel).check_stamp(request).await
+    };
     // The call is public.
     let anyone = Party::Caller(None);
-    let calls =
-        checks.await.map_err(panicked)?.into_iter().map(|check| sealer.nodes.call(&anyone, IfUnreachable::Fail, check, send));
+    let calls = checks
+        .await
+        .map_err(panicked)?
+        .into_iter()
+        .map(|check| sealer.nodes.call(&anyone, IfUnreachable::Fail, check, send));
     let checked = try_join_all(calls).await.map_err(not_done)?;
     let message = match checked.iter().find(|stamp| !stamp.seal_matches) {
         None => return Ok(()),
         Some(stamp) if stamp.seal_may_be_lost => {
-            "the ledger has no record of this file with its earlier stamp, perhaps because of a restore, so it would never \
-             verify: redeem that stamp's recovery receipt, or stamp its original again, and then repeat this request"
+            "the ledger has no record of this file with its earlier stamp, perhaps because of a \
+             restore, so it would never verify: redeem that stamp's recovery receipt, or stamp its \
+             original again, and then repeat this request"
         }
         Some(_) => {
-            "this issuer did not make the file's earlier stamp, or the file was changed since, so it would never verify: check \
-             it on the verification page, or stamp the original document"
+            "this issuer did not make the file's earlier stamp, or the file was changed since, so \
+             it would never verify: check it on the verification page, or stamp the original \
+             document"
         }
     };
-    Err(problems::rejected(Rejection { kind: RejectionKind::EarlierStampBroken, message: message.to_owned() }))
+    Err(problems::rejected(Rejection {
+        kind: RejectionKind::EarlierStampBroken,
+        message: message.to_owned(),
+    }))
 }
 
 /// Passes on the error of a call that used no stamp.
@@ -188,24 +233,60 @@ async fn use_stamp(
 ) -> Result<Stamp, Problem> {
     let document_sha256 = digest.to_vec();
     let document_ref = DocumentRef::text_of(reference);
-    let is_replayed = |receipt: Option<v1::Receipt>| receipt.is_some_and(|receipt| receipt.replayed);
+    let is_replayed =
+        |receipt: Option<v1::Receipt>| receipt.is_some_and(|receipt| receipt.replayed);
     let stamped = match source {
         Source::Account(account) => {
             let account_id = account.to_string();
-            let message = v1::StampFromAccountRequest { account_id, document_sha256, document_ref, allow_placeholder: false };
-            let send = |channel, request| async move { IssuanceServiceClient::new(channel).stamp_from_account(request).await };
+            let message = v1::StampFromAccountRequest {
+                account_id,
+                document_sha256,
+                document_ref,
+                allow_placeholder: false,
+            };
+            let send = |channel, request| async move {
+                IssuanceServiceClient::new(channel).stamp_from_account(request).await
+            };
             sealer.nodes.call(caller, IfUnreachable::Fail, message, send).await.map(|stamped| {
-                let v1::StampFromAccountResponse { receipt, order_id, code, stamped_at_ms, face_value_idr, .. } = stamped;
-                Stamp { order_id, code, stamped_at_ms, face_value_idr, is_replayed: is_replayed(receipt) }
+                let v1::StampFromAccountResponse {
+                    receipt,
+                    order_id,
+                    code,
+                    stamped_at_ms,
+                    face_value_idr,
+                    ..
+                } = stamped;
+                Stamp {
+                    order_id,
+                    code,
+                    stamped_at_ms,
+                    face_value_idr,
+                    is_replayed: is_replayed(receipt),
+                }
             })
         }
         Source::Order(order) => {
             let order_id = order.to_string();
-            let message = v1::StampDocumentRequest { order_id, document_sha256, document_ref, allow_placeholder: false };
-            let send = |channel, request| async move { IssuanceServiceClient::new(channel).stamp_document(request).await };
+            let message = v1::StampDocumentRequest {
+                order_id,
+                document_sha256,
+                document_ref,
+                allow_placeholder: false,
+            };
+            let send = |channel, request| async move {
+                IssuanceServiceClient::new(channel).stamp_document(request).await
+            };
             sealer.nodes.call(caller, IfUnreachable::Fail, message, send).await.map(|stamped| {
-                let v1::StampDocumentResponse { receipt, code, stamped_at_ms, face_value_idr, .. } = stamped;
-                Stamp { order_id: order.to_string(), code, stamped_at_ms, face_value_idr, is_replayed: is_replayed(receipt) }
+                let v1::StampDocumentResponse {
+                    receipt, code, stamped_at_ms, face_value_idr, ..
+                } = stamped;
+                Stamp {
+                    order_id: order.to_string(),
+                    code,
+                    stamped_at_ms,
+                    face_value_idr,
+                    is_replayed: is_replayed(receipt),
+                }
             })
         }
     };
@@ -230,10 +311,19 @@ async fn seal(
     let url = sealer.public_url.clone();
     let face_value_idr = stamp.face_value_idr.unsigned_abs();
     let stamped_at_ms = stamp.stamped_at_ms.unsigned_abs();
-    let sign = move || plan.seal(&original, &Label { code: &code, face_value_idr, url: &url, stamped_at_ms }, &signer);
+    let sign = move || {
+        plan.seal(
+            &original,
+            &Label { code: &code, face_value_idr, url: &url, stamped_at_ms },
+            &signer,
+        )
+    };
     let update = spawn_blocking(sign).await.map_err(panicked)?;
-    let message =
-        v1::RecordSealRequest { code: stamp.code.clone(), document_sha256, sealed_sha256: update.sealed_sha256.to_vec() };
+    let message = v1::RecordSealRequest {
+        code: stamp.code.clone(),
+        document_sha256,
+        sealed_sha256: update.sealed_sha256.to_vec(),
+    };
     let recording = record_seal(sealer.clone(), message, stamp.is_replayed);
     // Planted bug 45: respond before the seal is recorded.
     let recorded = if DocumentBug::RespondBeforeSeal.is_active() {
@@ -259,7 +349,9 @@ async fn record_seal(
     message: v1::RecordSealRequest,
     is_replayed: bool,
 ) -> Result<v1::RecordSealResponse, Problem> {
-    let send = |channel, request| async move { DocumentServiceClient::new(channel).record_seal(request).await };
+    let send = |channel, request| async move {
+        DocumentServiceClient::new(channel).record_seal(request).await
+    };
     sealer.nodes.call(&Party::Sealer, IfUnreachable::Wait, message, send).await.map_err(|failed| {
         // Only the other seals show that an earlier request used the stamp: a node's own retry
         // after a change of leader is a replay too.
@@ -267,8 +359,15 @@ async fn record_seal(
             return failed.status.into();
         }
         let reason = failed.cause();
-        tracing::warn!(event = "seal_not_recorded", reason, "a stamp is used, and its client must repeat the request");
-        problems::unknown(&format!("the stamp is on the document, but the sealer could not record the signed file: {reason}"))
+        tracing::warn!(
+            event = "seal_not_recorded",
+            reason,
+            "a stamp is used, and its client must repeat the request"
+        );
+        problems::unknown(&format!(
+            "the stamp is on the document, but the sealer could not record the signed file: \
+             {reason}"
+        ))
     })
 }
 
@@ -277,15 +376,22 @@ fn preview(document: Bytes, plan: &Plan, sealed_bytes_max: u64) -> Response<Body
     let mut digest = Context::new(&SHA256);
     digest.update(&document);
     digest.update(&update);
-    let headers =
-        [("stampede-sha256", hex::encode(digest.finish())), ("stampede-sealed-bytes-max", sealed_bytes_max.to_string())];
+    let headers = [
+        ("stampede-sha256", hex::encode(digest.finish())),
+        ("stampede-sealed-bytes-max", sealed_bytes_max.to_string()),
+    ];
     file_response(document, update, headers)
 }
 
-fn file_response<const N: usize>(document: Bytes, update: Vec<u8>, headers: [(&'static str, String); N]) -> Response<Body> {
+fn file_response<const N: usize>(
+    document: Bytes,
+    update: Vec<u8>,
+    headers: [(&'static str, String); N],
+) -> Response<Body> {
     let mut file = response(PDF, Bytes::new()).map(|_| transfer::download(document, update));
     for (name, value) in headers {
-        let value = HeaderValue::try_from(value).expect("codes, ids, numbers and receipts are ASCII");
+        let value =
+            HeaderValue::try_from(value).expect("codes, ids, numbers and receipts are ASCII");
         file.headers_mut().insert(HeaderName::from_static(name), value);
     }
     file

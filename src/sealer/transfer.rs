@@ -20,8 +20,8 @@ use tonic::body::Body;
 use super::problems;
 use super::request::SEND_THE_FILE;
 use crate::limits::{
-    SEALER_BUDGET_BYTES, SEALER_BUDGET_FILES_MIN, SEALER_BUFFER_GROWTH, SEALER_CHUNK_BYTES, SEALER_REQUESTS_MAX,
-    SEALER_TRANSFER_TIMEOUT,
+    SEALER_BUDGET_BYTES, SEALER_BUDGET_FILES_MIN, SEALER_BUFFER_GROWTH, SEALER_CHUNK_BYTES,
+    SEALER_REQUESTS_MAX, SEALER_TRANSFER_TIMEOUT,
 };
 use crate::operations::config::Size;
 use crate::pdf::{Rejection, RejectionKind};
@@ -50,7 +50,11 @@ impl Budget {
     pub(super) fn new(file_size_max: Size) -> Self {
         let bytes = SEALER_BUDGET_BYTES.max(SEALER_BUDGET_FILES_MIN * file_size_max.bytes());
         let bytes = usize::try_from(bytes).expect("the largest file size is bounded");
-        Self { requests: Arc::new(Semaphore::new(SEALER_REQUESTS_MAX)), bytes: Arc::new(Semaphore::new(bytes)), file_size_max }
+        Self {
+            requests: Arc::new(Semaphore::new(SEALER_REQUESTS_MAX)),
+            bytes: Arc::new(Semaphore::new(bytes)),
+            file_size_max,
+        }
     }
 
     pub(super) fn in_flight(&self) -> usize {
@@ -65,13 +69,18 @@ impl Budget {
     /// Admits a request, whose document is still to be received.
     pub(super) fn admit(&self, body: &Body) -> Result<Document, Problem> {
         let permit = self.requests.clone().try_acquire_owned();
-        let permit = permit.map_err(|_| problems::overloaded("the sealer has too many requests in flight"))?;
+        let permit = permit
+            .map_err(|_| problems::overloaded("the sealer has too many requests in flight"))?;
         self.check_size(body.size_hint().lower())?;
         Ok(Document { bytes: Vec::new(), permits: vec![permit] })
     }
 
     /// Reads the body. Its first read lets a client that sent `Expect: 100-continue` go on.
-    pub(super) async fn receive(&self, mut document: Document, mut body: Body) -> Result<Bytes, Problem> {
+    pub(super) async fn receive(
+        &self,
+        mut document: Document,
+        mut body: Body,
+    ) -> Result<Bytes, Problem> {
         let read = async {
             if body.size_hint().lower() > self.bytes.available_permits() as u64 {
                 return Err(out_of_memory());
@@ -79,7 +88,12 @@ impl Budget {
             // A chunked upload has not declared its length.
             let capacity_max = body.size_hint().exact().unwrap_or(self.file_size_max.bytes());
             while let Some(frame) = body.frame().await {
-                let broken = |_| Failure::new(Reason::MalformedRequest, "the upload broke off, or its chunks are malformed");
+                let broken = |_| {
+                    Failure::new(
+                        Reason::MalformedRequest,
+                        "the upload broke off, or its chunks are malformed",
+                    )
+                };
                 let Ok(data) = frame.map_err(broken)?.into_data() else { continue };
                 let needed = (document.bytes.len() + data.len()) as u64;
                 self.check_size(needed)?;
@@ -92,20 +106,28 @@ impl Budget {
         };
         let late = |_| {
             let within = humantime::format_duration(SEALER_TRANSFER_TIMEOUT);
-            Failure::new(Reason::NotInTime, format!("the upload did not end within {within}; no stamp was used: send it again"))
+            Failure::new(
+                Reason::NotInTime,
+                format!("the upload did not end within {within}; no stamp was used: send it again"),
+            )
         };
         timeout(SEALER_TRANSFER_TIMEOUT, read).await.map_err(late)??;
         Ok(Bytes::from_owner(document))
     }
 
     fn check_size(&self, bytes: u64) -> Result<(), Problem> {
-        if bytes > self.file_size_max.bytes() { Err(problems::file_too_large(self.file_size_max)) } else { Ok(()) }
+        if bytes > self.file_size_max.bytes() {
+            Err(problems::file_too_large(self.file_size_max))
+        } else {
+            Ok(())
+        }
     }
 
     /// Grows the document's buffer to `capacity` bytes, which is at most the largest file size.
     fn reserve(&self, document: &mut Document, capacity: u64) -> Result<(), Problem> {
         let capacity = usize::try_from(capacity).expect("the largest file size is bounded");
-        let more = u32::try_from(capacity - document.bytes.capacity()).expect("the largest file size is bounded");
+        let more = u32::try_from(capacity - document.bytes.capacity())
+            .expect("the largest file size is bounded");
         let permit = self.bytes.clone().try_acquire_many_owned(more);
         document.permits.push(permit.map_err(|_| out_of_memory())?);
         document.bytes.reserve_exact(capacity - document.bytes.len());
@@ -125,15 +147,25 @@ pub(super) fn check_unwrapped(body: &[u8], content_type: &str) -> Result<(), Pro
         [0x1f, 0x8b, ..] => "is compressed with gzip",
         [b'{', ..] if content_type.ends_with("json") => "is JSON",
         // curl's --data sends a file without its line breaks, or only its name.
-        _ if content_type.ends_with("urlencoded") && !body.iter().any(|byte| b"\r\n".contains(byte)) => "is form data",
+        _ if content_type.ends_with("urlencoded")
+            && !body.iter().any(|byte| b"\r\n".contains(byte)) =>
+        {
+            "is form data"
+        }
         _ => return Ok(()),
     };
-    Err(problems::rejected(Rejection { kind: RejectionKind::NotAPdf, message: format!("the body {found}: {SEND_THE_FILE}") }))
+    Err(problems::rejected(Rejection {
+        kind: RejectionKind::NotAPdf,
+        message: format!("the body {found}: {SEND_THE_FILE}"),
+    }))
 }
 
 /// Returns the body of a response: the document, which is not copied, and then its update.
 pub(super) fn download(document: Bytes, update: Vec<u8>) -> Body {
-    Body::new(Download { parts: [document, update.into()], deadline: Instant::now() + SEALER_TRANSFER_TIMEOUT })
+    Body::new(Download {
+        parts: [document, update.into()],
+        deadline: Instant::now() + SEALER_TRANSFER_TIMEOUT,
+    })
 }
 
 /// A body that fails after its deadline, so that a slow reader cannot keep the budget.
@@ -146,7 +178,10 @@ impl HttpBody for Download {
     type Data = Bytes;
     type Error = Status;
 
-    fn poll_frame(mut self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        _: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         let is_late = Instant::now() > self.deadline;
         Poll::Ready(self.parts.iter_mut().find(|part| !part.is_empty()).map(|part| {
             if is_late {
@@ -177,7 +212,10 @@ mod tests {
         let body = Body::new(Full::new(Bytes::from("document")));
         let free = budget.bytes.available_permits();
         let document = budget.receive(budget.admit(&body).unwrap(), body).await.unwrap();
-        let mut download = Download { parts: [document, "update".into()], deadline: Instant::now() + Duration::from_secs(600) };
+        let mut download = Download {
+            parts: [document, "update".into()],
+            deadline: Instant::now() + Duration::from_secs(600),
+        };
         let unsent = download.frame().await.unwrap().unwrap();
         download.deadline = Instant::now() - Duration::from_millis(1);
         assert!(download.frame().await.unwrap().is_err());
@@ -192,8 +230,8 @@ mod tests {
         let budget = Budget { bytes: Arc::new(Semaphore::new(100)), ..Budget::new(Size::of(80)) };
         let upload = || {
             let (chunks, received) = tokio::sync::mpsc::unbounded_channel();
-            let frames =
-                UnboundedReceiverStream::new(received).map(|length| Ok::<_, Status>(Frame::data(Bytes::from(vec![0; length]))));
+            let frames = UnboundedReceiverStream::new(received)
+                .map(|length| Ok::<_, Status>(Frame::data(Bytes::from(vec![0; length]))));
             let body = Body::new(StreamBody::new(frames));
             (chunks, Box::pin(budget.receive(budget.admit(&body).unwrap(), body)))
         };

@@ -53,7 +53,8 @@ pub(crate) fn run(heap_bytes: u64) -> io::Result<()> {
     let (documents, received) = mpsc::sync_channel::<(pdf::Request, Vec<u8>)>(0);
     std::thread::Builder::new().stack_size(WORKER_STACK_BYTES).spawn(move || {
         received.into_iter().try_for_each(|(request, document)| {
-            let answer = serde_json::to_vec(&pdf::plan(&document, &request)).expect("plans and rejections serialize");
+            let answer = serde_json::to_vec(&pdf::plan(&document, &request))
+                .expect("plans and rejections serialize");
             drop(document);
             write_frame(&answer)
         })
@@ -65,7 +66,9 @@ pub(crate) fn run(heap_bytes: u64) -> io::Result<()> {
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(()),
             request => serde_json::from_slice(&request?)?,
         };
-        documents.send((request, read_frame(&mut input)?)).map_err(|_| io::ErrorKind::BrokenPipe)?;
+        documents
+            .send((request, read_frame(&mut input)?))
+            .map_err(|_| io::ErrorKind::BrokenPipe)?;
     }
 }
 

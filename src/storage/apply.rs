@@ -6,7 +6,9 @@ use super::codec::{AuditBodyRef, encode_audit_parts};
 use super::digest::EncodedRecord;
 use super::{AppliedMembership, CommandBatch, CommittedEntry, EntryBody, LedgerMeta, keys};
 use crate::domain::ledger::Edit;
-use crate::domain::{self, Change, FeatureLevel, LedgerView, OrderId, OrderState, Outcome, Overlay, Place, Reply};
+use crate::domain::{
+    self, Change, FeatureLevel, LedgerView, OrderId, OrderState, Outcome, Overlay, Place, Reply,
+};
 
 /// The net effect of an entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,7 +40,11 @@ pub fn apply_entry<V: LedgerView>(
     let edits = overlay.take_edits();
     let records: Vec<_> = edits.iter().map(|edit| EncodedRecord::of(&edit.after)).collect();
     for (edit, new) in edits.iter().zip(&records) {
-        let old = edit.before.as_ref().filter(|before| is_stored(before)).map(|before| EncodedRecord::of(before).value);
+        let old = edit
+            .before
+            .as_ref()
+            .filter(|before| is_stored(before))
+            .map(|before| EncodedRecord::of(before).value);
         meta.digest.replace(&new.key, old.as_deref(), &new.value);
     }
     Ok(AppliedEntry { replies, edits, records, audit })
@@ -62,7 +68,8 @@ pub(super) fn decide_entry<V: LedgerView>(
     match &entry.body {
         EntryBody::Blank => {}
         EntryBody::Commands(batch) => {
-            (replies, expired) = apply_batch(overlay, meta.cluster.level, entry.position.index, batch)?;
+            (replies, expired) =
+                apply_batch(overlay, meta.cluster.level, entry.position.index, batch)?;
             if replies.first().is_some_and(|reply| reply.outcome == Outcome::RestoreRecorded) {
                 // The old cluster's tokens must admit no node to the new one.
                 meta.cluster.tokens.clear();
@@ -75,7 +82,10 @@ pub(super) fn decide_entry<V: LedgerView>(
         }
         EntryBody::Membership(membership) => {
             meta.cluster.on_membership_change(meta.membership.as_ref(), membership);
-            meta.membership = Some(AppliedMembership { position: Some(entry.position), membership: Some(membership.clone()) });
+            meta.membership = Some(AppliedMembership {
+                position: Some(entry.position),
+                membership: Some(membership.clone()),
+            });
         }
     }
     meta.applied = Some(entry.position);
@@ -115,7 +125,8 @@ fn apply_batch<V: LedgerView>(
     let mut replies = Vec::with_capacity(batch.commands.len());
     let mut all_expired = Vec::new();
     for (offset, command) in (0..).zip(&batch.commands) {
-        let decision = domain::apply_at_level(overlay, level, Place { log_index, offset }, now, command)?;
+        let decision =
+            domain::apply_at_level(overlay, level, Place { log_index, offset }, now, command)?;
         let expired: Vec<OrderId> = decision.changes.iter().filter_map(expired_order).collect();
         if !expired.is_empty() {
             all_expired.push((offset, expired));

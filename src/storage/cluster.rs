@@ -69,7 +69,10 @@ impl ClusterCommand {
         matches!(
             self,
             Self::RecordRequest { .. }
-                | Self::ChangeAccess { change: AccessChange::LifeCycle(LifeCycleChange::RecordKeyUse { .. }), .. }
+                | Self::ChangeAccess {
+                    change: AccessChange::LifeCycle(LifeCycleChange::RecordKeyUse { .. }),
+                    ..
+                }
         )
     }
 }
@@ -86,13 +89,22 @@ pub enum ClusterOutcome {
 /// In order of precedence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum ClusterRefusal {
-    #[error("unknown token: it was never issued or has expired, or its node became a voter or was removed")]
+    #[error(
+        "unknown token: it was never issued or has expired, or its node became a voter or was \
+         removed"
+    )]
     TokenUnknown,
-    #[error("the token already admitted another node, or has a different secret: a token is for one node only")]
+    #[error(
+        "the token already admitted another node, or has a different secret: a token is for one \
+         node only"
+    )]
     TokenUsed,
     #[error("the token has expired")]
     TokenExpired,
-    #[error("the limit of {} outstanding tokens is reached: wait for some to expire", limits::JOIN_TOKENS_MAX)]
+    #[error(
+        "the limit of {} outstanding tokens is reached: wait for some to expire",
+        limits::JOIN_TOKENS_MAX
+    )]
     TokensFull,
     #[error("all node ids are used up")]
     IdsExhausted,
@@ -166,20 +178,27 @@ impl ClusterState {
     ) -> ClusterOutcome {
         // A token is dropped at its expiry. If its node was admitted but is not a member yet, the
         // token is kept for a while longer, so that the node can retry.
-        let is_pending = |token: &Token| token.admitted.is_some_and(|admitted| !admitted.was_member);
+        let is_pending =
+            |token: &Token| token.admitted.is_some_and(|admitted| !admitted.was_member);
         let forgotten_at = |token: &Token| match is_pending(token) {
             true => token.expires_at.0.saturating_add(limits::JOIN_TOKEN_VALID_MS_MAX),
             false => token.expires_at.0,
         };
         self.tokens.retain(|_, token| forgotten_at(token) > now.0);
         let outcome = match *command {
-            ClusterCommand::IssueToken { token, secret, valid_for_ms } => self.issue(token, secret, valid_for_ms, now),
-            ClusterCommand::AdmitNode { token, joiner } => self.admit(token, joiner, membership, now),
+            ClusterCommand::IssueToken { token, secret, valid_for_ms } => {
+                self.issue(token, secret, valid_for_ms, now)
+            }
+            ClusterCommand::AdmitNode { token, joiner } => {
+                self.admit(token, joiner, membership, now)
+            }
             ClusterCommand::RaiseLevel { level } => {
                 self.level = self.level.max(level);
                 Ok(ClusterOutcome::LevelRaised { level: self.level })
             }
-            ClusterCommand::ChangeAccess { change, .. } => self.change_access(change, membership, now),
+            ClusterCommand::ChangeAccess { change, .. } => {
+                self.change_access(change, membership, now)
+            }
             ClusterCommand::RecordRequest { .. } => Ok(ClusterOutcome::Done),
         };
         outcome.unwrap_or_else(ClusterOutcome::Refused)
@@ -193,7 +212,11 @@ impl ClusterState {
     ) -> Result<ClusterOutcome, ClusterRefusal> {
         let access = Arc::make_mut(&mut self.access);
         access.apply(change, now).map_err(ClusterRefusal::Access)?;
-        if let (AccessChange::NodeKey(_), Some(AppliedMembership { membership: Some(members), .. })) = (change, membership) {
+        if let (
+            AccessChange::NodeKey(_),
+            Some(AppliedMembership { membership: Some(members), .. }),
+        ) = (change, membership)
+        {
             access.node_keys.settle(&members.nodes);
         }
         Ok(ClusterOutcome::Done)
@@ -208,12 +231,20 @@ impl ClusterState {
     ) -> Result<ClusterOutcome, ClusterRefusal> {
         let outcome = |token: &Token| ClusterOutcome::TokenIssued { expires_at: token.expires_at };
         if let Some(issued) = self.tokens.get(&token) {
-            return if issued.secret == secret { Ok(outcome(issued)) } else { Err(ClusterRefusal::TokenUsed) };
+            return if issued.secret == secret {
+                Ok(outcome(issued))
+            } else {
+                Err(ClusterRefusal::TokenUsed)
+            };
         }
         if self.tokens.len() >= limits::JOIN_TOKENS_MAX {
             return Err(ClusterRefusal::TokensFull);
         }
-        let issued = Token { secret, expires_at: LedgerTime(now.0.saturating_add(valid_for_ms)), admitted: None };
+        let issued = Token {
+            secret,
+            expires_at: LedgerTime(now.0.saturating_add(valid_for_ms)),
+            admitted: None,
+        };
         self.tokens.insert(token, issued);
         Ok(outcome(&issued))
     }
@@ -244,7 +275,11 @@ impl ClusterState {
     }
 
     /// Records that membership `after` replaces `before`.
-    pub(super) fn on_membership_change(&mut self, before: Option<&AppliedMembership>, after: &Membership) {
+    pub(super) fn on_membership_change(
+        &mut self,
+        before: Option<&AppliedMembership>,
+        after: &Membership,
+    ) {
         // The first membership, from `init`, leaves no cluster record. A ledger whose membership
         // never changed thus keeps its format 3 encoding.
         if before.is_some_and(|before| before.membership.is_some()) {
@@ -269,18 +304,27 @@ impl ClusterState {
     /// Returns an id greater than every id ever allocated.
     #[must_use]
     pub fn next_node_id(&self, membership: Option<&AppliedMembership>) -> u64 {
-        let members = membership.and_then(|applied| applied.membership.as_ref()).map_or(1, id_after_highest);
+        let members =
+            membership.and_then(|applied| applied.membership.as_ref()).map_or(1, id_after_highest);
         self.next_node_id.max(members)
     }
 
     /// Returns whether the id belonged to a member that has left. Such an id is never used again.
     #[must_use]
     pub fn was_removed(&self, node_id: u64, membership: Option<&AppliedMembership>) -> bool {
-        let nodes = membership.and_then(|applied| applied.membership.as_ref()).map_or(&[][..], |membership| &membership.nodes);
+        let nodes = membership
+            .and_then(|applied| applied.membership.as_ref())
+            .map_or(&[][..], |membership| &membership.nodes);
         let is_member = nodes.iter().any(|node| node.node_id == node_id);
-        let is_pending = self.tokens.values().any(|token| token.admitted.is_some_and(|admitted| admitted.node_id == node_id));
+        let is_pending = self
+            .tokens
+            .values()
+            .any(|token| token.admitted.is_some_and(|admitted| admitted.node_id == node_id));
         // An id that `init` skipped also counts as removed, because no node may take it.
-        !is_member && !is_pending && !nodes.is_empty() && (1..self.next_node_id(membership)).contains(&node_id)
+        !is_member
+            && !is_pending
+            && !nodes.is_empty()
+            && (1..self.next_node_id(membership)).contains(&node_id)
     }
 }
 
@@ -296,7 +340,8 @@ mod tests {
     const NOW: LedgerTime = LedgerTime(1_000);
 
     fn of(ids: &[u64]) -> Membership {
-        let nodes = ids.iter().map(|id| MemberNode { node_id: *id, ..MemberNode::default() }).collect();
+        let nodes =
+            ids.iter().map(|id| MemberNode { node_id: *id, ..MemberNode::default() }).collect();
         Membership { voter_sets: vec![VoterSet { node_ids: ids.to_vec() }], nodes }
     }
 
@@ -330,14 +375,24 @@ mod tests {
         apply(issue(2), NOW);
         assert_eq!(apply(admit(2, 2), NOW), admitted(5), "while 4 is not a member yet");
         apply(issue(3), NOW);
-        assert_eq!(apply(admit(3, 3), LedgerTime(1_500)), refused(ClusterRefusal::TokenUnknown), "it has expired and is gone");
-        assert_eq!(apply(admit(1, 1), LedgerTime(9_000)), admitted(4), "the node may have missed the response");
+        assert_eq!(
+            apply(admit(3, 3), LedgerTime(1_500)),
+            refused(ClusterRefusal::TokenUnknown),
+            "it has expired and is gone"
+        );
+        assert_eq!(
+            apply(admit(1, 1), LedgerTime(9_000)),
+            admitted(4),
+            "the node may have missed the response"
+        );
     }
 
     #[test]
     fn level_never_falls() {
         let mut state = ClusterState::default();
-        let mut raise = |level| state.apply(&ClusterCommand::RaiseLevel { level: FeatureLevel(level) }, None, NOW);
+        let mut raise = |level| {
+            state.apply(&ClusterCommand::RaiseLevel { level: FeatureLevel(level) }, None, NOW)
+        };
         let at = |level| ClusterOutcome::LevelRaised { level: FeatureLevel(level) };
         assert_eq!([raise(1), raise(3), raise(2)], [at(1), at(3), at(3)]);
     }
@@ -349,7 +404,11 @@ mod tests {
         assert_eq!(state, ClusterState::default(), "as in format 3");
         state.on_membership_change(Some(&applied(&[1, 2, 3])), &of(&[1, 2]));
         let two = applied(&[1, 2]);
-        assert!(state.was_removed(3, Some(&two)) && !state.was_removed(2, Some(&two)) && !state.was_removed(4, Some(&two)));
+        assert!(
+            state.was_removed(3, Some(&two))
+                && !state.was_removed(2, Some(&two))
+                && !state.was_removed(4, Some(&two))
+        );
         state.apply(&issue(1), Some(&two), NOW);
         assert_eq!(state.apply(&admit(1, 1), Some(&two), NOW), admitted(4));
         assert!(!state.was_removed(4, Some(&two)), "it is still joining");
@@ -357,7 +416,10 @@ mod tests {
         state.on_membership_change(Some(&two), &with_learner);
         state.on_membership_change(Some(&applied(&[1, 2, 4])), &of(&[1, 2]));
         assert!(state.was_removed(4, Some(&two)));
-        assert_eq!(state.apply(&admit(1, 1), Some(&two), NOW), ClusterOutcome::Refused(ClusterRefusal::TokenUnknown));
+        assert_eq!(
+            state.apply(&admit(1, 1), Some(&two), NOW),
+            ClusterOutcome::Refused(ClusterRefusal::TokenUnknown)
+        );
         state.apply(&issue(2), Some(&two), NOW);
         assert_eq!(state.apply(&admit(2, 1), Some(&two), NOW), admitted(5));
     }
@@ -388,7 +450,10 @@ mod tests {
         let three = applied(&[1, 2, 3]);
         let most = u8::try_from(limits::JOIN_TOKENS_MAX).unwrap();
         for token in 0..most {
-            assert!(matches!(state.apply(&issue(token), Some(&three), NOW), ClusterOutcome::TokenIssued { .. }));
+            assert!(matches!(
+                state.apply(&issue(token), Some(&three), NOW),
+                ClusterOutcome::TokenIssued { .. }
+            ));
         }
         let full = ClusterOutcome::Refused(ClusterRefusal::TokensFull);
         assert_eq!(state.apply(&issue(most), Some(&three), NOW), full);

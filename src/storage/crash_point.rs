@@ -42,10 +42,11 @@ pub const POINTS: [&str; 26] = [
 
 /// The armed point. It comes from the environment until a drill replaces it.
 #[cfg(debug_assertions)]
-static ARMED: std::sync::LazyLock<arc_swap::ArcSwapOption<String>> = std::sync::LazyLock::new(|| {
-    let named = std::env::var(VARIABLE).ok();
-    arc_swap::ArcSwapOption::from_pointee(named)
-});
+static ARMED: std::sync::LazyLock<arc_swap::ArcSwapOption<String>> =
+    std::sync::LazyLock::new(|| {
+        let named = std::env::var(VARIABLE).ok();
+        arc_swap::ArcSwapOption::from_pointee(named)
+    });
 
 /// Arms `point` and disarms any other.
 #[cfg(feature = "drill-controls")]

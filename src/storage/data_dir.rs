@@ -30,14 +30,17 @@ use std::sync::Arc;
 use prost::Message;
 
 use super::codec::corrupt;
-use super::files::{create_dir, create_dir_durably, io, list_dir, read_file, replace_file, sync_dir};
+use super::files::{
+    create_dir, create_dir_durably, io, list_dir, read_file, replace_file, sync_dir,
+};
 use super::format::check_format;
 pub use super::format::{FORMAT_VERSION, FORMAT_VERSION_READ_MIN, format_of, supported_level};
 use super::identity_file::{IdentityFile, NODE};
 use super::ledger::reject_leftover_files;
 use super::log::{OpenedLog, mark, recovery};
 use super::{
-    DiskStats, LedgerMeta, LedgerStore, LogState, MemoryBudget, OpenError, RocksLedger, RocksLog, StorageError, crash_point,
+    DiskStats, LedgerMeta, LedgerStore, LogState, MemoryBudget, OpenError, RocksLedger, RocksLog,
+    StorageError, crash_point,
 };
 use crate::domain::FeatureLevel;
 use crate::proto::storage::LogMark;
@@ -82,7 +85,9 @@ impl DataDir {
     }
 
     pub(super) fn open_locked(path: &Path, node_id: u64, lock: File) -> Result<Self, StorageError> {
-        let found = read_file(&path.join(NODE))?.map(|bytes| decode_identity_of_node(path, &bytes, node_id)).transpose()?;
+        let found = read_file(&path.join(NODE))?
+            .map(|bytes| decode_identity_of_node(path, &bytes, node_id))
+            .transpose()?;
         let identity = Arc::new(IdentityFile::new(path, found.clone().unwrap_or_default()));
         let data = Self { path: path.to_owned(), identity, lock };
         match found {
@@ -116,7 +121,10 @@ impl DataDir {
         create_dir_durably(path)?;
         if let Some(bytes) = read_file(&path.join(JOINER))? {
             let what = path.join(JOINER).display().to_string();
-            return bytes.as_slice().try_into().map_err(|_| corrupt(&what, format_args!("has {} bytes, not 16", bytes.len())));
+            return bytes
+                .as_slice()
+                .try_into()
+                .map_err(|_| corrupt(&what, format_args!("has {} bytes, not 16", bytes.len())));
         }
         let joiner = make();
         replace_file(path, JOINER, &joiner, || ())?;
@@ -126,8 +134,13 @@ impl DataDir {
     /// Initialises the directory on the first start: creates the stores, then `NODE`.
     fn create(&self, node_id: u64) -> Result<(), StorageError> {
         self.create_stores()?;
-        let new = NodeIdentity { format_version: format_of(FeatureLevel::BASE), node_id, ..NodeIdentity::default() };
-        self.identity.update(|_| Ok(new), || crash_point::reach("data_dir.create.before_identity"))?;
+        let new = NodeIdentity {
+            format_version: format_of(FeatureLevel::BASE),
+            node_id,
+            ..NodeIdentity::default()
+        };
+        self.identity
+            .update(|_| Ok(new), || crash_point::reach("data_dir.create.before_identity"))?;
         crash_point::reach("data_dir.create.after_identity");
         Ok(())
     }
@@ -141,7 +154,11 @@ impl DataDir {
         if log.read_state()? != LogState::default() {
             return Err(self.missing_identity_error("log"));
         }
-        let ledger = RocksLedger::open_with_memory(&self.ledger_path(), &self.snapshots_path(), MemoryBudget::default())?;
+        let ledger = RocksLedger::open_with_memory(
+            &self.ledger_path(),
+            &self.snapshots_path(),
+            MemoryBudget::default(),
+        )?;
         if ledger.meta() != LedgerMeta::default() || ledger.current_snapshot().is_some() {
             return Err(self.missing_identity_error("ledger"));
         }
@@ -157,7 +174,8 @@ impl DataDir {
     /// The advice does not suggest a backup: an older copy lacks votes and entries that the node
     /// has acknowledged since.
     fn incomplete_error(&self, cause: &str) -> StorageError {
-        let advice = "restore the files that were removed, or start from an empty directory with a new node id";
+        let advice = "restore the files that were removed, or start from an empty directory with \
+                      a new node id";
         corrupt(&self.path.display().to_string(), format_args!("{cause}: {advice}"))
     }
 
@@ -202,10 +220,18 @@ impl DataDir {
     pub fn set_cluster(&self, cluster_id: &str, cluster_name: &str) -> Result<(), StorageError> {
         let bind = |old: NodeIdentity| {
             if !old.cluster_id.is_empty() && old.cluster_id != cluster_id {
-                let message = format!("{} belongs to cluster {}, not {cluster_id}", self.path.display(), old.cluster_id);
+                let message = format!(
+                    "{} belongs to cluster {}, not {cluster_id}",
+                    self.path.display(),
+                    old.cluster_id
+                );
                 return Err(StorageError::Unusable(message));
             }
-            Ok(NodeIdentity { cluster_id: cluster_id.to_owned(), cluster_name: cluster_name.to_owned(), ..old })
+            Ok(NodeIdentity {
+                cluster_id: cluster_id.to_owned(),
+                cluster_name: cluster_name.to_owned(),
+                ..old
+            })
         };
         self.identity.update(bind, || crash_point::reach("data_dir.set_cluster.before_rename"))?;
         crash_point::reach("data_dir.set_cluster.after_rename");
@@ -236,12 +262,18 @@ impl DataDir {
     ///
     /// # Errors
     /// A store is corrupt or missing, or the ledger lacks entries that the log has purged.
-    pub fn open_stores_with_memory(&self, memory: MemoryBudget) -> Result<(RocksLog, RocksLedger), StorageError> {
+    pub fn open_stores_with_memory(
+        &self,
+        memory: MemoryBudget,
+    ) -> Result<(RocksLog, RocksLedger), StorageError> {
         self.open_log_and_ledger(memory).map_err(OpenError::into_storage_error)
     }
 
     /// Opens the stores for a caller that advises the operator, and so needs the [`OpenError`].
-    pub(crate) fn open_log_and_ledger(&self, memory: MemoryBudget) -> Result<(RocksLog, RocksLedger), OpenError> {
+    pub(crate) fn open_log_and_ledger(
+        &self,
+        memory: MemoryBudget,
+    ) -> Result<(RocksLog, RocksLedger), OpenError> {
         let log = self.open_log(memory)?;
         let ledger = self.open_ledger(memory)?;
         check_no_gap(&log.read_state()?, &ledger.meta())?;
@@ -271,7 +303,8 @@ impl DataDir {
 
     pub(super) fn open_ledger(&self, memory: MemoryBudget) -> Result<RocksLedger, StorageError> {
         self.require_file("ledger/CURRENT")?;
-        let ledger = RocksLedger::open_with_memory(&self.ledger_path(), &self.snapshots_path(), memory)?;
+        let ledger =
+            RocksLedger::open_with_memory(&self.ledger_path(), &self.snapshots_path(), memory)?;
         // A ledger that was put here offline may be of a higher level than the directory.
         let level = ledger.meta().cluster.level;
         check_format(&self.ledger_path().display().to_string(), format_of(level))?;
@@ -309,14 +342,24 @@ pub fn check_no_gap(log: &LogState, ledger: &LedgerMeta) -> Result<(), StorageEr
     if ledger.applied.is_some_and(|applied| applied.index >= purged.index) {
         return Ok(());
     }
-    let applied = ledger.applied.map_or_else(|| "nothing".to_owned(), |applied| format!("index {}", applied.index));
-    let message =
-        format!("the ledger has applied {applied}, but the log is purged through index {}: entries are missing", purged.index);
+    let applied = ledger
+        .applied
+        .map_or_else(|| "nothing".to_owned(), |applied| format!("index {}", applied.index));
+    let message = format!(
+        "the ledger has applied {applied}, but the log is purged through index {}: entries are \
+         missing",
+        purged.index
+    );
     Err(StorageError::Unusable(message))
 }
 
 pub(super) fn lock(path: &Path) -> Result<File, StorageError> {
-    let file = OpenOptions::new().create(true).truncate(false).write(true).open(path.join("LOCK")).map_err(io("open LOCK"))?;
+    let file = OpenOptions::new()
+        .create(true)
+        .truncate(false)
+        .write(true)
+        .open(path.join("LOCK"))
+        .map_err(io("open LOCK"))?;
     match file.try_lock() {
         Ok(()) => Ok(file),
         Err(TryLockError::WouldBlock) => {
@@ -327,16 +370,26 @@ pub(super) fn lock(path: &Path) -> Result<File, StorageError> {
 }
 
 fn decode_identity(path: &Path, bytes: &[u8]) -> Result<NodeIdentity, StorageError> {
-    let identity = NodeIdentity::decode(bytes)
-        .map_err(|error| StorageError::Corrupt { what: path.join(NODE).display().to_string(), cause: error.to_string() })?;
+    let identity = NodeIdentity::decode(bytes).map_err(|error| StorageError::Corrupt {
+        what: path.join(NODE).display().to_string(),
+        cause: error.to_string(),
+    })?;
     check_format(&path.display().to_string(), identity.format_version)?;
     Ok(identity)
 }
 
-fn decode_identity_of_node(path: &Path, bytes: &[u8], node_id: u64) -> Result<NodeIdentity, StorageError> {
+fn decode_identity_of_node(
+    path: &Path,
+    bytes: &[u8],
+    node_id: u64,
+) -> Result<NodeIdentity, StorageError> {
     let identity = decode_identity(path, bytes)?;
     if identity.node_id != node_id {
-        let message = format!("{} belongs to node {}, not to node {node_id}", path.display(), identity.node_id);
+        let message = format!(
+            "{} belongs to node {}, not to node {node_id}",
+            path.display(),
+            identity.node_id
+        );
         return Err(StorageError::Unusable(message));
     }
     Ok(identity)

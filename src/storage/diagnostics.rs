@@ -26,7 +26,8 @@ impl StoreDiagnostics {
         let statistics = db.property_value(properties::STATS);
         Self {
             own_log: own_log.unwrap_or_else(|error| error.to_string().into_bytes()),
-            statistics: statistics.map_or_else(|error| error.to_string(), Option::unwrap_or_default),
+            statistics: statistics
+                .map_or_else(|error| error.to_string(), Option::unwrap_or_default),
         }
     }
 }

@@ -21,8 +21,9 @@
 //!   authenticity depends on protecting the disk and the peer connections.
 
 use super::codec::{
-    encode_approval, encode_correction, encode_endpoint, encode_order, encode_payment, encode_policy, encode_quota,
-    encode_refund, encode_seals, encode_series, encode_stamping, encode_totals, write_order, write_payment,
+    encode_approval, encode_correction, encode_endpoint, encode_order, encode_payment,
+    encode_policy, encode_quota, encode_refund, encode_seals, encode_series, encode_stamping,
+    encode_totals, write_order, write_payment,
 };
 use super::{AuditHash, StateDigest, keys};
 use crate::domain::Change;
@@ -39,23 +40,43 @@ impl EncodedRecord {
     #[must_use]
     pub fn of(change: &Change) -> Self {
         match change {
-            Change::Series(series) => Self { key: keys::series(series.code), value: encode_series(series) },
+            Change::Series(series) => {
+                Self { key: keys::series(series.code), value: encode_series(series) }
+            }
             Change::Order(order) => Self { key: keys::order(order.id), value: encode_order(order) },
-            Change::Payment(payment) => Self { key: keys::payment(&payment.name), value: encode_payment(payment) },
-            Change::Refund(refund) => Self { key: keys::refund(&refund.payment), value: encode_refund(refund) },
-            Change::Stamping(stamping) => {
-                Self { key: keys::stamping(stamping.order, stamping.key()), value: encode_stamping(stamping) }
+            Change::Payment(payment) => {
+                Self { key: keys::payment(&payment.name), value: encode_payment(payment) }
             }
-            Change::Policy(policy) => Self { key: keys::policy(policy.terms.version()), value: encode_policy(policy) },
-            Change::Totals(totals) => Self { key: keys::TOTALS.to_vec(), value: encode_totals(totals) },
-            Change::Correction(correction) => {
-                Self { key: keys::correction(correction.entry), value: encode_correction(correction) }
+            Change::Refund(refund) => {
+                Self { key: keys::refund(&refund.payment), value: encode_refund(refund) }
             }
-            Change::Seals(seals) => Self { key: keys::seals(seals.series, seals.number), value: encode_seals(seals) },
-            Change::Quota(quota) => Self { key: keys::quota(&quota.holder), value: encode_quota(quota) },
-            Change::Endpoint(endpoint) => Self { key: keys::endpoint(endpoint.portal), value: encode_endpoint(endpoint) },
+            Change::Stamping(stamping) => Self {
+                key: keys::stamping(stamping.order, stamping.key()),
+                value: encode_stamping(stamping),
+            },
+            Change::Policy(policy) => {
+                Self { key: keys::policy(policy.terms.version()), value: encode_policy(policy) }
+            }
+            Change::Totals(totals) => {
+                Self { key: keys::TOTALS.to_vec(), value: encode_totals(totals) }
+            }
+            Change::Correction(correction) => Self {
+                key: keys::correction(correction.entry),
+                value: encode_correction(correction),
+            },
+            Change::Seals(seals) => {
+                Self { key: keys::seals(seals.series, seals.number), value: encode_seals(seals) }
+            }
+            Change::Quota(quota) => {
+                Self { key: keys::quota(&quota.holder), value: encode_quota(quota) }
+            }
+            Change::Endpoint(endpoint) => {
+                Self { key: keys::endpoint(endpoint.portal), value: encode_endpoint(endpoint) }
+            }
             Change::QuotaRemoved(holder) => Self { key: keys::quota(holder), value: Vec::new() },
-            Change::Approval(approval) => Self { key: keys::approval(&approval.payment), value: encode_approval(approval) },
+            Change::Approval(approval) => {
+                Self { key: keys::approval(&approval.payment), value: encode_approval(approval) }
+            }
             Change::Drill(drill) => {
                 let Self { key, value } = Self::of(&drill.1);
                 Self { key: keys::in_ledger(Some(drill.0), key), value }

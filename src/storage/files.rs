@@ -20,9 +20,10 @@ pub(super) fn io<E: Display>(operation: &'static str) -> impl FnOnce(E) -> Stora
 /// would find it again even on a healthy disk.
 pub(super) fn rocks(operation: &'static str) -> impl FnOnce(rocksdb::Error) -> StorageError {
     move |error| match error.kind() {
-        ErrorKind::Corruption => {
-            StorageError::Corrupt { what: "a database".to_owned(), cause: format!("{operation}: {error}") }
-        }
+        ErrorKind::Corruption => StorageError::Corrupt {
+            what: "a database".to_owned(),
+            cause: format!("{operation}: {error}"),
+        },
         _ => io(operation)(error),
     }
 }
@@ -36,12 +37,15 @@ pub(super) fn sync_dir(dir: &Path) -> Result<(), StorageError> {
 /// ancestors get the usual one.
 pub(super) fn create_dir(dir: &Path) -> Result<(), StorageError> {
     let ancestors = dir.parent().map_or(Ok(()), fs::create_dir_all);
-    ancestors.and_then(|()| DirBuilder::new().recursive(true).mode(0o700).create(dir)).map_err(io("create a directory"))
+    ancestors
+        .and_then(|()| DirBuilder::new().recursive(true).mode(0o700).create(dir))
+        .map_err(io("create a directory"))
 }
 
 /// Creates `dir` and any missing ancestors, and syncs the parent of each new directory.
 pub(super) fn create_dir_durably(dir: &Path) -> Result<(), StorageError> {
-    let missing: Vec<&Path> = dir.ancestors().take_while(|path| !path.as_os_str().is_empty() && !path.exists()).collect();
+    let missing: Vec<&Path> =
+        dir.ancestors().take_while(|path| !path.as_os_str().is_empty() && !path.exists()).collect();
     create_dir(dir)?;
     missing.iter().filter_map(|path| path.parent()).try_for_each(|parent| {
         // The parent of a relative path's first component is the working directory.
@@ -62,14 +66,21 @@ pub(super) fn spawn_blocking_or_run(work: impl FnOnce() + Send + 'static) {
 /// Removes `dir` and its contents. Succeeds if it does not exist.
 pub(super) fn remove_dir(dir: &Path) -> Result<(), StorageError> {
     match fs::remove_dir_all(dir) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(io("remove a directory")(error)),
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+            Err(io("remove a directory")(error))
+        }
         Ok(()) | Err(_) => Ok(()),
     }
 }
 
 /// Atomically replaces `dir/name`: after a crash the file has either all of `bytes` or its old
 /// contents. `before_rename` runs once the new bytes are durable under a temporary name.
-pub(super) fn replace_file(dir: &Path, name: &str, bytes: &[u8], before_rename: impl FnOnce()) -> Result<(), StorageError> {
+pub(super) fn replace_file(
+    dir: &Path,
+    name: &str,
+    bytes: &[u8],
+    before_rename: impl FnOnce(),
+) -> Result<(), StorageError> {
     let written = dir.join(format!("{name}.tmp"));
     let mut file = File::create(&written).map_err(io("create a file"))?;
     file.write_all(bytes).and_then(|()| file.sync_all()).map_err(io("write a file"))?;
@@ -94,7 +105,10 @@ pub(super) fn list_dir(dir: &Path) -> Result<Vec<String>, StorageError> {
         let entry = entry.map_err(io("list a directory"))?;
         let name = entry.file_name().into_string();
         names.push(name.map_err(|name| {
-            StorageError::Unusable(format!("{} contains a file whose name is not UTF-8: {name:?}", dir.display()))
+            StorageError::Unusable(format!(
+                "{} contains a file whose name is not UTF-8: {name:?}",
+                dir.display()
+            ))
         })?);
     }
     names.sort_unstable();

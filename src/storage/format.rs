@@ -52,7 +52,8 @@ pub const fn supported_level() -> FeatureLevel {
 pub fn supported_level() -> FeatureLevel {
     static SUPPORTED: std::sync::LazyLock<FeatureLevel> = std::sync::LazyLock::new(|| {
         let Ok(cap) = std::env::var("STAMPEDE_LEVEL_CAP") else { return FeatureLevel::LATEST };
-        FeatureLevel(cap.parse().expect("STAMPEDE_LEVEL_CAP must be a feature level, such as 0")).min(FeatureLevel::LATEST)
+        FeatureLevel(cap.parse().expect("STAMPEDE_LEVEL_CAP must be a feature level, such as 0"))
+            .min(FeatureLevel::LATEST)
     });
     *SUPPORTED
 }
@@ -65,5 +66,7 @@ pub(super) fn check_format(what: &str, format_version: u32) -> Result<(), Storag
         return Ok(());
     }
     let known = format!("{FORMAT_VERSION_READ_MIN} to {newest}");
-    Err(StorageError::Unusable(format!("{what} has format {format_version}, but this program supports only formats {known}")))
+    Err(StorageError::Unusable(format!(
+        "{what} has format {format_version}, but this program supports only formats {known}"
+    )))
 }

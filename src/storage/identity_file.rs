@@ -57,7 +57,12 @@ impl IdentityFile {
 
     /// Raises the format to that of `level`, if it is lower. Blocks.
     pub(super) fn pledge(&self, level: FeatureLevel) -> Result<(), StorageError> {
-        self.update(|old| Ok(NodeIdentity { format_version: old.format_version.max(format_of(level)), ..old }), || ())
+        self.update(
+            |old| {
+                Ok(NodeIdentity { format_version: old.format_version.max(format_of(level)), ..old })
+            },
+            || (),
+        )
     }
 }
 
@@ -69,7 +74,8 @@ impl AddressChange {
     pub fn load(dir: &Path, cluster_id: &str) -> Result<Option<Self>, StorageError> {
         let path = dir.join(ADDRESSES);
         let Some(bytes) = read_file(&path)? else { return Ok(None) };
-        let change = Self::decode(bytes.as_slice()).map_err(|error| corrupt(&path.display().to_string(), error))?;
+        let change = Self::decode(bytes.as_slice())
+            .map_err(|error| corrupt(&path.display().to_string(), error))?;
         Ok((change.cluster_id == cluster_id).then_some(change))
     }
 

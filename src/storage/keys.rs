@@ -51,8 +51,8 @@ use super::StorageError;
 use super::codec::corrupt;
 use crate::domain::portal::{PortalName, QuotaHolder};
 use crate::domain::{
-    AccountId, DocumentDigest, DrillId, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber,
-    Stamping,
+    AccountId, DocumentDigest, DrillId, Gateway, LedgerTime, OrderId, PaymentId, PaymentName,
+    Place, SeriesCode, StampNumber, Stamping,
 };
 
 #[doc(hidden)]
@@ -103,8 +103,12 @@ pub(super) const TABLE_COUNT: usize = Table::LAST as usize + 1;
 /// Returns whether single keys are read from the table with this tag. The others are read only by
 /// range, and need neither a hash table nor a Bloom filter.
 pub(super) fn has_look_ups(tag: u8) -> bool {
-    (tag < Table::Accounts as u8 || tag == Table::UnappliedPayments as u8 || tag >= Table::Approvals as u8)
-        && [Table::Expiry, Table::Holders, Table::RefundsDue, Table::Audit].iter().all(|table| *table as u8 != tag)
+    (tag < Table::Accounts as u8
+        || tag == Table::UnappliedPayments as u8
+        || tag >= Table::Approvals as u8)
+        && [Table::Expiry, Table::Holders, Table::RefundsDue, Table::Audit]
+            .iter()
+            .all(|table| *table as u8 != tag)
 }
 
 impl Table {
@@ -173,7 +177,8 @@ pub(super) fn place(place: Place) -> [u8; PLACE_BYTES] {
 
 /// Returns the place that `bytes` end with.
 pub(super) fn decode_place(bytes: &[u8]) -> Result<Place, StorageError> {
-    let parts = bytes.split_last_chunk().and_then(|(rest, offset)| Some((rest.last_chunk()?, offset)));
+    let parts =
+        bytes.split_last_chunk().and_then(|(rest, offset)| Some((rest.last_chunk()?, offset)));
     let (log_index, offset) = parts.ok_or_else(|| corrupt("index", "a place is cut short"))?;
     Ok(Place { log_index: u64::from_be_bytes(*log_index), offset: u32::from_be_bytes(*offset) })
 }
@@ -184,7 +189,10 @@ pub(super) const fn inverted(place: Place) -> Place {
 }
 
 pub(super) fn decode_order_value(value: &[u8]) -> Result<OrderId, StorageError> {
-    value.try_into().map(OrderId::from_bytes).map_err(|_| corrupt("index", "a value is no order id"))
+    value
+        .try_into()
+        .map(OrderId::from_bytes)
+        .map_err(|_| corrupt("index", "a value is no order id"))
 }
 
 /// The end of a key in a group. Without a place it is that of the head.
@@ -204,21 +212,36 @@ pub(super) fn unused_order(account: &AccountId, issued: Option<Place>) -> Vec<u8
     tagged(Table::UnusedOrders, &[account.as_str().as_bytes(), b"/", in_group(&issued.map(place))])
 }
 
-pub(super) fn account_stamping(account: &AccountId, document: DocumentDigest, stamped: Option<Place>) -> Vec<u8> {
-    tagged(Table::AccountDocuments, &[account.as_str().as_bytes(), b"/", document.as_bytes(), in_group(&stamped.map(place))])
+pub(super) fn account_stamping(
+    account: &AccountId,
+    document: DocumentDigest,
+    stamped: Option<Place>,
+) -> Vec<u8> {
+    tagged(
+        Table::AccountDocuments,
+        &[account.as_str().as_bytes(), b"/", document.as_bytes(), in_group(&stamped.map(place))],
+    )
 }
 
 pub(super) fn account_stamping_value(stamping: &Stamping) -> Vec<u8> {
     let key = stamping.reference.map(|_| stamping.key());
-    [&place(stamping.place)[..], stamping.order.as_bytes().as_slice(), key.as_ref().map_or(&[][..], |key| key.as_bytes())]
-        .concat()
+    [
+        &place(stamping.place)[..],
+        stamping.order.as_bytes().as_slice(),
+        key.as_ref().map_or(&[][..], |key| key.as_bytes()),
+    ]
+    .concat()
 }
 
 /// Returns the order of a stamping, and its key unless that is the document of the index entry.
-pub(super) fn decode_account_stamping_value(value: &[u8]) -> Result<(OrderId, Option<DocumentDigest>), StorageError> {
+pub(super) fn decode_account_stamping_value(
+    value: &[u8],
+) -> Result<(OrderId, Option<DocumentDigest>), StorageError> {
     let value = value.get(PLACE_BYTES..).unwrap_or_default();
     match value.split_last_chunk() {
-        Some((order, key)) => Ok((decode_order_value(order)?, Some(DocumentDigest::from_bytes(*key)))),
+        Some((order, key)) => {
+            Ok((decode_order_value(order)?, Some(DocumentDigest::from_bytes(*key))))
+        }
         None => Ok((decode_order_value(value)?, None)),
     }
 }
@@ -245,7 +268,10 @@ pub fn unpaid_drill(drill: DrillId) -> Vec<u8> {
 /// # Errors
 /// [`StorageError::Corrupt`] if it has none.
 pub fn decode_drill(key: &[u8]) -> Result<DrillId, StorageError> {
-    let id = key.get(1..).and_then(<[u8]>::first_chunk).and_then(|id| DrillId::new(u64::from_be_bytes(*id)));
+    let id = key
+        .get(1..)
+        .and_then(<[u8]>::first_chunk)
+        .and_then(|id| DrillId::new(u64::from_be_bytes(*id)));
     id.ok_or_else(|| corrupt("drills", "a key names no drill"))
 }
 
@@ -276,7 +302,8 @@ pub fn payment(name: &PaymentName) -> Vec<u8> {
 /// Returns the half-open key range of one gateway's payments.
 #[must_use]
 pub fn payments_of(gateway: &Gateway) -> (Vec<u8>, Vec<u8>) {
-    let bounded = |separator: u8| tagged(Table::Payments, &[gateway.as_str().as_bytes(), &[separator]]);
+    let bounded =
+        |separator: u8| tagged(Table::Payments, &[gateway.as_str().as_bytes(), &[separator]]);
     (bounded(b'/'), bounded(b'/' + 1))
 }
 
@@ -313,7 +340,9 @@ pub(super) fn seals(series: SeriesCode, number: StampNumber) -> Vec<u8> {
 /// The keys sort like their holders.
 pub(super) fn quota(holder: &QuotaHolder) -> Vec<u8> {
     match holder {
-        QuotaHolder::Account(account) => tagged(Table::Quotas, &[b"a", account.as_str().as_bytes()]),
+        QuotaHolder::Account(account) => {
+            tagged(Table::Quotas, &[b"a", account.as_str().as_bytes()])
+        }
         QuotaHolder::Default => tagged(Table::Quotas, &[b"d"]),
         QuotaHolder::Portal(portal) => tagged(Table::Quotas, &[b"p", portal.as_str().as_bytes()]),
     }
@@ -346,9 +375,13 @@ pub fn expiry(at: LedgerTime, id: OrderId) -> Vec<u8> {
 /// # Errors
 /// [`StorageError::Corrupt`] if `key` is not a key of the expiry index.
 pub fn decode_expiry(key: &[u8]) -> Result<(LedgerTime, OrderId), StorageError> {
-    let parts = key.strip_prefix(&Table::Expiry.start()).and_then(|rest| rest.split_first_chunk::<8>());
+    let parts =
+        key.strip_prefix(&Table::Expiry.start()).and_then(|rest| rest.split_first_chunk::<8>());
     let Some((at, Ok(id))) = parts.map(|(at, id)| (at, <[u8; 16]>::try_from(id))) else {
-        return Err(corrupt("expiry index", format_args!("key has {} bytes, must have 25", key.len())));
+        return Err(corrupt(
+            "expiry index",
+            format_args!("key has {} bytes, must have 25", key.len()),
+        ));
     };
     Ok((LedgerTime(u64::from_be_bytes(*at)), OrderId::from_bytes(id)))
 }
@@ -387,7 +420,9 @@ pub fn decode_document_value(value: &[u8]) -> Result<DocumentDigest, StorageErro
 pub fn decode_holder_first(key: &[u8]) -> Result<u64, StorageError> {
     match key.get(4..).map(<[u8; 8]>::try_from) {
         Some(Ok(first)) => Ok(u64::from_be_bytes(first)),
-        _ => Err(corrupt("holder index", format_args!("key has {} bytes, must have 12", key.len()))),
+        _ => {
+            Err(corrupt("holder index", format_args!("key has {} bytes, must have 12", key.len())))
+        }
     }
 }
 
@@ -402,9 +437,13 @@ pub fn holder_value(id: OrderId, quantity: u32) -> [u8; 20] {
 /// # Errors
 /// [`StorageError::Corrupt`] if `value` is not a value of the holder index.
 pub fn decode_holder_value(value: &[u8]) -> Result<(OrderId, u32), StorageError> {
-    let parts = value.split_first_chunk::<16>().map(|(id, quantity)| (id, <[u8; 4]>::try_from(quantity)));
+    let parts =
+        value.split_first_chunk::<16>().map(|(id, quantity)| (id, <[u8; 4]>::try_from(quantity)));
     let Some((id, Ok(quantity))) = parts else {
-        return Err(corrupt("holder index", format_args!("value has {} bytes, must have 20", value.len())));
+        return Err(corrupt(
+            "holder index",
+            format_args!("value has {} bytes, must have 20", value.len()),
+        ));
     };
     Ok((OrderId::from_bytes(*id), u32::from_be_bytes(quantity)))
 }

@@ -41,7 +41,9 @@ pub use cluster::{ClusterCommand, ClusterState};
 pub use data_dir::DataDir;
 pub use diagnostics::{StoreDiagnostics, read_file_tail};
 pub use ledger::snapshot::{RocksSnapshot, SnapshotReceiver};
-pub use ledger::{BalancePage, DueTotal, LedgerScan, OrderPayments, Page, RefundsDue, RocksLedger, RocksView};
+pub use ledger::{
+    BalancePage, DueTotal, LedgerScan, OrderPayments, Page, RefundsDue, RocksLedger, RocksView,
+};
 pub(crate) use ledger::{StampCursor, StampQuery, UsedStamp};
 pub use log::RocksLog;
 pub(crate) use log::integrity::{NoRepair, RepairPolicy};
@@ -99,8 +101,12 @@ impl OpenError {
     /// Not a `From`, because a second one for [`StorageError`] breaks the type inference of `?`.
     pub(crate) fn into_storage_error(self) -> StorageError {
         match self {
-            Self::UnfinishedRestore(path) => StorageError::Unusable(format!("{} holds an unfinished restore", path.display())),
-            Self::TornWrite { cause } => StorageError::Corrupt { what: log::LAST_WRITE.to_owned(), cause },
+            Self::UnfinishedRestore(path) => {
+                StorageError::Unusable(format!("{} holds an unfinished restore", path.display()))
+            }
+            Self::TornWrite { cause } => {
+                StorageError::Corrupt { what: log::LAST_WRITE.to_owned(), cause }
+            }
             Self::NotRepaired { error, .. } | Self::Gap(error) | Self::Other(error) => error,
         }
     }
@@ -155,7 +161,10 @@ pub trait LogStore: Clone + Send + Sync + 'static {
     /// Returns the records of `range` that are on disk, in order and without gaps. Records are
     /// missing at the start only if they were purged. Records that are still queued may be missing
     /// at the end, so the caller keeps those in memory.
-    fn read(&self, range: Range<u64>) -> impl Future<Output = Result<Vec<LogRecord>, StorageError>> + Send;
+    fn read(
+        &self,
+        range: Range<u64>,
+    ) -> impl Future<Output = Result<Vec<LogRecord>, StorageError>> + Send;
 
     /// The defaults of this method and the next four describe a store that keeps no evidence of
     /// disk faults, and whose node is never repaired.
@@ -329,22 +338,37 @@ pub trait LedgerStore: Clone + Send + Sync + 'static {
     /// Durably raises [`Self::pledged_level`] to `level`. Call it before the log or the ledger
     /// receives anything of that level. Fails with [`StorageError::Unusable`] above
     /// [`Self::supported_level`].
-    fn pledge_level(&self, level: FeatureLevel) -> impl Future<Output = Result<(), StorageError>> + Send {
-        let unsupported = StorageError::Unusable(format!("this store does not support feature level {}", level.0));
+    fn pledge_level(
+        &self,
+        level: FeatureLevel,
+    ) -> impl Future<Output = Result<(), StorageError>> + Send {
+        let unsupported = StorageError::Unusable(format!(
+            "this store does not support feature level {}",
+            level.0
+        ));
         std::future::ready(if level == FeatureLevel::BASE { Ok(()) } else { Err(unsupported) })
     }
 
     /// Applies consecutive entries in one atomic write. Returns one vector of replies per entry.
-    fn apply(&self, entries: Vec<CommittedEntry>) -> impl Future<Output = Result<Vec<Vec<Reply>>, StorageError>> + Send;
+    fn apply(
+        &self,
+        entries: Vec<CommittedEntry>,
+    ) -> impl Future<Output = Result<Vec<Vec<Reply>>, StorageError>> + Send;
 
     fn view(&self) -> Self::View;
 
     /// Returns whether any unpaid order can expire at `now`. After an error the ledger applies
     /// nothing more, as after a failed `apply`.
-    fn has_expired(&self, now: LedgerTime) -> impl Future<Output = Result<bool, StorageError>> + Send;
+    fn has_expired(
+        &self,
+        now: LedgerTime,
+    ) -> impl Future<Output = Result<bool, StorageError>> + Send;
 
     /// Like [`Self::has_expired`]: returns the drills that have such an order.
-    fn drills_with_expired(&self, _now: LedgerTime) -> impl Future<Output = Result<Vec<DrillId>, StorageError>> + Send {
+    fn drills_with_expired(
+        &self,
+        _now: LedgerTime,
+    ) -> impl Future<Output = Result<Vec<DrillId>, StorageError>> + Send {
         std::future::ready(Ok(Vec::new()))
     }
 
@@ -363,12 +387,17 @@ pub trait LedgerStore: Clone + Send + Sync + 'static {
 
     /// Builds a snapshot of the state at the time of the call. It is durable when the future
     /// resolves.
-    fn build_snapshot(&self) -> impl Future<Output = Result<(LedgerMeta, Self::Snapshot), StorageError>> + Send;
+    fn build_snapshot(
+        &self,
+    ) -> impl Future<Output = Result<(LedgerMeta, Self::Snapshot), StorageError>> + Send;
 
     /// Returns a handle to the newest durable snapshot, without any I/O.
     fn current_snapshot(&self) -> Option<(LedgerMeta, Self::Snapshot)>;
 
     /// Verifies a received snapshot against its digest, then replaces the ledger with it. On an
     /// error the old ledger remains.
-    fn install_snapshot(&self, snapshot: Self::Snapshot) -> impl Future<Output = Result<LedgerMeta, StorageError>> + Send;
+    fn install_snapshot(
+        &self,
+        snapshot: Self::Snapshot,
+    ) -> impl Future<Output = Result<LedgerMeta, StorageError>> + Send;
 }

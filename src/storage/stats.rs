@@ -46,7 +46,9 @@ impl StoreStats {
             // throttling.
             Ok::<_, StorageError>(value.unwrap_or_default())
         };
-        let blobs_bytes = db.property_int_value("rocksdb.total-blob-file-size").map_err(rocks("read storage statistics"))?;
+        let blobs_bytes = db
+            .property_int_value("rocksdb.total-blob-file-size")
+            .map_err(rocks("read storage statistics"))?;
         Ok(Self {
             tables_bytes: get(properties::TOTAL_SST_FILES_SIZE)? + blobs_bytes.unwrap_or_default(),
             memtables_bytes: get(properties::CUR_SIZE_ALL_MEM_TABLES)?,
@@ -76,6 +78,9 @@ pub struct DiskStats {
 impl DiskStats {
     pub(super) fn of(dir: &Path) -> Result<Self, StorageError> {
         let stat = rustix::fs::statvfs(dir).map_err(io("read the free disk space"))?;
-        Ok(Self { size_bytes: stat.f_blocks * stat.f_frsize, free_bytes: stat.f_bavail * stat.f_frsize })
+        Ok(Self {
+            size_bytes: stat.f_blocks * stat.f_frsize,
+            free_bytes: stat.f_bavail * stat.f_frsize,
+        })
     }
 }

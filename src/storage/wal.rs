@@ -32,7 +32,8 @@ pub(super) fn files(database: &Path) -> Result<Vec<PathBuf>, StorageError> {
     if !database.exists() {
         return Ok(Vec::new());
     }
-    let numbered = |name: String| Some((name.strip_suffix(".log")?.parse::<u64>().ok()?, database.join(name)));
+    let numbered =
+        |name: String| Some((name.strip_suffix(".log")?.parse::<u64>().ok()?, database.join(name)));
     let mut files: Vec<_> = list_dir(database)?.into_iter().filter_map(numbered).collect();
     files.sort_unstable();
     Ok(files.into_iter().map(|(_, path)| path).collect())
@@ -40,7 +41,8 @@ pub(super) fn files(database: &Path) -> Result<Vec<PathBuf>, StorageError> {
 
 /// Reads a whole file, which is about as large as one memtable.
 pub(super) fn read(file: &Path) -> Result<Vec<u8>, StorageError> {
-    fs::read(file).map_err(|error| io("read a write-ahead log")(format!("{}: {error}", file.display())))
+    fs::read(file)
+        .map_err(|error| io("read a write-ahead log")(format!("{}: {error}", file.display())))
 }
 
 /// Durably shortens a file to `length` bytes.
@@ -50,7 +52,8 @@ pub(super) fn truncate(file: &Path, length: usize) -> Result<(), StorageError> {
         file.set_len(length as u64)?;
         file.sync_all()
     };
-    shorten().map_err(|error| io("truncate a write-ahead log")(format!("{}: {error}", file.display())))
+    shorten()
+        .map_err(|error| io("truncate a write-ahead log")(format!("{}: {error}", file.display())))
 }
 
 /// The bytes that follow the intact batches at the start of a file.
@@ -132,7 +135,9 @@ impl<'a> Iterator for Batches<'a> {
 fn classify(file: &[u8], bad: usize) -> Tail {
     let Some(header) = Header::at(file, bad) else { return Tail::Short };
     // The damage may have destroyed a length, so a later batch can start at any offset.
-    let starts_batch = |header: Header| matches!(header.kind, FULL | FIRST) && header.verified_payload(file).is_some();
+    let starts_batch = |header: Header| {
+        matches!(header.kind, FULL | FIRST) && header.verified_payload(file).is_some()
+    };
     if (bad..file.len()).filter_map(|at| Header::at(file, at)).any(starts_batch) {
         return Tail::DamagedEarlier;
     }
@@ -146,8 +151,14 @@ fn classify(file: &[u8], bad: usize) -> Tail {
     // Each further fragment of a batch starts a block. Bytes after its last one are another batch.
     let fragments = std::iter::once(bad).chain((block_end(bad)..file.len()).step_by(BLOCK_BYTES));
     // A header that begins in a lost page has no checksum, and its length may be incomplete.
-    let ends_early = |header: Header| matches!(header.kind, FULL | LAST) && header.checksum != 0 && header.end < file.len();
-    if fragments.filter_map(|at| Header::at(file, at)).any(ends_early) { Tail::DamagedEarlier } else { Tail::DamagedLast }
+    let ends_early = |header: Header| {
+        matches!(header.kind, FULL | LAST) && header.checksum != 0 && header.end < file.len()
+    };
+    if fragments.filter_map(|at| Header::at(file, at)).any(ends_early) {
+        Tail::DamagedEarlier
+    } else {
+        Tail::DamagedLast
+    }
 }
 
 fn block_end(at: usize) -> usize {
@@ -167,7 +178,8 @@ struct Header {
 impl Header {
     /// Returns `None` if the file ends before the header does.
     fn at(file: &[u8], start: usize) -> Option<Self> {
-        let [c0, c1, c2, c3, low, high, kind] = *file.get(start..)?.first_chunk::<HEADER_BYTES>()?;
+        let [c0, c1, c2, c3, low, high, kind] =
+            *file.get(start..)?.first_chunk::<HEADER_BYTES>()?;
         let end = start + HEADER_BYTES + usize::from(u16::from_le_bytes([low, high]));
         Some(Self { checksum: u32::from_le_bytes([c0, c1, c2, c3]), kind, start, end })
     }
@@ -179,7 +191,8 @@ impl Header {
     fn verified_payload(self, file: &[u8]) -> Option<&[u8]> {
         /// RocksDB stores a checksum rotated, and with this added (`util/crc32c.h`).
         const MASK: u32 = 0xa282_ead8;
-        let type_and_payload = file.get(self.start + HEADER_BYTES - 1..self.end).filter(|_| self.is_plausible())?;
+        let type_and_payload =
+            file.get(self.start + HEADER_BYTES - 1..self.end).filter(|_| self.is_plausible())?;
         let checksum = crc32c::crc32c(type_and_payload).rotate_right(15).wrapping_add(MASK);
         (checksum == self.checksum).then(|| &type_and_payload[1..])
     }

@@ -28,8 +28,9 @@ pub(crate) fn of<B>(request: &Request<B>) -> Option<DrillId> {
 pub(crate) fn webhook_secrets(key: &SerialKey, drill: DrillId) -> [String; 2] {
     let secret = key.derive("stampede 2026-12-29 webhook secrets of drills v1");
     let today = clock::unix_ms() / DAY_MS;
-    [today, today.saturating_sub(1)]
-        .map(|day| blake3::keyed_hash(&secret, format!("{drill}/{day}").as_bytes()).to_hex().to_string())
+    [today, today.saturating_sub(1)].map(|day| {
+        blake3::keyed_hash(&secret, format!("{drill}/{day}").as_bytes()).to_hex().to_string()
+    })
 }
 
 /// A service that builds an `S` for the drill of each request.

@@ -8,10 +8,13 @@ use std::time::Duration;
 
 use crate::consensus::admission::PriorityClass;
 use crate::consensus::{
-    AsyncRuntime, Consistency, Node, PeerLink, Peers, Read, ReadError, StreamOrder, SubmitError, Submitted, TokioRuntime,
+    AsyncRuntime, Consistency, Node, PeerLink, Peers, Read, ReadError, StreamOrder, SubmitError,
+    Submitted, TokioRuntime,
 };
 use crate::domain::{Command, DrillId, FeatureLevel, LedgerView};
-use crate::storage::{LedgerState, LedgerStore, LogStore, RocksLedger, RocksLog, RocksView, StorageError};
+use crate::storage::{
+    LedgerState, LedgerStore, LogStore, RocksLedger, RocksLog, RocksView, StorageError,
+};
 use crate::transport::peers::GrpcPeers;
 
 /// The node type used in production.
@@ -21,7 +24,11 @@ pub trait LedgerNode: Clone + Send + Sync + 'static {
     type View: LedgerView<Error = StorageError> + Send + Sync + 'static;
 
     /// See [`Node::submit`].
-    fn submit(&self, commands: Vec<Command>, within: Duration) -> impl Future<Output = Result<Submitted, SubmitError>> + Send;
+    fn submit(
+        &self,
+        commands: Vec<Command>,
+        within: Duration,
+    ) -> impl Future<Output = Result<Submitted, SubmitError>> + Send;
 
     /// See [`Node::submit_on`].
     fn submit_on(
@@ -87,7 +94,11 @@ where
 {
     type View = S::View;
 
-    async fn submit(&self, commands: Vec<Command>, within: Duration) -> Result<Submitted, SubmitError> {
+    async fn submit(
+        &self,
+        commands: Vec<Command>,
+        within: Duration,
+    ) -> Result<Submitted, SubmitError> {
         Self::submit(self, commands, within).await
     }
 
@@ -100,7 +111,11 @@ where
         Self::submit_on(self, stream, commands, within).await
     }
 
-    async fn read(&self, consistency: Consistency, within: Duration) -> Result<Read<S::View>, ReadError> {
+    async fn read(
+        &self,
+        consistency: Consistency,
+        within: Duration,
+    ) -> Result<Read<S::View>, ReadError> {
         Self::read(self, consistency, within).await
     }
 
@@ -133,6 +148,10 @@ where
     }
 
     fn client_address(&self, node_id: u64) -> Option<String> {
-        self.status().members.into_iter().find(|member| member.node_id == node_id).map(|member| member.client_address)
+        self.status()
+            .members
+            .into_iter()
+            .find(|member| member.node_id == node_id)
+            .map(|member| member.client_address)
     }
 }

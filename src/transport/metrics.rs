@@ -49,7 +49,11 @@ pub struct MethodCalls {
 }
 
 impl MethodCalls {
-    pub(super) fn new(service: &'static str, method: &'static str, kind: &'static str) -> Arc<Self> {
+    pub(super) fn new(
+        service: &'static str,
+        method: &'static str,
+        kind: &'static str,
+    ) -> Arc<Self> {
         let (started, handled, took) = Default::default();
         Arc::new(Self { service, method, kind, started, handled, took })
     }
@@ -78,7 +82,10 @@ impl MethodCalls {
     }
 
     /// Counts `call` from now until its response.
-    pub async fn count<T>(self: &Arc<Self>, call: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
+    pub async fn count<T>(
+        self: &Arc<Self>,
+        call: impl Future<Output = Result<T, Status>>,
+    ) -> Result<T, Status> {
         let counted = self.start();
         let answer = call.await;
         counted.end(answer.as_ref().err().map_or(Code::Ok, Status::code));
@@ -141,7 +148,9 @@ impl CallMetrics {
 
     /// The methods whose latency is that of one client request.
     pub(super) fn unary_client_calls(&self) -> impl Iterator<Item = &MethodCalls> {
-        self.all().into_iter().filter(|method| method.service == self.place_order.service && method.kind == "unary")
+        self.all()
+            .into_iter()
+            .filter(|method| method.service == self.place_order.service && method.kind == "unary")
     }
 }
 
@@ -165,14 +174,20 @@ mod tests {
     async fn stream_is_counted_under_its_final_status() {
         let calls = CallMetrics::new();
         let answers = |last: Result<(), Status>| stream::iter([Ok(()), last]);
-        let counted = || calls.scan_ledger.handled().filter(|(_, count)| *count > 0).collect::<Vec<_>>();
+        let counted =
+            || calls.scan_ledger.handled().filter(|(_, count)| *count > 0).collect::<Vec<_>>();
         let mut unread = calls.scan_ledger.start().until_the_end_of(answers(Ok(())));
         assert!(unread.next().await.is_some());
         assert_eq!(counted(), []);
         drop(unread);
         assert_eq!(counted(), [("Canceled", 1)]);
         calls.scan_ledger.start().until_the_end_of(answers(Ok(()))).count().await;
-        calls.scan_ledger.start().until_the_end_of(answers(Err(Status::internal("")))).count().await;
+        calls
+            .scan_ledger
+            .start()
+            .until_the_end_of(answers(Err(Status::internal(""))))
+            .count()
+            .await;
         assert_eq!(counted(), [("OK", 1), ("Canceled", 1), ("Internal", 1)]);
     }
 }

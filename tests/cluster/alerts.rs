@@ -39,8 +39,14 @@ const WATCHED: [&str; 10] = [
 ];
 
 /// The tiles of the overview, in the order of [`Prometheus::until_tiles`].
-const TILES: [&str; 6] =
-    ["Nodes up", "Leaders", "Fault tolerance (voters)", "Paid orders without stamps", "Refunds due", "Days of stock left"];
+const TILES: [&str; 6] = [
+    "Nodes up",
+    "Leaders",
+    "Fault tolerance (voters)",
+    "Paid orders without stamps",
+    "Refunds due",
+    "Days of stock left",
+];
 
 /// Series without a value other than 0 that one query may draw: about two rows of a legend.
 const FLAT_SERIES_MAX: usize = 12;
@@ -61,14 +67,29 @@ fn appearance(tile: &Value, value: &str) -> String {
     let number: f64 = value.parse().unwrap();
     let mapped = config["mappings"].as_array().unwrap().iter().find_map(|mapping| {
         let options = &mapping["options"];
-        if number.is_nan() && options["match"] == "null+nan" { options.get("result") } else { options.get(value) }
+        if number.is_nan() && options["match"] == "null+nan" {
+            options.get("result")
+        } else {
+            options.get(value)
+        }
     });
     if let Some(result) = mapped {
-        return format!("{}: {}", result["text"].as_str().unwrap(), result["color"].as_str().unwrap());
+        return format!(
+            "{}: {}",
+            result["text"].as_str().unwrap(),
+            result["color"].as_str().unwrap()
+        );
     }
     let steps = config["thresholds"]["steps"].as_array().unwrap();
-    let step = steps.iter().rfind(|step| step["value"].as_f64().is_none_or(|from| number >= from)).unwrap();
-    let text = if config["unit"] == "percentunit" { format!("{:.0}%", number * 100.0) } else { value.to_owned() };
+    let step = steps
+        .iter()
+        .rfind(|step| step["value"].as_f64().is_none_or(|from| number >= from))
+        .unwrap();
+    let text = if config["unit"] == "percentunit" {
+        format!("{:.0}%", number * 100.0)
+    } else {
+        value.to_owned()
+    };
     format!("{text}: {}", step["color"].as_str().unwrap())
 }
 
@@ -99,15 +120,21 @@ impl Drop for Prometheus {
 impl Prometheus {
     /// Scrapes the nodes as the cluster `test`.
     pub(crate) fn start(cluster: &Cluster) -> Self {
-        let targets: Vec<String> = cluster.nodes().into_iter().map(|node| cluster.metrics_address(node)).collect();
+        let targets: Vec<String> =
+            cluster.nodes().into_iter().map(|node| cluster.metrics_address(node)).collect();
         let folder = tempfile::tempdir().unwrap();
         for file in ["rules.yml", "alerts.yml"] {
-            fs::write(folder.path().join(file), with_short_durations(&fs::read_to_string(shipped(file)).unwrap())).unwrap();
+            fs::write(
+                folder.path().join(file),
+                with_short_durations(&fs::read_to_string(shipped(file)).unwrap()),
+            )
+            .unwrap();
         }
         let config = format!(
-            "global: {{scrape_interval: 500ms, scrape_timeout: 500ms, evaluation_interval: 500ms}}\n\
-             rule_files: [rules.yml, alerts.yml]\n\
-             scrape_configs:\n  - job_name: stampede\n    static_configs:\n      - {{targets: {targets:?}, labels: {{cluster: test}}}}\n"
+            "global: {{scrape_interval: 500ms, scrape_timeout: 500ms, evaluation_interval: \
+             500ms}}\nrule_files: [rules.yml, alerts.yml]\nscrape_configs:\n  - job_name: \
+             stampede\n    static_configs:\n      - {{targets: {targets:?}, labels: {{cluster: \
+             test}}}}\n"
         );
         fs::write(folder.path().join("prometheus.yml"), config).unwrap();
         let port = free_port();
@@ -134,37 +161,55 @@ impl Prometheus {
     fn alerts(&self) -> BTreeSet<(String, String)> {
         let data = self.api("alerts").unwrap_or_default();
         let of = |alert: &Value| {
-            (alert["labels"]["alertname"].as_str().unwrap().to_owned(), alert["state"].as_str().unwrap().to_owned())
+            (
+                alert["labels"]["alertname"].as_str().unwrap().to_owned(),
+                alert["state"].as_str().unwrap().to_owned(),
+            )
         };
         let all = data["alerts"].as_array().into_iter().flatten().map(of);
-        all.filter(|(name, _)| name == "StampedeWatchdog" || WATCHED.contains(&name.as_str())).collect()
+        all.filter(|(name, _)| name == "StampedeWatchdog" || WATCHED.contains(&name.as_str()))
+            .collect()
     }
 
     fn firing(&self) -> BTreeSet<String> {
-        self.alerts().into_iter().filter(|(_, state)| state == "firing").map(|(name, _)| name).collect()
+        self.alerts()
+            .into_iter()
+            .filter(|(_, state)| state == "firing")
+            .map(|(name, _)| name)
+            .collect()
     }
 
     /// Waits until exactly these alerts fire, plus the watchdog alert, which shows that rules are
     /// evaluated.
     pub(crate) fn until_firing(&self, when: &str, expected: &[&str]) {
-        let expected: BTreeSet<String> = expected.iter().chain(&["StampedeWatchdog"]).map(|&name| name.to_owned()).collect();
+        let expected: BTreeSet<String> =
+            expected.iter().chain(&["StampedeWatchdog"]).map(|&name| name.to_owned()).collect();
         until(&format!("{when}: {expected:?} fire and no other"), || self.firing() == expected);
     }
 
     /// Returns the value of a label on each instance of an alert.
     pub(crate) fn labels(&self, alert: &str, label: &str) -> Vec<String> {
         let data = self.api("alerts").unwrap_or_default();
-        let found = data["alerts"].as_array().into_iter().flatten().filter(|found| found["labels"]["alertname"] == alert);
+        let found = data["alerts"]
+            .as_array()
+            .into_iter()
+            .flatten()
+            .filter(|found| found["labels"]["alertname"] == alert);
         found.map(|found| found["labels"][label].as_str().unwrap().to_owned()).collect()
     }
 
     fn until_pending(&self, name: &str) {
-        until(&format!("{name} is pending"), || self.alerts().contains(&(name.to_owned(), "pending".to_owned())));
+        until(&format!("{name} is pending"), || {
+            self.alerts().contains(&(name.to_owned(), "pending".to_owned()))
+        });
     }
 
     /// Current values of a query, with "All" chosen for the variables of a dashboard.
     fn values(&self, query: &str) -> Vec<String> {
-        let query = query.replace("$cluster", ".*").replace("$instance", ".*").replace("$__rate_interval", "1m");
+        let query = query
+            .replace("$cluster", ".*")
+            .replace("$instance", ".*")
+            .replace("$__rate_interval", "1m");
         let query = query.bytes().map(|byte| format!("%{byte:02x}")).collect::<Vec<_>>().concat();
         let data = self.api(&format!("query?query={query}")).unwrap_or_default();
         let value = |series: &Value| series["value"][1].as_str().unwrap().to_owned();
@@ -175,10 +220,17 @@ impl Prometheus {
     fn until_tiles(&self, when: &str, expected: [&str; TILES.len()]) {
         let mut tiles = panels(&shipped("dashboards/stampede-overview.json"));
         tiles.retain(|panel| panel["type"] == "stat");
-        assert_eq!(tiles.iter().map(|tile| tile["title"].as_str().unwrap()).collect::<Vec<_>>(), TILES);
+        assert_eq!(
+            tiles.iter().map(|tile| tile["title"].as_str().unwrap()).collect::<Vec<_>>(),
+            TILES
+        );
         let show = |tile: &Value| {
             // A range query would keep its last value, and `lastNotNull` would skip a NaN.
-            assert!(tile["targets"][0]["instant"] == true && tile["options"]["reduceOptions"]["calcs"][0] == "last", "{tile}");
+            assert!(
+                tile["targets"][0]["instant"] == true
+                    && tile["options"]["reduceOptions"]["calcs"][0] == "last",
+                "{tile}"
+            );
             let values = self.values(tile["targets"][0]["expr"].as_str().unwrap());
             values.iter().map(|value| appearance(tile, value)).collect::<Vec<_>>().join(", ")
         };
@@ -194,10 +246,14 @@ impl Prometheus {
     }
 
     fn assert_few_flat_series(&self) {
-        for panel in fs::read_dir(shipped("dashboards")).unwrap().flat_map(|file| panels(&file.unwrap().path())) {
+        for panel in fs::read_dir(shipped("dashboards"))
+            .unwrap()
+            .flat_map(|file| panels(&file.unwrap().path()))
+        {
             for target in panel["targets"].as_array().into_iter().flatten() {
                 let values = self.values(target["expr"].as_str().unwrap());
-                let flat = values.iter().filter(|value| ["0", "NaN"].contains(&value.as_str())).count();
+                let flat =
+                    values.iter().filter(|value| ["0", "NaN"].contains(&value.as_str())).count();
                 assert!(flat <= FLAT_SERIES_MAX, "{} has {flat} flat series", panel["title"]);
             }
         }
@@ -208,7 +264,11 @@ impl Prometheus {
 fn with_short_durations(rules: &str) -> String {
     let line = |line: &str| {
         let is_for = line.trim_start().starts_with("for: ");
-        if is_for { format!("{}for: {FOR}\n", &line[..line.len() - line.trim_start().len()]) } else { format!("{line}\n") }
+        if is_for {
+            format!("{}for: {FOR}\n", &line[..line.len() - line.trim_start().len()])
+        } else {
+            format!("{line}\n")
+        }
     };
     rules.lines().map(line).collect()
 }
@@ -228,23 +288,46 @@ fn alerts_and_overview_follow_killed_and_restarted_nodes() {
     let first = cluster.until_leader();
     cluster.kill(first);
     prometheus.until_pending("StampedeMembersDown");
-    prometheus.until_tiles("one is down", ["67%: orange", "1: green", "0: orange", "0: green", "0: green", "+Inf: green"]);
+    prometheus.until_tiles(
+        "one is down",
+        ["67%: orange", "1: green", "0: orange", "0: green", "0: green", "+Inf: green"],
+    );
     prometheus.assert_few_flat_series();
     prometheus.until_firing("one is down", &["StampedeMembersDown", "StampedeZeroFaultTolerance"]);
-    assert!(cluster.stampede(&["order", "place", "--series", "CPN", "--quantity", "1"]).status.success(), "the others serve");
+    assert!(
+        cluster
+            .stampede(&["order", "place", "--series", "CPN", "--quantity", "1"])
+            .status
+            .success(),
+        "the others serve"
+    );
     let lag = format!("cluster:stampede_raft_replication_lag_entries:max{{peer='{first}'}}");
-    until("the new leader does not know the dead node's lag", || prometheus.values(&lag) == ["NaN"]);
+    until("the new leader does not know the dead node's lag", || {
+        prometheus.values(&lag) == ["NaN"]
+    });
     let members = cluster.json(None, &["member", "list"]);
-    assert!(members.as_array().unwrap().iter().all(|row| row["lag"].is_null() == (row["node"] == first)), "{members}");
+    assert!(
+        members
+            .as_array()
+            .unwrap()
+            .iter()
+            .all(|row| row["lag"].is_null() == (row["node"] == first)),
+        "{members}"
+    );
 
     // The survivor is a follower, which cannot tell how many voters are left.
     let second = cluster.until_leader();
     cluster.kill(second);
     prometheus.until_pending("StampedeInsufficientMembers");
-    prometheus.until_tiles("two are down", ["33%: red", "0: red", "No quorum: red", "0: green", "0: green", "+Inf: green"]);
+    prometheus.until_tiles(
+        "two are down",
+        ["33%: red", "0: red", "No quorum: red", "0: green", "0: green", "+Inf: green"],
+    );
     until("two are down: no majority, no leader", || {
         let firing = prometheus.firing();
-        ["StampedeMembersDown", "StampedeInsufficientMembers", "StampedeNoLeader"].iter().all(|name| firing.contains(*name))
+        ["StampedeMembersDown", "StampedeInsufficientMembers", "StampedeNoLeader"]
+            .iter()
+            .all(|name| firing.contains(*name))
     });
 
     cluster.kill(cluster.nodes().into_iter().find(|node| ![first, second].contains(node)).unwrap());

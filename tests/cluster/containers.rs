@@ -23,7 +23,9 @@ fn folder() -> PathBuf {
 }
 
 fn combined_output(output: &Output) -> String {
-    [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned()).concat()
+    [&output.stdout, &output.stderr]
+        .map(|bytes| String::from_utf8_lossy(bytes).into_owned())
+        .concat()
 }
 
 fn run(command: &mut Command) -> String {
@@ -43,9 +45,11 @@ fn compose() -> Option<Vec<&'static str>> {
         output.is_ok_and(|output| output.status.success())
     };
     // `docker version` alone does not prove that an engine is running.
-    let has_engine =
-        is_there(&["docker"]) && Command::new("docker").arg("info").output().is_ok_and(|output| output.status.success());
-    [vec!["docker", "compose"], vec!["docker-compose"]].into_iter().find(|words| has_engine && is_there(words))
+    let has_engine = is_there(&["docker"])
+        && Command::new("docker").arg("info").output().is_ok_and(|output| output.status.success());
+    [vec!["docker", "compose"], vec!["docker-compose"]]
+        .into_iter()
+        .find(|words| has_engine && is_there(words))
 }
 
 struct Containers {
@@ -62,10 +66,15 @@ struct Containers {
 impl Drop for Containers {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            eprintln!("{}", combined_output(&self.compose(&["logs", "--tail", "50"]).output().unwrap()));
+            eprintln!(
+                "{}",
+                combined_output(&self.compose(&["logs", "--tail", "50"]).output().unwrap())
+            );
         }
         let _ = self.compose(&["down", "--volumes", "--timeout", "1"]).output();
-        let _ = Command::new("docker").args(["rmi", &self.image("stampede"), &self.image("prometheus")]).output();
+        let _ = Command::new("docker")
+            .args(["rmi", &self.image("stampede"), &self.image("prometheus")])
+            .output();
     }
 }
 
@@ -74,20 +83,30 @@ impl Containers {
         let mut file = tempfile::Builder::new().suffix(".yml").tempfile().unwrap();
         let text = fs::read_to_string(folder().join("compose.yml")).unwrap();
         for line in text.lines() {
-            let any_ports = r#"    ports: ["127.0.0.1::7700", "127.0.0.1::7703", "127.0.0.1::7705"]"#;
-            writeln!(file, "{}", if line.starts_with("    ports:") { any_ports } else { line }).unwrap();
+            let any_ports =
+                r#"    ports: ["127.0.0.1::7700", "127.0.0.1::7703", "127.0.0.1::7705"]"#;
+            writeln!(file, "{}", if line.starts_with("    ports:") { any_ports } else { line })
+                .unwrap();
         }
         let project = format!("stampede-test-{}", std::process::id());
         let mut all = Self { compose, project, file, has_prometheus: false, ids: BTreeMap::new() };
-        all.build("stampede", env!("CARGO_BIN_EXE_stampede"), &folder().join("containers/Dockerfile"));
+        all.build(
+            "stampede",
+            env!("CARGO_BIN_EXE_stampede"),
+            &folder().join("containers/Dockerfile"),
+        );
         if let Ok(found) = Command::new("sh").args(["-c", "command -v prometheus"]).output()
             && found.status.success()
         {
             let dockerfile = tempfile::NamedTempFile::new().unwrap();
-            let text = "FROM scratch\nCOPY root/ /\nCOPY --chown=65534 data/ /prometheus/\nUSER 65534\n\
-                        ENTRYPOINT [\"/usr/bin/prometheus\"]\n";
+            let text = "FROM scratch\nCOPY root/ /\nCOPY --chown=65534 data/ /prometheus/\nUSER \
+                        65534\nENTRYPOINT [\"/usr/bin/prometheus\"]\n";
             fs::write(dockerfile.path(), text).unwrap();
-            all.build("prometheus", String::from_utf8(found.stdout).unwrap().trim(), dockerfile.path());
+            all.build(
+                "prometheus",
+                String::from_utf8(found.stdout).unwrap().trim(),
+                dockerfile.path(),
+            );
             all.has_prometheus = true;
         }
         all.up();
@@ -96,7 +115,8 @@ impl Containers {
 
     fn up(&mut self) {
         // Grafana has no package to build an image from, so it is not started.
-        let services = NODES.into_iter().chain(["sealer"]).chain(self.has_prometheus.then_some("prometheus"));
+        let services =
+            NODES.into_iter().chain(["sealer"]).chain(self.has_prometheus.then_some("prometheus"));
         run(self.compose(&["up", "--detach"]).args(services.clone()));
         let id = |service| (service, run(&mut self.compose(&["ps", "--all", "--quiet", service])));
         self.ids = services.chain(["admin-certificate"]).map(id).collect();
@@ -107,14 +127,18 @@ impl Containers {
     }
 
     fn build(&self, name: &str, program: &str, dockerfile: &Path) {
-        run(Command::new(folder().join("containers/image.sh")).args([&self.image(name), program]).arg(dockerfile));
+        run(Command::new(folder().join("containers/image.sh"))
+            .args([&self.image(name), program])
+            .arg(dockerfile));
     }
 
     fn compose(&self, args: &[&str]) -> Command {
         let mut command = Command::new(self.compose[0]);
         command.args(&self.compose[1..]).arg("--project-directory").arg(folder());
         command.args(["--project-name", &self.project, "--file"]).arg(self.file.path()).args(args);
-        command.env("STAMPEDE_IMAGE", self.image("stampede")).env("PROMETHEUS_IMAGE", self.image("prometheus"));
+        command
+            .env("STAMPEDE_IMAGE", self.image("stampede"))
+            .env("PROMETHEUS_IMAGE", self.image("prometheus"));
         command
     }
 
@@ -126,14 +150,24 @@ impl Containers {
     fn stampede(&self, args: &[&str]) -> Command {
         let mut command = Command::new("docker");
         command.args(["run", "--rm", "--network", &format!("{}_default", self.project)]);
-        command.args(["--volume", &format!("{}_ca:/certs:ro", self.project), &self.image("stampede")]);
-        command.args(args).args(["--tls-dir", "/certs/admin-compose", "--admin", "node-1:7703,node-2:7703,node-3:7703"]);
+        command.args([
+            "--volume",
+            &format!("{}_ca:/certs:ro", self.project),
+            &self.image("stampede"),
+        ]);
+        command.args(args).args([
+            "--tls-dir",
+            "/certs/admin-compose",
+            "--admin",
+            "node-1:7703,node-2:7703,node-3:7703",
+        ]);
         command
     }
 
     /// Runs a command on the host, at the published ports.
     fn stampede_on_host(&self, tls_dir: Option<&Path>, args: &[&str]) -> Command {
-        let published = |port| NODES.map(|node| docker(&["port", self.container(node), port])).join(",");
+        let published =
+            |port| NODES.map(|node| docker(&["port", self.container(node), port])).join(",");
         let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
         command.args(args).args(["--server", &published("7700"), "--admin", &published("7703")]);
         command.envs(tls_dir.map(|folder| ("STAMPEDE_TLS_DIR", folder)));
@@ -143,13 +177,16 @@ impl Containers {
     /// Copies a folder out of a service's container.
     fn copy(&self, service: &str, path: &str) -> tempfile::TempDir {
         let copy = tempfile::tempdir().unwrap();
-        run(Command::new("docker").args(["cp", &format!("{}:{path}/.", self.container(service))]).arg(copy.path()));
+        run(Command::new("docker")
+            .args(["cp", &format!("{}:{path}/.", self.container(service))])
+            .arg(copy.path()));
         copy
     }
 
     fn until_health(&self, code: i32) {
         until(&format!("health is {code}"), || {
-            self.stampede(&["health", "--timeout", "2s"]).output().unwrap().status.code() == Some(code)
+            self.stampede(&["health", "--timeout", "2s"]).output().unwrap().status.code()
+                == Some(code)
         });
     }
 
@@ -158,7 +195,8 @@ impl Containers {
         let format = "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}";
         let address = docker(&["inspect", "--format", format, self.container("prometheus")]);
         let mut stream = TcpStream::connect((address, 9090)).ok()?;
-        write!(stream, "GET /api/v1/query?query={query} HTTP/1.0\r\nHost: localhost\r\n\r\n").ok()?;
+        write!(stream, "GET /api/v1/query?query={query} HTTP/1.0\r\nHost: localhost\r\n\r\n")
+            .ok()?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer).ok()?;
         let answer: Value = serde_json::from_str(answer.split_once("\r\n\r\n")?.1).ok()?;
@@ -174,8 +212,16 @@ fn assert_only_the_admin_has_access(all: &Containers, admin: &Path) {
     };
     assert_eq!(keys("node-1"), "./node/tls.key");
     assert_eq!(keys("sealer"), "./sealer-compose/tls.key\n./signing/signing.key");
-    let mounts = docker(&["inspect", "--format", "{{range .Mounts}}{{println .Destination}}{{end}}", all.container("sealer")]);
-    assert_eq!(BTreeSet::from_iter(mounts.lines()), ["/certs/sealer-compose", "/certs/signing"].into());
+    let mounts = docker(&[
+        "inspect",
+        "--format",
+        "{{range .Mounts}}{{println .Destination}}{{end}}",
+        all.container("sealer"),
+    ]);
+    assert_eq!(
+        BTreeSet::from_iter(mounts.lines()),
+        ["/certs/sealer-compose", "/certs/signing"].into()
+    );
     let only_ca = tempfile::tempdir().unwrap();
     fs::copy(admin.join("ca.crt"), only_ca.path().join("ca.crt")).unwrap();
     let open = ["series", "open", "CPN", "--capacity", "1000"];
@@ -188,14 +234,25 @@ fn assert_only_the_admin_has_access(all: &Containers, admin: &Path) {
 
 /// Runs a command on the host as the admin, in the admin's folder.
 fn ask(all: &Containers, admin: &Path, line: &str) -> String {
-    run(all.stampede_on_host(Some(admin), &Vec::from_iter(line.split(' '))).args(["--timeout", "60s"]).current_dir(admin))
+    run(all
+        .stampede_on_host(Some(admin), &Vec::from_iter(line.split(' ')))
+        .args(["--timeout", "60s"])
+        .current_dir(admin))
 }
 
 fn buy_for_a_portal(all: &Containers, admin: &Path) {
     ask(all, admin, "key create portal shop --file shop.key");
-    let placed: Value =
-        serde_json::from_str(&ask(all, admin, "order place --series CPN --account shop.buyer -o json")).unwrap();
-    ask(all, admin, &format!("order pay {} --gateway manual", placed["order_id"].as_str().unwrap()));
+    let placed: Value = serde_json::from_str(&ask(
+        all,
+        admin,
+        "order place --series CPN --account shop.buyer -o json",
+    ))
+    .unwrap();
+    ask(
+        all,
+        admin,
+        &format!("order pay {} --gateway manual", placed["order_id"].as_str().unwrap()),
+    );
 }
 
 /// Returns the stamped file, which is the same every time for as long as the signing key is.
@@ -203,7 +260,11 @@ fn stamp_letter(all: &Containers, admin: &Path) -> Vec<u8> {
     fs::write(admin.join("in.pdf"), include_bytes!("../../examples/letter.pdf")).unwrap();
     let sealer = docker(&["port", all.container("sealer"), "7705"]);
     let flags = format!("--sealer {sealer} --api-key-file shop.key");
-    ask(all, admin, &format!("stamp apply --account shop.buyer --file in.pdf --out out.pdf {flags}"));
+    ask(
+        all,
+        admin,
+        &format!("stamp apply --account shop.buyer --file in.pdf --out out.pdf {flags}"),
+    );
     ask(all, admin, "stamp verify out.pdf");
     let stamped = fs::read(admin.join("out.pdf")).unwrap();
     fs::remove_file(admin.join("out.pdf")).unwrap();
@@ -220,10 +281,20 @@ fn container_cluster_is_secure_and_survives_kill_partition_and_restart() {
     all.until_health(0);
     let admin = all.copy("admin-certificate", "/certs/admin-compose");
     assert_only_the_admin_has_access(&all, admin.path());
-    let quotas: Value = serde_json::from_str(&ask(&all, admin.path(), "portal quota list -o json")).unwrap();
+    let quotas: Value =
+        serde_json::from_str(&ask(&all, admin.path(), "portal quota list -o json")).unwrap();
     assert_eq!([&quotas[0]["portal_limit"], &quotas[0]["account_limit"]], [100_000, 10_000]);
     let buy = |node: &str| {
-        run(&mut all.stampede(&["order", "place", "--series", "CPN", "--quantity", "1", "--server", &format!("{node}:7700")]))
+        run(&mut all.stampede(&[
+            "order",
+            "place",
+            "--series",
+            "CPN",
+            "--quantity",
+            "1",
+            "--server",
+            &format!("{node}:7700"),
+        ]))
     };
     buy("node-2");
     buy_for_a_portal(&all, admin.path());
@@ -244,18 +315,23 @@ fn container_cluster_is_secure_and_survives_kill_partition_and_restart() {
     buy("node-3");
 
     for node in NODES {
-        let health = || docker(&["inspect", "--format", "{{.State.Health.Status}}", all.container(node)]);
+        let health =
+            || docker(&["inspect", "--format", "{{.State.Health.Status}}", all.container(node)]);
         until(&format!("Docker finds {node} healthy"), || health() == "healthy");
     }
     if all.has_prometheus {
-        let is = |query: &str, value: &str| all.values(query).is_some_and(|values| values == [value]);
+        let is =
+            |query: &str, value: &str| all.values(query).is_some_and(|values| values == [value]);
         until("Prometheus scrapes all three", || is("cluster:stampede_up:sum", "3"));
         until("it records their orders by the rules", || is("cluster:stampede_orders:sum", "5"));
-        until("it sees two certificates on each node", || is("count(stampede_certificate_lifetime_seconds%3E0)", "6"));
+        until("it sees two certificates on each node", || {
+            is("count(stampede_certificate_lifetime_seconds%3E0)", "6")
+        });
         until("it sees a ready sealer", || is("cluster:stampede_sealer_ready:sum", "1"));
     }
     let stopped = run(&mut all.compose(&["stop"]));
-    let code = |service| docker(&["inspect", "--format", "{{.State.ExitCode}}", all.container(service)]);
+    let code =
+        |service| docker(&["inspect", "--format", "{{.State.ExitCode}}", all.container(service)]);
     let codes: Vec<_> = NODES.into_iter().chain(["sealer"]).map(code).collect();
     assert_eq!(codes, ["0"; 4], "graceful shutdown: {stopped}");
 

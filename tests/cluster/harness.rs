@@ -33,7 +33,8 @@ struct Ports {
 }
 
 /// Timeouts that replace a dead leader but tolerate a scheduling pause of 100 ms.
-const RAFT: &str = "[raft]\nheartbeat = \"50ms\"\nelection_timeout_min = \"500ms\"\nelection_timeout_max = \"1s\"\n";
+const RAFT: &str = "[raft]\nheartbeat = \"50ms\"\nelection_timeout_min = \
+                    \"500ms\"\nelection_timeout_max = \"1s\"\n";
 
 /// Callback token of the test's gateway.
 pub(crate) const XENDIT_TOKEN: &str = "token-of-the-test";
@@ -58,7 +59,8 @@ impl Drop for Cluster {
         if std::thread::panicking() {
             for node in self.nodes() {
                 let log = self.log(node);
-                let lines: Vec<_> = log.lines().filter(|line| !line.contains("::request_log")).collect();
+                let lines: Vec<_> =
+                    log.lines().filter(|line| !line.contains("::request_log")).collect();
                 eprintln!("--- log of node {node}, without its requests\n{}", lines.join("\n"));
             }
         }
@@ -88,13 +90,16 @@ fn free_ports(nodes: usize) -> Vec<Ports> {
     static GIVEN: AtomicU32 = AtomicU32::new(0);
     let first = std::process::id().wrapping_mul(97);
     let next = || {
-        let nth = first.wrapping_add(GIVEN.fetch_add(1, Ordering::Relaxed)) % u32::try_from(PORTS.len()).unwrap();
+        let nth = first.wrapping_add(GIVEN.fetch_add(1, Ordering::Relaxed))
+            % u32::try_from(PORTS.len()).unwrap();
         PORTS.start + u16::try_from(nth).unwrap()
     };
     let is_free = |port: &u16| TcpListener::bind(("127.0.0.1", *port)).is_ok();
     let ports: Vec<u16> = std::iter::repeat_with(next).filter(is_free).take(nodes * 5).collect();
     let ports = ports.chunks(5);
-    ports.map(|p| Ports { client: p[0], peer: p[1], admin: p[2], metrics: p[3], webhook: p[4] }).collect()
+    ports
+        .map(|p| Ports { client: p[0], peer: p[1], admin: p[2], metrics: p[3], webhook: p[4] })
+        .collect()
 }
 
 impl Cluster {
@@ -102,7 +107,13 @@ impl Cluster {
     pub(crate) fn new(nodes: usize) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let processes = (0..nodes).map(|_| None).collect();
-        let cluster = Self { folder, ports: free_ports(nodes), processes, settings: Vec::new(), tls_dir: None };
+        let cluster = Self {
+            folder,
+            ports: free_ports(nodes),
+            processes,
+            settings: Vec::new(),
+            tls_dir: None,
+        };
         cluster.write_key("07");
         fs::write(cluster.folder.path().join("xendit.tokens"), XENDIT_TOKEN).unwrap();
         fs::write(cluster.folder.path().join("shared.toml"), cluster.shared_config()).unwrap();
@@ -175,12 +186,18 @@ impl Cluster {
 
     /// Removes `node.id` from the node's configuration.
     pub(crate) fn forget_id(&self, node: u64) {
-        fs::write(self.file(node), self.node_config(node).replace(&format!("id = {node}\n"), "")).unwrap();
+        fs::write(self.file(node), self.node_config(node).replace(&format!("id = {node}\n"), ""))
+            .unwrap();
     }
 
     /// Starts a joining node that aborts at this crash point.
     pub(crate) fn start_joining_until(&mut self, node: u64, token: &str, point: &str) {
-        let child = self.command(node).args(["--join", token]).env("STAMPEDE_CRASH_POINT", point).spawn().unwrap();
+        let child = self
+            .command(node)
+            .args(["--join", token])
+            .env("STAMPEDE_CRASH_POINT", point)
+            .spawn()
+            .unwrap();
         self.processes[index(node)] = Some(child);
     }
 
@@ -192,7 +209,11 @@ impl Cluster {
 
     /// Starts a node with more `--set key=value` than the others.
     pub(crate) fn start_with(&mut self, node: u64, settings: &[&str]) {
-        let child = self.command(node).args(settings.iter().flat_map(|setting| ["--set", setting])).spawn().unwrap();
+        let child = self
+            .command(node)
+            .args(settings.iter().flat_map(|setting| ["--set", setting]))
+            .spawn()
+            .unwrap();
         self.processes[index(node)] = Some(child);
     }
 
@@ -205,12 +226,21 @@ impl Cluster {
     pub(crate) fn members(&self) -> Vec<(u64, String)> {
         let output = self.stampede(&["member", "list", "-o", "json"]);
         let all: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        let member = |row: &Value| (row["node"].as_u64().unwrap(), row["role"].as_str().unwrap().replace("leader", "voter"));
+        let member = |row: &Value| {
+            (
+                row["node"].as_u64().unwrap(),
+                row["role"].as_str().unwrap().replace("leader", "voter"),
+            )
+        };
         all.as_array().map(|rows| rows.iter().map(member).collect()).unwrap_or_default()
     }
 
     pub(crate) fn voters(&self) -> Vec<u64> {
-        self.members().into_iter().filter(|(_, role)| role == "voter").map(|(node, _)| node).collect()
+        self.members()
+            .into_iter()
+            .filter(|(_, role)| role == "voter")
+            .map(|(node, _)| node)
+            .collect()
     }
 
     /// Waits until `node` is reachable from the leader and has caught up.
@@ -219,7 +249,9 @@ impl Cluster {
             let output = self.stampede(&["member", "list", "-o", "json"]);
             let all: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
             let rows = all.as_array().cloned().unwrap_or_default();
-            rows.iter().any(|row| row["node"] == node && row["reachable"] == true && row["lag"].as_u64() < Some(100))
+            rows.iter().any(|row| {
+                row["node"] == node && row["reachable"] == true && row["lag"].as_u64() < Some(100)
+            })
         });
     }
 
@@ -229,7 +261,13 @@ impl Cluster {
 
     pub(crate) fn signal(&self, node: u64, signal: &str) {
         let child = self.processes[index(node)].as_ref().expect("is running");
-        assert!(Command::new("kill").args([signal, &child.id().to_string()]).status().unwrap().success());
+        assert!(
+            Command::new("kill")
+                .args([signal, &child.id().to_string()])
+                .status()
+                .unwrap()
+                .success()
+        );
     }
 
     /// From now on the process aborts when it reaches this point.
@@ -276,13 +314,14 @@ impl Cluster {
         let member = |node| {
             let Ports { client, peer, admin, .. } = self.ports(node);
             format!(
-                "{{ id = {node}, client = \"127.0.0.1:{client}\", peer = \"127.0.0.1:{peer}\", admin = \"127.0.0.1:{admin}\" }}"
+                "{{ id = {node}, client = \"127.0.0.1:{client}\", peer = \"127.0.0.1:{peer}\", \
+                 admin = \"127.0.0.1:{admin}\" }}"
             )
         };
         let members: Vec<String> = self.nodes().into_iter().map(member).collect();
         format!(
-            "[cluster]\nname = \"test\"\nmembers = [{}]\n[serials]\nkey_file = \"serial.key\"\n\
-             [gateways]\nxendit_tokens_file = \"xendit.tokens\"\n{RAFT}",
+            "[cluster]\nname = \"test\"\nmembers = [{}]\n[serials]\nkey_file = \
+             \"serial.key\"\n[gateways]\nxendit_tokens_file = \"xendit.tokens\"\n{RAFT}",
             members.join(", ")
         )
     }
@@ -290,8 +329,10 @@ impl Cluster {
     fn node_config(&self, node: u64) -> String {
         let Ports { client, peer, admin, metrics, webhook } = self.ports(node);
         format!(
-            "[node]\nid = {node}\ndata_dir = \"data-{node}\"\n[listen]\nclient = \"127.0.0.1:{client}\"\n\
-             peer = \"127.0.0.1:{peer}\"\nadmin = \"127.0.0.1:{admin}\"\nmetrics = \"127.0.0.1:{metrics}\"\nwebhook = \"127.0.0.1:{webhook}\"\n"
+            "[node]\nid = {node}\ndata_dir = \"data-{node}\"\n[listen]\nclient = \
+             \"127.0.0.1:{client}\"\npeer = \"127.0.0.1:{peer}\"\nadmin = \
+             \"127.0.0.1:{admin}\"\nmetrics = \"127.0.0.1:{metrics}\"\nwebhook = \
+             \"127.0.0.1:{webhook}\"\n"
         )
     }
 
@@ -300,7 +341,12 @@ impl Cluster {
         let log = self.folder.path().join(format!("node-{node}.log"));
         let log = fs::OpenOptions::new().create(true).append(true).open(log).unwrap();
         let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
-        command.arg("node").arg("--config").arg(self.folder.path().join("shared.toml")).arg("--config").arg(self.file(node));
+        command
+            .arg("node")
+            .arg("--config")
+            .arg(self.folder.path().join("shared.toml"))
+            .arg("--config")
+            .arg(self.file(node));
         command.args(self.settings.iter().flat_map(|setting| ["--set", setting]));
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log);
         command
@@ -330,7 +376,10 @@ impl Cluster {
     pub(crate) fn start_within(&mut self, node: u64, mut outer: Command) -> u32 {
         let plain = self.command(node);
         outer.arg(plain.get_program()).args(plain.get_args());
-        let log = fs::OpenOptions::new().create(true).append(true).open(self.folder.path().join(format!("node-{node}.log")));
+        let log = fs::OpenOptions::new()
+            .create(true)
+            .append(true)
+            .open(self.folder.path().join(format!("node-{node}.log")));
         outer.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log.unwrap());
         let child = self.processes[index(node)].insert(outer.spawn().unwrap());
         child.id()
@@ -345,7 +394,9 @@ impl Cluster {
     }
 
     pub(crate) fn until_started(&self, node: u64) {
-        until(&format!("node {node} has started"), || self.http(node, "/startupz").is_some_and(|(code, _)| code == 200));
+        until(&format!("node {node} has started"), || {
+            self.http(node, "/startupz").is_some_and(|(code, _)| code == 200)
+        });
     }
 
     /// SIGKILL; it is gone when this returns.
@@ -369,7 +420,9 @@ impl Cluster {
     }
 
     pub(crate) fn is_running(&mut self, node: u64) -> bool {
-        self.processes[index(node)].as_mut().is_some_and(|child| child.try_wait().unwrap().is_none())
+        self.processes[index(node)]
+            .as_mut()
+            .is_some_and(|child| child.try_wait().unwrap().is_none())
     }
 
     pub(crate) fn wait(&mut self, node: u64) -> ExitStatus {
@@ -405,20 +458,30 @@ impl Cluster {
 
     /// Returns a `cluster.members` setting. `peer` gives each member's `peer` and `dial` keys.
     pub(crate) fn members_setting(&self, peer: impl Fn(u64) -> String) -> String {
-        let member = |node| format!("{{ id = {node}, client = '{}', {} }}", self.client_address(node), peer(node));
-        format!("cluster.members=[{}]", self.nodes().into_iter().map(member).collect::<Vec<_>>().join(", "))
+        let member = |node| {
+            format!("{{ id = {node}, client = '{}', {} }}", self.client_address(node), peer(node))
+        };
+        format!(
+            "cluster.members=[{}]",
+            self.nodes().into_iter().map(member).collect::<Vec<_>>().join(", ")
+        )
     }
 
     fn list(&self, port: impl Fn(Ports) -> u16) -> String {
-        let all: Vec<String> = self.ports.iter().map(|ports| format!("127.0.0.1:{}", port(*ports))).collect();
+        let all: Vec<String> =
+            self.ports.iter().map(|ports| format!("127.0.0.1:{}", port(*ports))).collect();
         all.join(",")
     }
 
     /// The program, with the addresses and the credentials of this cluster.
     pub(crate) fn client(&self) -> Command {
         let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
-        command.env("STAMPEDE_SERVER", self.list(|ports| ports.client)).env("STAMPEDE_ADMIN", self.list(|ports| ports.admin));
-        command.env("STAMPEDE_CONTEXT", "none").env("STAMPEDE_TLS_DIR", self.tls_dir.clone().unwrap_or_default());
+        command
+            .env("STAMPEDE_SERVER", self.list(|ports| ports.client))
+            .env("STAMPEDE_ADMIN", self.list(|ports| ports.admin));
+        command
+            .env("STAMPEDE_CONTEXT", "none")
+            .env("STAMPEDE_TLS_DIR", self.tls_dir.clone().unwrap_or_default());
         command
     }
 
@@ -450,11 +513,16 @@ impl Cluster {
     pub(crate) fn statuses(&self) -> Vec<Value> {
         let output = self.stampede(&["status", "-o", "json"]);
         let all: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
-        all.as_array().map(|rows| rows.iter().filter(|row| !row["term"].is_null()).cloned().collect()).unwrap_or_default()
+        all.as_array()
+            .map(|rows| rows.iter().filter(|row| !row["term"].is_null()).cloned().collect())
+            .unwrap_or_default()
     }
 
     pub(crate) fn leader(&self) -> Option<u64> {
-        self.statuses().into_iter().find(|status| status["role"] == "leader").and_then(|status| status["node"].as_u64())
+        self.statuses()
+            .into_iter()
+            .find(|status| status["role"] == "leader")
+            .and_then(|status| status["node"].as_u64())
     }
 
     pub(crate) fn until_leader(&self) -> u64 {
@@ -470,7 +538,8 @@ impl Cluster {
     pub(crate) fn same_digest(&self) -> bool {
         let statuses = self.statuses();
         let held = |status: &Value| (status["applied"].clone(), status["digest"].clone());
-        statuses.len() == self.ports.len() && statuses.iter().all(|status| held(status) == held(&statuses[0]))
+        statuses.len() == self.ports.len()
+            && statuses.iter().all(|status| held(status) == held(&statuses[0]))
     }
 
     /// Returns an integer metric of the node.
@@ -490,7 +559,10 @@ impl Cluster {
         let address = format!("http://{}", self.client_address(node));
         let answer = runtime.block_on(async {
             let channel = Endpoint::from_shared(address).unwrap().connect().await.unwrap();
-            HealthClient::new(channel).check(HealthCheckRequest { service: String::new() }).await.unwrap()
+            HealthClient::new(channel)
+                .check(HealthCheckRequest { service: String::new() })
+                .await
+                .unwrap()
         });
         answer.into_inner().status() == ServingStatus::Serving
     }
@@ -499,7 +571,8 @@ impl Cluster {
     pub(crate) fn http(&self, node: u64, path: &str) -> Option<(u16, String)> {
         let mut stream = TcpStream::connect(("127.0.0.1", self.ports(node).metrics)).ok()?;
         stream.set_read_timeout(Some(WAIT_TIMEOUT)).ok()?;
-        write!(stream, "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").ok()?;
+        write!(stream, "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+            .ok()?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer).ok()?;
         let code = answer.split(' ').nth(1)?.parse().ok()?;
@@ -520,7 +593,9 @@ impl BackgroundCommand {
     }
 
     pub(crate) fn until_printed(&self, what: &str) -> String {
-        until(&format!("{what:?} is printed, after {}", self.stderr()), || self.stderr().contains(what));
+        until(&format!("{what:?} is printed, after {}", self.stderr()), || {
+            self.stderr().contains(what)
+        });
         self.stderr()
     }
 

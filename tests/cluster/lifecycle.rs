@@ -25,11 +25,17 @@ struct Sales {
 /// Places orders at one node until the test ends or the node closes its port. Any other error fails
 /// the test.
 async fn buy(address: String, sales: Arc<Sales>) -> Result<(), tonic::Status> {
-    let channel = Endpoint::from_shared(format!("http://{address}")).unwrap().connect().await.unwrap();
+    let channel =
+        Endpoint::from_shared(format!("http://{address}")).unwrap().connect().await.unwrap();
     let mut client = Client::new(channel);
     while !sales.is_over.load(Relaxed) {
         let order_id = uuid::Uuid::now_v7().to_string();
-        let request = PlaceOrderRequest { order_id, account_id: "load".into(), series_code: "CPN".into(), quantity: 1 };
+        let request = PlaceOrderRequest {
+            order_id,
+            account_id: "load".into(),
+            series_code: "CPN".into(),
+            quantity: 1,
+        };
         match client.place_order(request).await {
             Ok(_) => drop(sales.acknowledged.fetch_add(1, Relaxed)),
             // No connection: nothing was sent, and this node has gone. Its clients go elsewhere.
@@ -61,13 +67,16 @@ fn full_log_volume_does_not_affect_orders_or_shutdown() {
         without_room.args(["-c", "exec \"$0\" \"$@\" 2>/dev/full"]);
         cluster.start_within(node, without_room);
     }
-    until("an order is placed", || cluster.stampede(&["order", "place", "--series", "CPN"]).status.success());
+    until("an order is placed", || {
+        cluster.stampede(&["order", "place", "--series", "CPN"]).status.success()
+    });
     let leader = cluster.until_leader();
     cluster.send_sigterm(leader);
     assert_eq!(cluster.wait(leader).code(), Some(0));
 
     let full = std::fs::File::create("/dev/full").unwrap();
-    let refused = cluster.command(leader).args(["--set", "no.such=key"]).stderr(full).status().unwrap();
+    let refused =
+        cluster.command(leader).args(["--set", "no.such=key"]).stderr(full).status().unwrap();
     assert_eq!(refused.code(), Some(9), "the exit code reports what it cannot log");
 }
 
@@ -80,12 +89,18 @@ struct Load {
 
 impl Load {
     fn new() -> Self {
-        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+        let runtime = tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(1)
+            .enable_all()
+            .build()
+            .unwrap();
         Self { sales: Arc::default(), runtime, buyers: Vec::new() }
     }
 
     fn at(&mut self, address: &str) {
-        let buyers = std::iter::repeat_with(|| self.runtime.spawn(buy(address.to_owned(), self.sales.clone())));
+        let buyers = std::iter::repeat_with(|| {
+            self.runtime.spawn(buy(address.to_owned(), self.sales.clone()))
+        });
         self.buyers.extend(buyers.take(BUYERS_PER_NODE));
     }
 
@@ -103,7 +118,11 @@ impl Load {
         }
         until("the nodes have applied the same", || cluster.same_digest());
         let placed = cluster.metric(1, "stampede_orders{state=\"awaiting_payment\"}");
-        assert_eq!(placed, Some(self.sales.acknowledged.load(Relaxed)), "what was not acknowledged did nothing");
+        assert_eq!(
+            placed,
+            Some(self.sales.acknowledged.load(Relaxed)),
+            "what was not acknowledged did nothing"
+        );
     }
 }
 

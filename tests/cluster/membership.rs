@@ -46,7 +46,11 @@ fn node_joins_is_promoted_and_removed_under_load() {
     let token = cluster.token();
     cluster.start_joining(fourth, &token);
     cluster.until_started(fourth);
-    assert_eq!(cluster.members().last().unwrap(), &(4, "learner".to_owned()), "the log has minted its id");
+    assert_eq!(
+        cluster.members().last().unwrap(),
+        &(4, "learner".to_owned()),
+        "the log has minted its id"
+    );
     let placed = under_load(&address, || {
         cluster.until_caught_up(4);
         let planned = cluster.json(None, &["member", "promote", "4", "--dry-run"]);
@@ -61,7 +65,11 @@ fn node_joins_is_promoted_and_removed_under_load() {
         assert_eq!(cluster.json(None, &["member", "promote", "4"])["outcome"], "was done before");
     });
     until("all four hold the same", || cluster.same_digest());
-    assert_eq!(orders_at(&cluster, fourth), Some(placed), "what was acknowledged is on the new node, too");
+    assert_eq!(
+        orders_at(&cluster, fourth),
+        Some(placed),
+        "what was acknowledged is on the new node, too"
+    );
 
     // Its id is in its data directory from now on.
     cluster.kill(fourth);
@@ -72,19 +80,31 @@ fn node_joins_is_promoted_and_removed_under_load() {
         let removed = cluster.stampede(&["member", "remove", "4"]);
         let stderr = String::from_utf8_lossy(&removed.stderr);
         assert_eq!(removed.status.code(), Some(2), "nobody is there to ask: {stderr}");
-        assert!(stderr.contains("--confirm test") && stderr.contains("after:  3 voters"), "{stderr}");
+        assert!(
+            stderr.contains("--confirm test") && stderr.contains("after:  3 voters"),
+            "{stderr}"
+        );
         assert_eq!(cluster.voters(), [1, 2, 3, 4]);
         let made = cluster.json(None, &["member", "remove", "4", "--confirm", "test"]);
         assert_eq!(made["voters_after"], serde_json::json!([1, 2, 3]));
     });
     assert_eq!(cluster.wait(fourth).code(), Some(24), "{}", cluster.log(fourth));
-    until("the three hold all orders", || (1..=3).all(|node| orders_at(&cluster, node) == Some(placed + more)));
-    assert_eq!(cluster.json(None, &["member", "remove", "4", "--confirm", "test"])["outcome"], "was done before");
+    until("the three hold all orders", || {
+        (1..=3).all(|node| orders_at(&cluster, node) == Some(placed + more))
+    });
+    assert_eq!(
+        cluster.json(None, &["member", "remove", "4", "--confirm", "test"])["outcome"],
+        "was done before"
+    );
 
     // It comes back, and is told what it is.
     cluster.start(fourth);
     assert_eq!(cluster.wait(fourth).code(), Some(24), "{}", cluster.log(fourth));
-    assert!(cluster.log(fourth).contains("node 4 was removed from cluster"), "{}", cluster.log(fourth));
+    assert!(
+        cluster.log(fourth).contains("node 4 was removed from cluster"),
+        "{}",
+        cluster.log(fourth)
+    );
     assert!(cluster.log(fourth).contains("stampede member add"));
     // Nor can it come back as another by the token that it had.
     cluster.wipe_disk(fourth);
@@ -128,7 +148,10 @@ fn change_that_would_lose_quorum_is_rejected() {
     let stays = others.next().unwrap();
     cluster.kill(gone);
     let remove = ["member", "remove", &stays.to_string(), "--confirm", "test"];
-    let message = format!("removing node {stays} leaves 2 voters, quorum 2, of which 1 is reachable: refused (QUORUM_AT_RISK)");
+    let message = format!(
+        "removing node {stays} leaves 2 voters, quorum 2, of which 1 is reachable: refused \
+         (QUORUM_AT_RISK)"
+    );
     until("the leader does not hear the one that is gone", || {
         let planned = cluster.stampede(&[&remove[..], &["--dry-run"]].concat());
         String::from_utf8_lossy(&planned.stderr).contains(&message)
@@ -139,10 +162,13 @@ fn change_that_would_lose_quorum_is_rejected() {
     // The one that is gone may be removed: the others are two of two.
     let removed = cluster.json(None, &["member", "remove", &gone.to_string(), "--confirm", "test"]);
     assert_eq!(removed["quorum_after"], "2 voters, quorum 2, 2 reachable: 0 more may be lost");
-    for (args, code) in [(["member", "remove", "9", "--dry-run"], 7), (["member", "promote", "9", "--dry-run"], 7)] {
+    for (args, code) in
+        [(["member", "remove", "9", "--dry-run"], 7), (["member", "promote", "9", "--dry-run"], 7)]
+    {
         assert_eq!(cluster.stampede(&args).status.code(), Some(code), "{args:?}");
     }
-    let wrong_name = cluster.stampede(&["member", "remove", &stays.to_string(), "--confirm", "other"]);
+    let wrong_name =
+        cluster.stampede(&["member", "remove", &stays.to_string(), "--confirm", "other"]);
     assert_eq!(wrong_name.status.code(), Some(5));
     // It missed its own removal, and is told.
     cluster.start(gone);
@@ -157,7 +183,10 @@ fn interrupted_replacement_resumes_at_every_step() {
     let address = cluster.peer_address(fourth);
     let replace = ["member", "replace", "3", "--with", &address, "--confirm", "test"];
     let planned = cluster.stampede(&[&replace[..], &["--dry-run"]].concat());
-    assert!(String::from_utf8_lossy(&planned.stderr).contains("would create a token"), "{planned:?}");
+    assert!(
+        String::from_utf8_lossy(&planned.stderr).contains("would create a token"),
+        "{planned:?}"
+    );
 
     let restart_leader = |cluster: &mut Cluster| {
         let leader = cluster.until_leader();
@@ -182,12 +211,26 @@ fn interrupted_replacement_resumes_at_every_step() {
     assert_eq!(cluster.wait(fourth).code(), None, "{}", cluster.log(fourth));
     drop(begun);
     restart_leader(&mut cluster);
-    let refused = cluster.stampede(&["member", "replace", "3", "--with", "4", "--confirm", "test", "--wait", "1s"]);
+    let refused = cluster.stampede(&[
+        "member",
+        "replace",
+        "3",
+        "--with",
+        "4",
+        "--confirm",
+        "test",
+        "--wait",
+        "1s",
+    ]);
     let stderr = String::from_utf8_lossy(&refused.stderr);
-    assert!(refused.status.code() == Some(8) && stderr.contains("run the command again to resume"), "{stderr}");
+    assert!(
+        refused.status.code() == Some(8) && stderr.contains("run the command again to resume"),
+        "{stderr}"
+    );
     assert_eq!(cluster.voters(), [1, 2, 3]);
 
-    // Step 3: the node is there, under the id that it has; the leader dies with the voters half changed, and the command with it.
+    // Step 3: the node is there, under the id that it has; the leader dies with the voters half
+    // changed, and the command with it.
     if cluster.leader() == Some(old) {
         assert!(cluster.stampede(&["leader", "transfer", "--to", "1"]).status.success());
     }
@@ -206,6 +249,9 @@ fn interrupted_replacement_resumes_at_every_step() {
     assert_eq!(cluster.voters(), [1, 2, 4]);
     assert_eq!(cluster.wait(old).code(), Some(24), "{}", cluster.log(old));
     let again = cluster.json(None, &replace);
-    assert_eq!((&again["outcome"], &again["voters_after"]), (&"was done before".into(), &serde_json::json!([1, 2, 4])));
+    assert_eq!(
+        (&again["outcome"], &again["voters_after"]),
+        (&"was done before".into(), &serde_json::json!([1, 2, 4]))
+    );
     assert!(cluster.stampede(&["order", "place", "--series", "CPN"]).status.success());
 }

@@ -11,7 +11,8 @@ use crate::harness::{Cluster, WAIT_TIMEOUT, until};
 
 /// The smallest value that the configuration allows.
 const SNAPSHOT_AFTER: u64 = 100;
-/// Enough for a snapshot and a purge behind it, and for entries after them: one call at a time is one entry a call.
+/// Enough for a snapshot and a purge behind it, and for entries after them: one call at a time is
+/// one entry a call.
 const ORDERS: u64 = 3 * SNAPSHOT_AFTER;
 
 const TOLERANCE: &str = "stampede_raft_failure_tolerance";
@@ -32,7 +33,12 @@ pub(crate) fn place_orders(address: String, orders: u64) {
 /// Retries an order under the same id until it is acknowledged, because the leader may change.
 pub(crate) async fn place_order(client: &mut Client<Channel>) {
     let order_id = uuid::Uuid::now_v7().to_string();
-    let order = PlaceOrderRequest { order_id, account_id: "load".into(), series_code: "CPN".into(), quantity: 1 };
+    let order = PlaceOrderRequest {
+        order_id,
+        account_id: "load".into(),
+        series_code: "CPN".into(),
+        quantity: 1,
+    };
     let begun = Instant::now();
     while let Err(status) = client.place_order(order.clone()).await {
         assert!(begun.elapsed() < WAIT_TIMEOUT, "no order is taken any more: {status}");
@@ -45,7 +51,10 @@ fn logs(cluster: &Cluster) -> Vec<String> {
 
 #[test]
 fn follower_behind_purged_log_rejoins_by_snapshot() {
-    let mut cluster = Cluster::running_with(&["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"]);
+    let mut cluster = Cluster::running_with(&[
+        "raft.snapshot_after_entries=100",
+        "raft.entries_kept_after_snapshot=0",
+    ]);
     let leader = cluster.until_leader();
     let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
     until("one may fail", || cluster.metric(leader, TOLERANCE) == Some(1));
@@ -75,8 +84,9 @@ fn leader_behind_a_snapshot(cluster: &Cluster) -> u64 {
     let mut found = None;
     until("the leader has purged its log behind its last snapshot", || {
         found = cluster.leader().filter(|leader| {
-            let [applied, snapshot, purged] = ["stampede_raft_applied_index", "stampede_raft_snapshot_index", PURGED]
-                .map(|name| cluster.metric(*leader, name).unwrap_or(0));
+            let [applied, snapshot, purged] =
+                ["stampede_raft_applied_index", "stampede_raft_snapshot_index", PURGED]
+                    .map(|name| cluster.metric(*leader, name).unwrap_or(0));
             // A node may take its next snapshot early, but not before half of the limit.
             let is_next_far = applied < snapshot + SNAPSHOT_AFTER / 2;
             if !is_next_far {
@@ -91,7 +101,11 @@ fn leader_behind_a_snapshot(cluster: &Cluster) -> u64 {
 
 #[test]
 fn leader_with_unreadable_snapshot_exits_and_cluster_continues() {
-    let settings = ["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0", "repair.automatic=false"];
+    let settings = [
+        "raft.snapshot_after_entries=100",
+        "raft.entries_kept_after_snapshot=0",
+        "repair.automatic=false",
+    ];
     let mut cluster = Cluster::running_with(&settings);
     let ended = loop {
         let leader = cluster.leader();
@@ -111,7 +125,9 @@ fn leader_with_unreadable_snapshot_exits_and_cluster_continues() {
             }
         }
         cluster.start(follower);
-        until("the leader ends, or the follower has all", || !cluster.is_running(leader) || cluster.same_digest());
+        until("the leader ends, or the follower has all", || {
+            !cluster.is_running(leader) || cluster.same_digest()
+        });
         if !cluster.is_running(leader) {
             break leader;
         }
@@ -119,7 +135,9 @@ fn leader_with_unreadable_snapshot_exits_and_cluster_continues() {
         assert_ne!(cluster.metric(leader, TERM), term, "it sent what it cannot read");
     };
     assert_eq!(cluster.wait(ended).code(), Some(21), "{}", cluster.log(ended));
-    let placed = || cluster.stampede(&["order", "place", "--series", "CPN", "--timeout", "1s"]).status.success();
+    let placed = || {
+        cluster.stampede(&["order", "place", "--series", "CPN", "--timeout", "1s"]).status.success()
+    };
     until("two of three are a majority", placed);
 }
 
@@ -148,7 +166,9 @@ fn wiped_member_is_refused_and_cluster_continues() {
     let alone = cluster.stampede(&["order", "place", "--series", "CPN", "--timeout", "1s"]);
     assert!(!alone.status.success(), "one of three acknowledged: {alone:?}");
     cluster.start(other);
-    let placed = || cluster.stampede(&["order", "place", "--series", "CPN", "--timeout", "1s"]).status.success();
+    let placed = || {
+        cluster.stampede(&["order", "place", "--series", "CPN", "--timeout", "1s"]).status.success()
+    };
     until("two of three are a majority", placed);
 }
 
@@ -161,7 +181,12 @@ fn init_requires_every_member_and_works_at_any() {
     }
     let made = cluster.stampede(&["init", "--name", "test"]);
     let stderr = String::from_utf8_lossy(&made.stderr);
-    assert!(!made.status.success() && stderr.contains("member 3 at") && stderr.contains("connection refused"), "{stderr}");
+    assert!(
+        !made.status.success()
+            && stderr.contains("member 3 at")
+            && stderr.contains("connection refused"),
+        "{stderr}"
+    );
     assert!(stderr.contains("nothing was changed"), "{stderr}");
     cluster.start(3);
     cluster.until_started(3);
@@ -181,10 +206,15 @@ fn racing_inits_create_one_cluster() {
     }
     let answers: Vec<_> = std::thread::scope(|scope| {
         let init = |node| cluster.stampede_at(node, &["init", "--name", "test", "-o", "json"]);
-        let racing: Vec<_> = cluster.nodes().into_iter().map(|node| scope.spawn(move || init(node))).collect();
+        let racing: Vec<_> =
+            cluster.nodes().into_iter().map(|node| scope.spawn(move || init(node))).collect();
         racing.into_iter().map(|racer| racer.join().unwrap()).collect()
     });
-    let mut made: Vec<_> = answers.iter().filter(|answer| answer.status.success()).map(|answer| &answer.stdout).collect();
+    let mut made: Vec<_> = answers
+        .iter()
+        .filter(|answer| answer.status.success())
+        .map(|answer| &answer.stdout)
+        .collect();
     made.dedup();
     assert_eq!(made.len(), 1, "{answers:?}");
     until("all are in it", || cluster.stampede(&["status"]).status.success());

@@ -17,7 +17,11 @@ fn pay(cluster: &Cluster, order: &str, payment: &str) -> Value {
 fn refunds_due(cluster: &Cluster) -> Vec<(String, String)> {
     let text = |value: &Value| value.as_str().unwrap().to_owned();
     let due = cluster.json(None, &["refund", "list"]);
-    due.as_array().unwrap().iter().map(|refund| (text(&refund["payment"]), text(&refund["reason"]))).collect()
+    due.as_array()
+        .unwrap()
+        .iter()
+        .map(|refund| (text(&refund["payment"]), text(&refund["reason"])))
+        .collect()
 }
 
 #[test]
@@ -35,7 +39,10 @@ fn paid_but_no_quota_payment_and_serials_are_atomic() {
     let cancelled = place(&cluster, "1");
     cluster.json(None, &["order", "cancel", &cancelled]);
     assert_eq!(
-        cluster.json(None, &["order", "pay", &cancelled, "--gateway", "manual", "--payment-id", "p-2"])["outcome"],
+        cluster.json(
+            None,
+            &["order", "pay", &cancelled, "--gateway", "manual", "--payment-id", "p-2"]
+        )["outcome"],
         "refund_due_order_cancelled"
     );
     assert_eq!(refunds_due(&cluster), [("manual/p-2".to_owned(), "order_cancelled".to_owned())]);
@@ -52,7 +59,10 @@ fn paid_twice_second_payment_is_a_full_refund_due() {
     assert_eq!(pay(&cluster, &order, "p-1")["replayed"], true);
     assert_eq!(pay(&cluster, &order, "p-2")["outcome"], "refund_due_already_paid");
     let due = cluster.json(None, &["refund", "list"]);
-    assert_eq!((&due[0]["payment"], &due[0]["amount_idr"]), (&"midtrans/p-2".into(), &10_000.into()));
+    assert_eq!(
+        (&due[0]["payment"], &due[0]["amount_idr"]),
+        (&"midtrans/p-2".into(), &10_000.into())
+    );
     assert_eq!(due.as_array().unwrap().len(), 1);
     assert_eq!(cluster.json(None, &["order", "get", &order])["codes"], first["codes"]);
 }
@@ -70,9 +80,17 @@ fn burned_stamp_retried_document_keeps_its_stamp() {
     until("another leads", || cluster.leader().is_some());
     let again = cluster.json(None, &["stamp", "apply", &order, "--sha256", &document]);
     assert_eq!((&again["code"], &again["replayed"]), (&stamped["code"], &true.into()));
-    assert_eq!(cluster.json(None, &["order", "get", &order])["stamped"], 1, "the second stamp is still there");
-    let verified = cluster.json(None, &["stamp", "verify", stamped["code"].as_str().unwrap(), "--sha256", &document]);
-    assert_eq!((&verified["status"], &verified["document_matches"]), (&"stamped".into(), &true.into()));
+    assert_eq!(
+        cluster.json(None, &["order", "get", &order])["stamped"],
+        1,
+        "the second stamp is still there"
+    );
+    let verified = cluster
+        .json(None, &["stamp", "verify", stamped["code"].as_str().unwrap(), "--sha256", &document]);
+    assert_eq!(
+        (&verified["status"], &verified["document_matches"]),
+        (&"stamped".into(), &true.into())
+    );
 }
 
 #[test]
@@ -101,7 +119,20 @@ fn unknown_one_query_lists_payments_without_stamps() {
     pay(&cluster, &voided, "voided");
     cluster.json(None, &["order", "void", &voided, "--yes"]);
     let nobody = "0192f0c1-2345-7abc-8def-0123456789ab";
-    cluster.json(None, &["order", "pay", nobody, "--gateway", "midtrans", "--payment-id", "stray", "--amount-idr", "10000"]);
+    cluster.json(
+        None,
+        &[
+            "order",
+            "pay",
+            nobody,
+            "--gateway",
+            "midtrans",
+            "--payment-id",
+            "stray",
+            "--amount-idr",
+            "10000",
+        ],
+    );
     let due = |payment: &str, reason: &str| (format!("midtrans/{payment}"), reason.to_owned());
     let expected = [
         due("twice", "already_paid"),
@@ -123,8 +154,14 @@ fn unknown_one_query_lists_payments_without_stamps() {
     ];
     for node in cluster.nodes() {
         for (reason, orders, idr) in reasons {
-            let gauge = |unit| cluster.metric(node, &format!("stampede_refunds_due_{unit}{{reason=\"{reason}\"}}"));
-            assert_eq!((gauge("orders"), gauge("amount_idr")), (Some(orders), Some(idr)), "{reason} at node {node}");
+            let gauge = |unit| {
+                cluster.metric(node, &format!("stampede_refunds_due_{unit}{{reason=\"{reason}\"}}"))
+            };
+            assert_eq!(
+                (gauge("orders"), gauge("amount_idr")),
+                (Some(orders), Some(idr)),
+                "{reason} at node {node}"
+            );
         }
     }
 }

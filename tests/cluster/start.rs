@@ -26,18 +26,30 @@ fn fresh_node_waits_for_init_and_exports_all_documented_metrics() {
 
     let (code, page) = cluster.http(1, "/metrics").unwrap();
     assert_eq!(code, 200);
-    let documented =
-        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config/monitoring/metrics.md")).unwrap();
+    let documented = std::fs::read_to_string(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/cluster-config/monitoring/metrics.md"
+    ))
+    .unwrap();
     // These appear only once a series, an expiring key, a quota or an endpoint exists.
-    let conditional = ["| `series`", "| `key_id`", "`stampede_portal_unpaid_stamps_limit`", "`stampede_portal_webhook_"];
-    let rows = documented.lines().filter(|line| line.starts_with("| `") && !conditional.iter().any(|it| line.contains(it)));
+    let conditional = [
+        "| `series`",
+        "| `key_id`",
+        "`stampede_portal_unpaid_stamps_limit`",
+        "`stampede_portal_webhook_",
+    ];
+    let rows = documented
+        .lines()
+        .filter(|line| line.starts_with("| `") && !conditional.iter().any(|it| line.contains(it)));
     let names: Vec<&str> = rows.filter_map(|row| row.split('`').nth(1)).collect();
     assert!(names.len() > 50, "{names:?}");
     for name in names {
         let is_there = page.lines().any(|line| line.starts_with(name));
         assert!(is_there, "{name} is documented and not on the page of a fresh node:\n{page}");
     }
-    for line in page.lines().filter(|line| line.starts_with("grpc_server_handled_total{") && line.contains("IssuanceService")) {
+    for line in page.lines().filter(|line| {
+        line.starts_with("grpc_server_handled_total{") && line.contains("IssuanceService")
+    }) {
         assert!(line.ends_with(" 0"), "{line}");
     }
 }
@@ -79,7 +91,12 @@ fn foreign_or_locked_data_directory_is_refused() {
 #[test]
 fn node_exits_when_stdin_closes() {
     let cluster = Cluster::new(1);
-    let node = cluster.command(1).arg("--exit-with-stdin").stdin(std::process::Stdio::piped()).spawn().unwrap();
+    let node = cluster
+        .command(1)
+        .arg("--exit-with-stdin")
+        .stdin(std::process::Stdio::piped())
+        .spawn()
+        .unwrap();
     cluster.until_started(1);
     assert_eq!(ended_after_stdin_closed(node).code(), Some(0));
 }
@@ -87,9 +104,20 @@ fn node_exits_when_stdin_closes() {
 #[test]
 fn closing_stdin_after_signal_keeps_shutdown_graceful() {
     let cluster = Cluster::new(1);
-    let node = cluster.command(1).arg("--exit-with-stdin").stdin(std::process::Stdio::piped()).spawn().unwrap();
+    let node = cluster
+        .command(1)
+        .arg("--exit-with-stdin")
+        .stdin(std::process::Stdio::piped())
+        .spawn()
+        .unwrap();
     cluster.until_started(1);
-    assert!(std::process::Command::new("kill").args(["-TERM", &node.id().to_string()]).status().unwrap().success());
+    assert!(
+        std::process::Command::new("kill")
+            .args(["-TERM", &node.id().to_string()])
+            .status()
+            .unwrap()
+            .success()
+    );
     assert_eq!(ended_after_stdin_closed(node).code(), Some(0), "{}", cluster.log(1));
 }
 
@@ -113,7 +141,8 @@ fn wrong_serial_key_fails_readiness_and_blocks_new_series() {
     assert!(cluster.stampede(&["series", "open", "CPN", "--capacity", "10"]).status.success());
     until("it is ready", || cluster.http(1, "/readyz").is_some_and(|(code, _)| code == 200));
     let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
-    let paid = cluster.json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
+    let paid = cluster
+        .json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
     cluster.kill(1);
 
     cluster.write_key("08");
@@ -121,18 +150,29 @@ fn wrong_serial_key_fails_readiness_and_blocks_new_series() {
     until("it says so", || {
         let response = cluster.http(1, "/readyz");
         response.is_some_and(|(code, body)| {
-            code == 503 && body.contains("[-]serial_key failed: series CPN was opened with a different key")
+            code == 503
+                && body.contains("[-]serial_key failed: series CPN was opened with a different key")
         })
     });
     until("its log says so", || cluster.log(1).contains("\"event\":\"serial_key_mismatch\""));
-    until("`health` says so", || String::from_utf8_lossy(&cluster.stampede(&["health"]).stderr).contains("serials.key_file"));
+    until("`health` says so", || {
+        String::from_utf8_lossy(&cluster.stampede(&["health"]).stderr).contains("serials.key_file")
+    });
     // The command's last attempt may fail with a timeout instead.
     until("a genuine code is told to be of another key", || {
-        let verified = cluster.stampede(&["stamp", "verify", paid["codes"][0].as_str().unwrap(), "--timeout", "1s"]);
+        let verified = cluster.stampede(&[
+            "stamp",
+            "verify",
+            paid["codes"][0].as_str().unwrap(),
+            "--timeout",
+            "1s",
+        ]);
         assert_ne!(verified.status.code(), Some(12), "it is not forged");
         String::from_utf8_lossy(&verified.stderr).contains("opened with another key")
     });
-    let stderr = String::from_utf8(cluster.stampede(&["series", "open", "CPQ", "--capacity", "10"]).stderr).unwrap();
+    let stderr =
+        String::from_utf8(cluster.stampede(&["series", "open", "CPQ", "--capacity", "10"]).stderr)
+            .unwrap();
     assert!(stderr.contains("OTHER_SERIAL_KEY") && stderr.contains("serials.key_file"), "{stderr}");
 }
 
@@ -163,8 +203,13 @@ async fn sell_until_it_fails(address: String) -> String {
             series_code: "CPN".into(),
             quantity: 1,
         };
-        let commands = (0..100).map(|_| Command { command: Some(Kind::PlaceOrder(order())) }).collect();
-        match client.submit_batch(SubmitBatchRequest { batch_id: 1, commands }).await.map(tonic::Response::into_inner) {
+        let commands =
+            (0..100).map(|_| Command { command: Some(Kind::PlaceOrder(order())) }).collect();
+        match client
+            .submit_batch(SubmitBatchRequest { batch_id: 1, commands })
+            .await
+            .map(tonic::Response::into_inner)
+        {
             Err(status) => return format!("{status:?}"),
             Ok(answer) => {
                 if let Some(Answer::Error(error)) = &answer.results[0].result {
@@ -179,8 +224,14 @@ async fn sell_until_it_fails(address: String) -> String {
 #[test]
 fn init_waits_for_members_to_start() {
     let mut cluster = Cluster::new(3);
-    let waiting =
-        cluster.spawn_command(&["init", "--wait", "--name", "test", "--timeout", &format!("{}s", WAIT_TIMEOUT.as_secs())]);
+    let waiting = cluster.spawn_command(&[
+        "init",
+        "--wait",
+        "--name",
+        "test",
+        "--timeout",
+        &format!("{}s", WAIT_TIMEOUT.as_secs()),
+    ]);
     for node in cluster.nodes() {
         cluster.start(node);
         cluster.until_started(node);

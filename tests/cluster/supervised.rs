@@ -58,12 +58,19 @@ impl Drop for Service {
 /// Returns the unit's command with the sample's variables, and `folder` for its configuration.
 fn sealer_command(folder: &Path) -> Command {
     let unit = include_str!("../../cluster-config/systemd/stampede-sealer.service");
-    let args = unit.lines().find_map(|line| line.strip_prefix("ExecStart=/usr/bin/stampede ")).unwrap();
-    let variables = include_str!("../../cluster-config/systemd/sealer.env").replace("\n#STAMPEDE", "\nSTAMPEDE");
+    let args =
+        unit.lines().find_map(|line| line.strip_prefix("ExecStart=/usr/bin/stampede ")).unwrap();
+    let variables = include_str!("../../cluster-config/systemd/sealer.env")
+        .replace("\n#STAMPEDE", "\nSTAMPEDE");
     let variables = variables.replace("/etc/stampede-sealer", folder.to_str().unwrap());
     let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
     command.args(args.split(' ')).env_clear().current_dir("/");
-    command.envs(variables.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once('=')));
+    command.envs(
+        variables
+            .lines()
+            .filter(|line| !line.starts_with('#'))
+            .filter_map(|line| line.split_once('=')),
+    );
     command
 }
 
@@ -79,28 +86,47 @@ fn sealer_of_the_systemd_sample_notifies_reloads_and_stamps() {
     run("cert signing --name Example --out etc --root-dir root");
     fs::rename(folder.join("certs/sealer-documents"), folder.join("etc/tls")).unwrap();
     run("key create portal shop --file shop.key");
-    let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--account", "shop.buyer"]);
+    let placed =
+        cluster.json(None, &["order", "place", "--series", "CPN", "--account", "shop.buyer"]);
     run(&format!("order pay {} --gateway manual", placed["order_id"].as_str().unwrap()));
 
     let systemd = Systemd::listen();
     let [listen, metrics] = [free_port(), free_port()].map(|port| format!("127.0.0.1:{port}"));
     let mut command = sealer_command(&folder.join("etc"));
-    command.env("STAMPEDE_SERVER", cluster.client_address(1)).env("NOTIFY_SOCKET", systemd.socket());
+    command
+        .env("STAMPEDE_SERVER", cluster.client_address(1))
+        .env("NOTIFY_SOCKET", systemd.socket());
     command.env("STAMPEDE_SEALER_LISTEN", &listen).env("STAMPEDE_SEALER_METRICS_LISTEN", metrics);
-    let mut sealer = Service(command.stderr(fs::File::create(folder.join("sealer.log")).unwrap()).spawn().unwrap());
-    let signal =
-        |name: &str| assert!(Command::new("kill").args([name, &sealer.0.id().to_string()]).status().unwrap().success());
+    let mut sealer = Service(
+        command.stderr(fs::File::create(folder.join("sealer.log")).unwrap()).spawn().unwrap(),
+    );
+    let signal = |name: &str| {
+        assert!(
+            Command::new("kill")
+                .args([name, &sealer.0.id().to_string()])
+                .status()
+                .unwrap()
+                .success()
+        )
+    };
     assert_eq!(systemd.next_notification(), "READY=1\n");
 
     let renewal = "cert signing --name Example --out etc --overwrite";
-    let without_root = cluster.client().args(renewal.split(' ')).current_dir(&folder).output().unwrap();
-    assert!(String::from_utf8_lossy(&without_root.stderr).contains("etc has no root.crt"), "{without_root:?}");
+    let without_root =
+        cluster.client().args(renewal.split(' ')).current_dir(&folder).output().unwrap();
+    assert!(
+        String::from_utf8_lossy(&without_root.stderr).contains("etc has no root.crt"),
+        "{without_root:?}"
+    );
     run(&format!("{renewal} --root-dir root"));
     signal("-HUP");
-    until("it reloads", || fs::read_to_string(folder.join("sealer.log")).unwrap().contains("\"reloaded\""));
+    until("it reloads", || {
+        fs::read_to_string(folder.join("sealer.log")).unwrap().contains("\"reloaded\"")
+    });
     fs::write(folder.join("in.pdf"), include_bytes!("../../examples/letter.pdf")).unwrap();
     run(&format!(
-        "stamp apply --account shop.buyer --file in.pdf --out out.pdf --sealer {listen} --api-key-file shop.key --timeout 60s"
+        "stamp apply --account shop.buyer --file in.pdf --out out.pdf --sealer {listen} \
+         --api-key-file shop.key --timeout 60s"
     ));
     run("stamp verify out.pdf");
 

@@ -34,8 +34,20 @@ fn restart(cluster: &mut Cluster, node: u64, start: fn(&mut Cluster, u64)) {
 }
 
 fn sell(cluster: &Cluster) {
-    let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2", "--timeout", "60s"]);
-    cluster.json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual", "--timeout", "60s"]);
+    let placed = cluster
+        .json(None, &["order", "place", "--series", "CPN", "--quantity", "2", "--timeout", "60s"]);
+    cluster.json(
+        None,
+        &[
+            "order",
+            "pay",
+            placed["order_id"].as_str().unwrap(),
+            "--gateway",
+            "manual",
+            "--timeout",
+            "60s",
+        ],
+    );
 }
 
 fn status(cluster: &Cluster) -> Value {
@@ -43,7 +55,12 @@ fn status(cluster: &Cluster) -> Value {
 }
 
 fn column(cluster: &Cluster, name: &str) -> Vec<Value> {
-    status(cluster)["members"].as_array().unwrap().iter().map(|member| member[name].clone()).collect()
+    status(cluster)["members"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|member| member[name].clone())
+        .collect()
 }
 
 fn finalize(cluster: &Cluster) -> Value {
@@ -55,9 +72,13 @@ fn format_of(cluster: &Cluster, node: u64) -> u32 {
 }
 
 fn assert_finalize_refused(cluster: &Cluster, cause: &str) {
-    let Output { status, stderr, .. } = cluster.stampede(&["upgrade", "finalize", "--timeout", "60s"]);
+    let Output { status, stderr, .. } =
+        cluster.stampede(&["upgrade", "finalize", "--timeout", "60s"]);
     let stderr = String::from_utf8_lossy(&stderr);
-    assert!(status.code() == Some(5) && stderr.contains(cause) && stderr.contains("LEVEL_UNSUPPORTED"), "{status}: {stderr}");
+    assert!(
+        status.code() == Some(5) && stderr.contains(cause) && stderr.contains("LEVEL_UNSUPPORTED"),
+        "{status}: {stderr}"
+    );
     for node in 1..=3 {
         assert_eq!(format_of(cluster, node), 5, "a refusal changes nothing on node {node}");
     }
@@ -66,7 +87,9 @@ fn assert_finalize_refused(cluster: &Cluster, cause: &str) {
 fn assert_old_program_refuses(cluster: &mut Cluster, node: u64) {
     start_old(cluster, node);
     assert_eq!(cluster.wait(node).code(), Some(22));
-    assert!(cluster.log(node).contains("has format 6, but this program supports only formats 3 to 5"));
+    assert!(
+        cluster.log(node).contains("has format 6, but this program supports only formats 3 to 5")
+    );
 }
 
 #[test]
@@ -86,20 +109,29 @@ fn nodes_are_upgraded_and_rolled_back_one_by_one_until_finalize() {
     assert_finalize_refused(&cluster, "no response from node 2");
     cluster.start(2);
     until("it can be finalized", || status(&cluster)["can_finalize"] == true);
-    let gauges = |node| ["stampede_feature_level", "stampede_feature_level_supported"].map(|name| cluster.metric(node, name));
+    let gauges = |node| {
+        ["stampede_feature_level", "stampede_feature_level_supported"]
+            .map(|name| cluster.metric(node, name))
+    };
     assert_eq!(gauges(1), [Some(1), Some(2)]);
 
     assert_eq!(finalize(&cluster), json!({"previous_level": 1, "level": 2}));
     assert_eq!(finalize(&cluster), json!({"previous_level": 2, "level": 2}));
     assert_eq!(column(&cluster, "data_level"), [2, 2, 2]);
     sell(&cluster);
-    until("all are at level 2", || cluster.nodes().into_iter().all(|node| gauges(node) == [Some(2); 2]));
+    until("all are at level 2", || {
+        cluster.nodes().into_iter().all(|node| gauges(node) == [Some(2); 2])
+    });
     cluster.json(None, &["check", "hash"]);
     let export = cluster.data_dir(1).with_file_name("audit.jsonl");
     let export = export.to_str().unwrap();
     cluster.json(None, &["audit", "export", export]);
     cluster.json(None, &["audit", "verify", export]);
-    assert_eq!(std::fs::read_to_string(export).unwrap().matches("RAISE_LEVEL").count(), 2, "by `init` and by `finalize`");
+    assert_eq!(
+        std::fs::read_to_string(export).unwrap().matches("RAISE_LEVEL").count(),
+        2,
+        "by `init` and by `finalize`"
+    );
     cluster.kill(2);
     assert_old_program_refuses(&mut cluster, 2);
 }
@@ -107,7 +139,11 @@ fn nodes_are_upgraded_and_rolled_back_one_by_one_until_finalize() {
 #[test]
 fn old_learner_prevents_finalize_and_a_crash_before_the_entry_allows_no_rollback() {
     let mut cluster = cluster_with_old(&[3], &[]);
-    assert_eq!(status(&cluster)["level"], 1, "a new cluster starts at the level of its oldest member");
+    assert_eq!(
+        status(&cluster)["level"],
+        1,
+        "a new cluster starts at the level of its oldest member"
+    );
     restart(&mut cluster, 3, Cluster::start);
     let token = cluster.token();
     let learner = cluster.add();
@@ -122,20 +158,31 @@ fn old_learner_prevents_finalize_and_a_crash_before_the_entry_allows_no_rollback
     assert!(!cluster.wait(learner).success());
     assert_old_program_refuses(&mut cluster, learner);
     cluster.start(learner);
-    until("it has caught up", || cluster.metric(learner, "stampede_feature_level") == Some(2) && cluster.same_digest());
+    until("it has caught up", || {
+        cluster.metric(learner, "stampede_feature_level") == Some(2) && cluster.same_digest()
+    });
 }
 
 #[test]
 fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
-    let mut cluster = cluster_with_old(&[], &["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"]);
+    let mut cluster = cluster_with_old(
+        &[],
+        &["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"],
+    );
     assert_eq!(status(&cluster)["level"], 2);
     let token = cluster.token();
     let by_log = cluster.add();
     for level in ["0", "1"] {
-        cluster.start_in(by_log, &[(CAP, OsStr::new(level)), ("STAMPEDE_JOIN", OsStr::new(&token))]);
+        cluster
+            .start_in(by_log, &[(CAP, OsStr::new(level)), ("STAMPEDE_JOIN", OsStr::new(&token))]);
         assert_eq!(cluster.wait(by_log).code(), Some(5));
         let log = cluster.log(by_log);
-        assert!(log.contains(&format!("supports only feature level {level}, but the cluster is at level 2")), "{log}");
+        assert!(
+            log.contains(&format!(
+                "supports only feature level {level}, but the cluster is at level 2"
+            )),
+            "{log}"
+        );
     }
     // A program of level 0 does not know this reason, so it gets the name in the message.
     assert!(cluster.log(by_log).contains("LEVEL_UNSUPPORTED"), "{}", cluster.log(by_log));
@@ -153,6 +200,8 @@ fn new_cluster_starts_at_the_newest_level_and_refuses_an_old_node() {
     let token = cluster.token();
     let by_snapshot = cluster.add();
     cluster.start_joining(by_snapshot, &token);
-    until("it has the snapshot", || cluster.metric(by_snapshot, "stampede_feature_level") == Some(2));
+    until("it has the snapshot", || {
+        cluster.metric(by_snapshot, "stampede_feature_level") == Some(2)
+    });
     assert_eq!(format_of(&cluster, by_snapshot), 6);
 }

@@ -11,7 +11,8 @@ use crate::support::contract::{self, ADVICE, Facts};
 
 const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config/helm/stampede");
 /// Values that turn on every part of the chart.
-const EVERYTHING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/kubernetes/everything.yml");
+const EVERYTHING: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/kubernetes/everything.yml");
 /// Some values matter only with one of these.
 const MODES: [&str; 6] = [
     "init=false",
@@ -21,7 +22,8 @@ const MODES: [&str; 6] = [
     r#"restore.target="s3://backups/old",restore.args=["--from=/claims/other"]"#,
     concat!(
         r#"service.type="LoadBalancer",gateways.service.type="LoadBalancer",sealer.service.type="LoadBalancer","#,
-        "nodes.serviceAccount.create=true,sealer.serviceAccount.create=true,jobs.serviceAccount.create=true,",
+        "nodes.serviceAccount.create=true,sealer.serviceAccount.create=true,jobs.serviceAccount.\
+         create=true,",
         r#"networkPolicy={"enabled":true,"from":{"webhook":[{"podSelector":{}}],"metrics":[{"podSelector":{}}]}},"#,
         r#"drill.scenario="other",backup.work.volume=true,maintenance.args=["version"]"#,
     ),
@@ -31,7 +33,9 @@ const MODES: [&str; 6] = [
 fn values() -> Vec<(String, Value)> {
     fn add(path: &str, value: &Value, leaves: &mut Vec<(String, Value)>) {
         match value.as_object().filter(|members| !members.is_empty()) {
-            Some(members) => members.iter().for_each(|(key, member)| add(&format!("{path}.{key}"), member, leaves)),
+            Some(members) => members
+                .iter()
+                .for_each(|(key, member)| add(&format!("{path}.{key}"), member, leaves)),
             None => leaves.push((path[1..].to_owned(), value.clone())),
         }
     }
@@ -49,7 +53,11 @@ fn render(files: &[&Path], settings: &str) -> Result<Vec<u8>, String> {
         helm.arg("--values").arg(file);
     }
     let output = helm.output().unwrap();
-    if output.status.success() { Ok(output.stdout) } else { Err(String::from_utf8_lossy(&output.stderr).into_owned()) }
+    if output.status.success() {
+        Ok(output.stdout)
+    } else {
+        Err(String::from_utf8_lossy(&output.stderr).into_owned())
+    }
 }
 
 /// Returns values to try in place of `default`. The schema accepts at least one of them.
@@ -96,18 +104,26 @@ fn released_values_are_accepted_and_change_the_objects() {
         return;
     }
     let everything = [Path::new(EVERYTHING)];
-    let unchanged = MODES.map(|mode| (mode, render(&everything, mode).unwrap_or_else(|error| panic!("{error}\n{ADVICE}"))));
+    let unchanged = MODES.map(|mode| {
+        (mode, render(&everything, mode).unwrap_or_else(|error| panic!("{error}\n{ADVICE}")))
+    });
     let has_effect = |setting: &str| {
-        let differs = |mode, before| render(&everything, &format!("{mode},{setting}")).is_ok_and(|after| after != before);
+        let differs = |mode, before| {
+            render(&everything, &format!("{mode},{setting}")).is_ok_and(|after| after != before)
+        };
         unchanged.iter().any(|(mode, before)| differs(mode, &before[..]))
     };
     let mut today = Facts::new();
     if contract::is_recording() {
         for (path, default) in values() {
             let alternatives = alternatives(&default);
-            let mut settings = alternatives.as_array().unwrap().iter().map(|value| format!("{path}={value}"));
-            today
-                .insert(settings.find(|it| has_effect(it)).unwrap_or_else(|| panic!("no alternative of {path} has an effect")));
+            let mut settings =
+                alternatives.as_array().unwrap().iter().map(|value| format!("{path}={value}"));
+            today.insert(
+                settings
+                    .find(|it| has_effect(it))
+                    .unwrap_or_else(|| panic!("no alternative of {path} has an effect")),
+            );
         }
     }
     contract::check_with("chart-settings.txt", &today, has_effect);
@@ -123,9 +139,11 @@ fn released_values_files_still_render() {
         fs::copy(EVERYTHING, folder.join("everything.yml")).unwrap();
     };
     for folder in archive::unpack_all("chart", write) {
-        let [defaults, everything] = ["values.yaml", "everything.yml"].map(|name| folder.path().join(name));
+        let [defaults, everything] =
+            ["values.yaml", "everything.yml"].map(|name| folder.path().join(name));
         for mode in MODES {
-            render(&[&defaults, &everything], mode).unwrap_or_else(|error| panic!("{error}\n{ADVICE}"));
+            render(&[&defaults, &everything], mode)
+                .unwrap_or_else(|error| panic!("{error}\n{ADVICE}"));
         }
     }
 }

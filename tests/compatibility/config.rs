@@ -1,4 +1,5 @@
-//! Configuration keys. Each released setting must be accepted in a file, in `--set` and in the environment.
+//! Configuration keys. Each released setting must be accepted in a file, in `--set` and in the
+//! environment.
 
 use std::fs;
 use std::path::Path;
@@ -30,18 +31,30 @@ const OTHER_SETTINGS: [&str; 10] = [
 
 fn config(folder: &Path, arguments: &[&str], variable: Option<(&str, &str)>) -> Output {
     let mut command = Command::new(PROGRAM);
-    command.current_dir(folder).args(["config", arguments[0], "--config", "minimal.toml"]).args(&arguments[1..]);
+    command
+        .current_dir(folder)
+        .args(["config", arguments[0], "--config", "minimal.toml"])
+        .args(&arguments[1..]);
     command.envs(variable).output().unwrap()
 }
 
 fn effective_settings(folder: &Path) -> Facts {
     let output = config(folder, &["print", "--effective"], None);
     let error = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success(), "the minimal configuration is refused: {error}\n{}", contract::ADVICE);
+    assert!(
+        output.status.success(),
+        "the minimal configuration is refused: {error}\n{}",
+        contract::ADVICE
+    );
     let sections: toml::Table = toml::from_slice(&output.stdout).unwrap();
     let mut settings = Facts::new();
     for (section, keys) in &sections {
-        settings.extend(keys.as_table().unwrap().iter().map(|(key, value)| format!("{section}.{key} = {value}")));
+        settings.extend(
+            keys.as_table()
+                .unwrap()
+                .iter()
+                .map(|(key, value)| format!("{section}.{key} = {value}")),
+        );
     }
     settings
 }

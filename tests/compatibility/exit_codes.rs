@@ -1,4 +1,5 @@
-//! Exit codes. The commands of `workload` and `json_output` also check the codes that need a cluster.
+//! Exit codes. The commands of `workload` and `json_output` also check the codes that need a
+//! cluster.
 
 use std::process::Command;
 
@@ -10,7 +11,8 @@ use crate::support::contract::{self, Facts};
 
 #[test]
 fn released_exit_codes_keep_their_numbers() {
-    let mut today: Facts = Code::ALL.iter().map(|code| format!("{code:?} = {}", code.number())).collect();
+    let mut today: Facts =
+        Code::ALL.iter().map(|code| format!("{code:?} = {}", code.number())).collect();
     for (case, arguments) in [
         ("success", "version"),
         ("unknown command", "no-such-command"),

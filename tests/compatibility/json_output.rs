@@ -41,7 +41,11 @@ fn use_files(client: &mut Client) {
     let invoice = json!({"id": "invoice-1", "external_id": order_id(9, 9), "status": "PAID", "amount": 10_000});
     let notice = json!({"gateway": "xendit", "headers": {"x-callback-token": XENDIT_TOKEN}, "body": invoice.to_string()});
     fs::write(file("notices.jsonl"), notice.to_string()).unwrap();
-    client.run(&format!("webhook replay {} --webhook {}", file("notices.jsonl"), client.cluster.webhook_address(1)));
+    client.run(&format!(
+        "webhook replay {} --webhook {}",
+        file("notices.jsonl"),
+        client.cluster.webhook_address(1)
+    ));
 }
 
 fn operate(client: &mut Client) {
@@ -72,11 +76,13 @@ fn use_statements(client: &mut Client) {
     let statement = client.file("statement.csv");
     let payouts = client.file("payouts.csv");
     let row = format!("2024-09-02 10:14:51,{},10000.00,Settlement", order_id(9, 8));
-    fs::write(&statement, format!("Date & time,Order ID,Amount,Transaction status\n{row}\n")).unwrap();
+    fs::write(&statement, format!("Date & time,Order ID,Amount,Transaction status\n{row}\n"))
+        .unwrap();
     client.run_expecting(12, &format!("reconcile --gateway midtrans {statement}"));
     client.run_expecting(12, &format!("reconcile --gateway midtrans {statement} --summary"));
     client.run(&format!("reconcile --gateway midtrans {statement} --apply --yes"));
-    fs::write(&payouts, "payment,amount,reference\nmanual/order-unknown-1,10000,transfer-9\n").unwrap();
+    fs::write(&payouts, "payment,amount,reference\nmanual/order-unknown-1,10000,transfer-9\n")
+        .unwrap();
     client.run(&format!("refund settle --file {payouts}"));
 }
 
@@ -85,7 +91,10 @@ fn run_secure_cluster() -> Client {
     let (mut client, _) = secure::restore(&mut |client, node| client.cluster.start(node), &[]);
     level_one::trade(&mut client, 2);
     secure::manage_access(&mut client, 2);
-    for line in workload::reads(&mut client, level_one::ACCOUNT).into_iter().chain(secure::READS.map(str::to_owned)) {
+    for line in workload::reads(&mut client, level_one::ACCOUNT)
+        .into_iter()
+        .chain(secure::READS.map(str::to_owned))
+    {
         client.run(&line);
     }
     // The restore, its gap and the rotation of the serial key have an event each.
@@ -93,8 +102,10 @@ fn run_secure_cluster() -> Client {
     client.run(&format!("cert inspect {}", client.file("certs/admin-ops")));
     client.run("context use test");
     client.run("context delete test");
-    client
-        .run(&format!("member set-address 1 --client {}", client.cluster.client_address(1).replace("127.0.0.1", "localhost")));
+    client.run(&format!(
+        "member set-address 1 --client {}",
+        client.cluster.client_address(1).replace("127.0.0.1", "localhost")
+    ));
     export_audit(&mut client);
 
     let target = client.file("target");

@@ -12,17 +12,25 @@ use crate::support::json;
 /// Most events need a failure to appear, so their names are read from the source.
 fn event_names(path: &Path) -> Facts {
     if path.is_dir() {
-        return fs::read_dir(path).unwrap().flat_map(|entry| event_names(&entry.unwrap().path())).collect();
+        return fs::read_dir(path)
+            .unwrap()
+            .flat_map(|entry| event_names(&entry.unwrap().path()))
+            .collect();
     }
     let source = fs::read_to_string(path).unwrap_or_default();
     let without_tests = source.split("#[cfg(test)]\nmod ").next().unwrap();
-    let calls = without_tests.split("!(").filter_map(|arguments| arguments.trim_start().strip_prefix("event = \""));
+    let calls = without_tests
+        .split("!(")
+        .filter_map(|arguments| arguments.trim_start().strip_prefix("event = \""));
     calls.map(|rest| rest.split('"').next().unwrap().to_owned()).collect()
 }
 
 #[test]
 fn released_events_are_still_logged() {
-    contract::check("log-events.txt", &event_names(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")));
+    contract::check(
+        "log-events.txt",
+        &event_names(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src")),
+    );
 }
 
 #[test]

@@ -1,10 +1,14 @@
 //! Release guard of `stampede`: what was released keeps working, and what it stored still opens.
 //!
-//! Each module checks one contract against its recording in `released/` or `fixtures/`. A test fails only when something
-//! released is gone or changed. `docs/reference/compatibility.md` explains how to record a release.
+//! Each module checks one contract against its recording in `released/` or `fixtures/`. A test
+//! fails only when something released is gone or changed. `docs/reference/compatibility.md`
+//! explains how to record a release.
 #![allow(clippy::unwrap_used, reason = "a test ends where it fails")]
 
-#[cfg_attr(not(feature = "drill-controls"), expect(dead_code, reason = "partly used by the modules that need the feature"))]
+#[cfg_attr(
+    not(feature = "drill-controls"),
+    expect(dead_code, reason = "partly used by the modules that need the feature")
+)]
 mod support;
 
 mod commands;

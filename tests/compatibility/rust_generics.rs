@@ -1,4 +1,5 @@
-//! Released methods with type parameters, which `released/rust_paths.rs` cannot name. This module only has to compile.
+//! Released methods with type parameters, which `released/rust_paths.rs` cannot name. This module
+//! only has to compile.
 #![allow(deprecated, reason = "a deprecated method still works")]
 
 use std::future::Ready;
@@ -11,7 +12,8 @@ use crate::support::rust_paths::any;
 
 const _: fn() = || {
     let _ = || domain::PolicyTerms::new(any(), any(), any::<i64>());
-    let _ = || domain::series::SeriesTerms::new(any(), any(), any(), any::<i64>(), any::<i64>(), any());
+    let _ =
+        || domain::series::SeriesTerms::new(any(), any(), any(), any::<i64>(), any::<i64>(), any());
     let _ = || operations::disk_floor::DiskFloor::watch(any(), any, |_| ());
     let _ = || operations::exit::Failure::new(any(), "", "");
     let _ = || operations::peer_watch::PeerWatch::run(any(), any, any());
@@ -22,7 +24,8 @@ const _: fn() = || {
     let _ = || storage::RocksView::account_orders_page(any(), any(), any(), any(), |_| true);
     let _ = || storage::RocksView::corrections_page(any(), any(), |_| true);
     let _ = || storage::RocksView::newest_orders_page(any(), any(), any(), any(), |_| true);
-    let _ = || storage::RocksView::order_payments_page(any(), any(), any(), any(), |_| Ok(Some(())));
+    let _ =
+        || storage::RocksView::order_payments_page(any(), any(), any(), any(), |_| Ok(Some(())));
     let _ = || storage::RocksView::orders_page(any(), any(), any(), |_| true);
     let _ = || storage::RocksView::payments_page(any(), any(), any(), any(), |_| Ok(Some(())));
     let _ = || storage::snapshot::backup::OfflineLedger::check_files(any(), std::iter::empty());
@@ -35,7 +38,8 @@ const _: fn() = || {
     let _ = || transport::errors::Failure::new(any(), "");
     let _ = || transport::errors::Failure::with(any(), "", "");
     let _ = || transport::gateways::Secret::new("");
-    let _ = || transport::metrics::Call::until_the_end_of(any(), any::<Empty<Result<(), Status>>>());
+    let _ =
+        || transport::metrics::Call::until_the_end_of(any(), any::<Empty<Result<(), Status>>>());
     let _ = || transport::metrics::MethodCalls::count(any(), any::<Ready<Result<(), Status>>>());
     let _ = || transport::peers::Fault::new(any(), "");
     let _ = || transport::read_threads::ReadThreads::run(any(), || ());

@@ -17,8 +17,12 @@ fn other_programs_accept_stamped_files() {
         ("qpdf", &["--version"]),
         ("openssl", &["version"]),
     ];
-    if !tools.into_iter().all(|(program, args)| Command::new(program).args(args).output().is_ok_and(|it| it.status.success())) {
-        return skip::skip("poppler-utils, qpdf, openssl, or the Python packages of tests/requirements.txt");
+    if !tools.into_iter().all(|(program, args)| {
+        Command::new(program).args(args).output().is_ok_and(|it| it.status.success())
+    }) {
+        return skip::skip(
+            "poppler-utils, qpdf, openssl, or the Python packages of tests/requirements.txt",
+        );
     }
     let output = Command::new("python3")
         .args(["-B", "-m", "pytest", "-p", "no:cacheprovider", "--tb=short"])
@@ -29,5 +33,10 @@ fn other_programs_accept_stamped_files() {
         .env("PYTEST_DISABLE_PLUGIN_AUTOLOAD", "1")
         .output()
         .unwrap();
-    assert!(output.status.success(), "{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    assert!(
+        output.status.success(),
+        "{}{}",
+        String::from_utf8_lossy(&output.stdout),
+        String::from_utf8_lossy(&output.stderr)
+    );
 }

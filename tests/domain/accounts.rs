@@ -7,8 +7,9 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede::domain::invariants::{account_indexes_match_records, violations};
 use stampede::domain::{
-    AccountId, Caller, Command, Credential, DocumentDigest, FeatureLevel, LedgerTime, MemoryLedger, OrderState, Outcome,
-    Overlay, Place, Refusal, Reply, ReversedAmount, Role, Rupiah, apply, apply_at_level,
+    AccountId, Caller, Command, Credential, DocumentDigest, FeatureLevel, LedgerTime, MemoryLedger,
+    OrderState, Outcome, Overlay, Place, Refusal, Reply, ReversedAmount, Role, Rupiah, apply,
+    apply_at_level,
 };
 
 use crate::properties::{play_in_batches, play_one_by_one};
@@ -17,7 +18,11 @@ use crate::tables::Expect::{self, AnswerOf, Done};
 use crate::tables::{applied, opened, placed, play, refused, stamped, voided};
 
 fn from_order(order: u8, number: u64) -> Outcome {
-    Outcome::StampedFromAccount { order: order_id(order), series: series_code("A24"), number: stamp(number) }
+    Outcome::StampedFromAccount {
+        order: order_id(order),
+        series: series_code("A24"),
+        number: stamp(number),
+    }
 }
 
 fn taken(order: u8, number: u64) -> Expect {
@@ -69,9 +74,16 @@ fn document_keeps_its_first_stamp_whichever_command_asks() {
         stamp_document(1, 8),
     ];
     let (ledger, replies) = play_one_by_one(&commands.map(|command| (1, command)));
-    let replay = |log_index, outcome| Reply { place: Place { log_index, offset: 0 }, replayed: true, outcome };
+    let replay = |log_index, outcome| Reply {
+        place: Place { log_index, offset: 0 },
+        replayed: true,
+        outcome,
+    };
     assert_eq!(replies[7], replay(6, from_order(2, 103)));
-    assert_eq!(replies[9], replay(9, Outcome::DocumentStamped { series: series_code("A24"), number: stamp(101) }));
+    assert_eq!(
+        replies[9],
+        replay(9, Outcome::DocumentStamped { series: series_code("A24"), number: stamp(101) })
+    );
     assert_eq!(ledger.all_stampings().count(), 3);
 }
 
@@ -86,7 +98,13 @@ fn only_its_own_portal_stamps_from_an_account_and_only_at_level_one() {
         (1, by(Role::Portal, "rival", stamp_from("shop.ani", 1)), refused(Refusal::NotPermitted)),
     ]);
     let place = Place { log_index: 7, offset: 0 };
-    let Ok(decision) = apply_at_level(&ledger, FeatureLevel::BASE, place, LedgerTime(1), &stamp_from("shop.ani", 2));
+    let Ok(decision) = apply_at_level(
+        &ledger,
+        FeatureLevel::BASE,
+        place,
+        LedgerTime(1),
+        &stamp_from("shop.ani", 2),
+    );
     assert_eq!(decision.reply.outcome, Outcome::Refused(Refusal::LevelTooLow));
 }
 
@@ -98,30 +116,57 @@ fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Command {
     let id = format!("p{order}");
     let stamps = u32::from(order % 3 + 1);
     match rng.random_range(0..20) {
-        0..4 => place(order, ACCOUNTS[usize::from(order % 4 == 0)], ["A24", "B24"][usize::from(order % 2)], stamps),
-        4..9 if ledger.peek_order(order_id(order)).is_some() => pay(&id, order, u64::from(stamps) * FACE_VALUE_IDR),
+        0..4 => place(
+            order,
+            ACCOUNTS[usize::from(order % 4 == 0)],
+            ["A24", "B24"][usize::from(order % 2)],
+            stamps,
+        ),
+        4..9 if ledger.peek_order(order_id(order)).is_some() => {
+            pay(&id, order, u64::from(stamps) * FACE_VALUE_IDR)
+        }
         9 => void(order),
-        10 => reverse(&id, ["r1", "c1"].choose(rng).unwrap(), ReversedAmount::Part(Rupiah::from_idr(FACE_VALUE_IDR))),
-        11 => correct(&id, ledger.peek_payment(&payment_name(&id)).map_or(1, |payment| payment.recorded.log_index)),
+        10 => reverse(
+            &id,
+            ["r1", "c1"].choose(rng).unwrap(),
+            ReversedAmount::Part(Rupiah::from_idr(FACE_VALUE_IDR)),
+        ),
+        11 => correct(
+            &id,
+            ledger.peek_payment(&payment_name(&id)).map_or(1, |payment| payment.recorded.log_index),
+        ),
         12..15 => stamp_document(order, rng.random_range(0..12)),
         _ => stamp_from(ACCOUNTS.choose(rng).unwrap(), rng.random_range(0..12)),
     }
 }
 
 /// The reply by the words of the API, without any index.
-fn expected(ledger: &MemoryLedger, place: Place, account: &AccountId, document: DocumentDigest) -> Reply {
-    let own =
-        ledger.all_stampings().filter(|it| it.document == document && ledger.peek_order(it.order).unwrap().account == *account);
+fn expected(
+    ledger: &MemoryLedger,
+    place: Place,
+    account: &AccountId,
+    document: DocumentDigest,
+) -> Reply {
+    let own = ledger.all_stampings().filter(|it| {
+        it.document == document && ledger.peek_order(it.order).unwrap().account == *account
+    });
     if let Some(first) = own.min_by_key(|stamping| stamping.place) {
-        let outcome = Outcome::StampedFromAccount { order: first.order, series: first.series, number: first.number };
+        let outcome = Outcome::StampedFromAccount {
+            order: first.order,
+            series: first.series,
+            number: first.number,
+        };
         return Reply { place: first.place, replayed: true, outcome };
     }
-    let next_stamps = ledger.all_orders().filter(|order| order.account == *account).filter_map(|order| {
-        let OrderState::Issued { issue, stamped } = &order.state else { return None };
-        let number = stamp(issue.first.get() + u64::from(*stamped));
-        let outcome = Outcome::StampedFromAccount { order: order.id, series: order.series, number };
-        (*stamped < order.quantity.get() && order.voided_at(number).is_none()).then_some((issue.place, outcome))
-    });
+    let next_stamps =
+        ledger.all_orders().filter(|order| order.account == *account).filter_map(|order| {
+            let OrderState::Issued { issue, stamped } = &order.state else { return None };
+            let number = stamp(issue.first.get() + u64::from(*stamped));
+            let outcome =
+                Outcome::StampedFromAccount { order: order.id, series: order.series, number };
+            (*stamped < order.quantity.get() && order.voided_at(number).is_none())
+                .then_some((issue.place, outcome))
+        });
     let oldest = next_stamps.min_by_key(|(issued, _)| *issued);
     Reply {
         place,
@@ -139,8 +184,14 @@ fn checked_history(seed: u64, seen: &mut BTreeMap<(bool, bool), u32>) -> Vec<(u6
         let before = ledger.clone();
         let reply = execute(&mut ledger, log_index, 1, &command);
         if let Command::StampFromAccount { account, document } = &command {
-            assert_eq!(reply, expected(&before, Place { log_index, offset: 0 }, account, *document), "seed {seed}");
-            *seen.entry((reply.replayed, matches!(reply.outcome, Outcome::Refused(_)))).or_default() += 1;
+            assert_eq!(
+                reply,
+                expected(&before, Place { log_index, offset: 0 }, account, *document),
+                "seed {seed}"
+            );
+            *seen
+                .entry((reply.replayed, matches!(reply.outcome, Outcome::Refused(_))))
+                .or_default() += 1;
         }
         assert_eq!(violations(&ledger), [], "seed {seed}: {command:?}");
         entries.push((1, command));
@@ -160,10 +211,18 @@ fn replies_match_the_model_alone_and_in_batches() {
         let (base, _) = play_one_by_one(earlier);
         let mut overlay = Overlay::new(&base);
         for (log_index, (_, command)) in (61..).zip(later) {
-            let Ok(decision) = apply(&overlay, Place { log_index, offset: 0 }, LedgerTime(1), command);
+            let Ok(decision) =
+                apply(&overlay, Place { log_index, offset: 0 }, LedgerTime(1), command);
             let Ok(()) = decision.changes.into_iter().try_for_each(|change| overlay.absorb(change));
         }
-        assert_eq!(account_indexes_match_records(&play_one_by_one(&entries).0, &overlay), Ok(Vec::new()), "seed {seed}");
+        assert_eq!(
+            account_indexes_match_records(&play_one_by_one(&entries).0, &overlay),
+            Ok(Vec::new()),
+            "seed {seed}"
+        );
     }
-    assert!(seen.len() == 3 && seen.values().all(|count| *count > 300), "stamps, replays and refusals: {seen:?}");
+    assert!(
+        seen.len() == 3 && seen.values().all(|count| *count > 300),
+        "stamps, replays and refusals: {seen:?}"
+    );
 }

@@ -4,8 +4,8 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede::domain::invariants::violations;
 use stampede::domain::{
-    Caller, Change, Command, Credential, DrillId, FeatureLevel, LedgerTime, MemoryLedger, Outcome, Place, Role, Totals,
-    apply_at_level,
+    Caller, Change, Command, Credential, DrillId, FeatureLevel, LedgerTime, MemoryLedger, Outcome,
+    Place, Role, Totals, apply_at_level,
 };
 
 use crate::documents::{of_account, seal};
@@ -17,7 +17,9 @@ use crate::support::*;
 fn records(ledger: &MemoryLedger, drill: Option<DrillId>) -> Vec<Change> {
     let own = |change: Change| match change.in_ledger() {
         (of, _) if of != drill => None,
-        (_, Change::Totals(totals)) => Some(Change::Totals(Totals { ledger_time: LedgerTime(0), ..totals.clone() })),
+        (_, Change::Totals(totals)) => {
+            Some(Change::Totals(Totals { ledger_time: LedgerTime(0), ..totals.clone() }))
+        }
         (_, change) => Some(change.clone()),
     };
     ledger.clone().into_changes().into_iter().filter_map(own).collect()
@@ -33,32 +35,46 @@ fn interleaved_ledgers_answer_as_if_each_were_alone() {
         let mut entries = Vec::new();
         let mut alone = drills.map(|_| MemoryLedger::default());
         for log_index in 1..=120_u64 {
-            let which = if log_index <= 3 { log_index as usize - 1 } else { rng.random_range(0..3) };
+            let which =
+                if log_index <= 3 { log_index as usize - 1 } else { rng.random_range(0..3) };
             let command = match log_index {
                 1..=3 => open("A24", 0, 9),
                 _ if rng.random_ratio(1, 20) => expire(2),
                 _ if rng.random_ratio(1, 10) => stamp_from("ani", rng.random_range(0..6)),
-                _ if rng.random_ratio(1, 10) => of_account("ani", rng.random_range(0..2), ["a", "b"][rng.random_range(0..2)]),
-                _ if rng.random_ratio(1, 10) => seal(rng.random_range(0..3), rng.random_range(0..2), rng.random_range(0..3)),
+                _ if rng.random_ratio(1, 10) => {
+                    of_account("ani", rng.random_range(0..2), ["a", "b"][rng.random_range(0..2)])
+                }
+                _ if rng.random_ratio(1, 10) => {
+                    seal(rng.random_range(0..3), rng.random_range(0..2), rng.random_range(0..3))
+                }
                 _ => any_command(&mut rng, &alone[which]),
             };
             let now = log_index * 20;
             let directed = command.clone().in_drill(drills[which]);
             let expected = execute(&mut alone[which], log_index, now, &command);
-            assert_eq!(execute(&mut shared, log_index, now, &directed), expected, "seed {seed}: {directed:?}");
+            assert_eq!(
+                execute(&mut shared, log_index, now, &directed),
+                expected,
+                "seed {seed}: {directed:?}"
+            );
             entries.push((1, directed));
         }
         assert_eq!(violations(&shared), [], "seed {seed}");
         for (drill, alone) in drills.into_iter().zip(&alone) {
             assert_eq!(records(&shared, drill), records(alone, None), "seed {seed}: {drill:?}");
         }
-        assert_eq!(play_in_batches(&entries, &[7, 1, 20]), play_one_by_one(&entries), "seed {seed}");
+        assert_eq!(
+            play_in_batches(&entries, &[7, 1, 20]),
+            play_one_by_one(&entries),
+            "seed {seed}"
+        );
     }
 }
 
 fn is_refused(level: FeatureLevel, command: &Command) -> bool {
     let place = Place { log_index: 1, offset: 0 };
-    let Ok(decision) = apply_at_level(&MemoryLedger::default(), level, place, LedgerTime(1), command);
+    let Ok(decision) =
+        apply_at_level(&MemoryLedger::default(), level, place, LedgerTime(1), command);
     matches!(decision.reply.outcome, Outcome::Refused(_))
 }
 
@@ -72,7 +88,9 @@ fn drill_ledgers_need_feature_level_one() {
 fn only_a_drill_or_an_admin_writes_to_a_drill_ledger_and_a_drill_to_no_other() {
     for role in Role::ALL {
         let caller = Caller::new(role, "any", Credential::Certificate).unwrap();
-        let may = |drill| !is_refused(FeatureLevel::ONE, &open("A24", 0, 9).in_drill(drill).given_by(caller));
+        let may = |drill| {
+            !is_refused(FeatureLevel::ONE, &open("A24", 0, 9).in_drill(drill).given_by(caller))
+        };
         assert_eq!(may(DrillId::new(1)), matches!(role, Role::Drill | Role::Admin), "{role:?}");
         assert_eq!(may(None), matches!(role, Role::Operator | Role::Admin), "{role:?}");
     }

@@ -1,14 +1,16 @@
 //! Webhook endpoints: table tests of their rules.
 
 use stampede::domain::{
-    Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome, Place, Refusal, Role,
-    apply_at_level,
+    Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome,
+    Place, Refusal, Role, apply_at_level,
 };
-use stampede::testing::EndpointChange::{self, DiscardFailures, Replay, RetryFailures, RotateSecret, SetState};
+use stampede::testing::EndpointChange::{
+    self, DiscardFailures, Replay, RetryFailures, RotateSecret, SetState,
+};
 use stampede::testing::EndpointState::{Active, Disabled, Gone, Removed};
 use stampede::testing::{
-    DeliveryProblem, DeliveryReport, Endpoint, EndpointTarget, FailedDelivery, FeedPosition, PortalCommand, PortalName,
-    SecretSeed,
+    DeliveryProblem, DeliveryReport, Endpoint, EndpointTarget, FailedDelivery, FeedPosition,
+    PortalCommand, PortalName, SecretSeed,
 };
 
 use crate::tables::Expect::{self, AnswerOf, Done};
@@ -25,7 +27,11 @@ const fn seed(salt: u8) -> SecretSeed {
 }
 
 fn set(url: &str, salt: u8) -> EndpointChange {
-    let target = EndpointTarget { url: url.to_owned(), account_prefix: "shop.".to_owned(), ..EndpointTarget::default() };
+    let target = EndpointTarget {
+        url: url.to_owned(),
+        account_prefix: "shop.".to_owned(),
+        ..EndpointTarget::default()
+    };
     EndpointChange::Set { target, secret: seed(salt) }
 }
 
@@ -42,7 +48,12 @@ const fn failure(log_index: u64) -> FailedDelivery {
     FailedDelivery { position, problem: DeliveryProblem::Status(500), retries: 9, retry_at: None }
 }
 
-fn record(revision: u64, cursor: u64, failures: Option<&[u64]>, problem: Option<DeliveryProblem>) -> Command {
+fn record(
+    revision: u64,
+    cursor: u64,
+    failures: Option<&[u64]>,
+    problem: Option<DeliveryProblem>,
+) -> Command {
     let failures = failures.map(|failures| failures.iter().copied().map(failure).collect());
     let report = DeliveryReport { cursor: FeedPosition::start_of(cursor), failures, problem };
     PortalCommand::RecordDeliveries { portal: shop(), revision, report }.into()
@@ -51,7 +62,8 @@ fn record(revision: u64, cursor: u64, failures: Option<&[u64]>, problem: Option<
 /// Creates the endpoint in row 1, and then plays `rows` at time 5.
 fn after(rows: impl IntoIterator<Item = (Command, Expect)>) -> Endpoint {
     let rows = [(change(1, set("https://a.example/", 1)), DONE)].into_iter().chain(rows);
-    let Ok(endpoint) = play(rows.map(|(command, expect)| (5, command, expect)).collect()).endpoint(shop());
+    let Ok(endpoint) =
+        play(rows.map(|(command, expect)| (5, command, expect)).collect()).endpoint(shop());
     endpoint.unwrap()
 }
 
@@ -65,15 +77,23 @@ fn changes_are_ordered_by_version_and_a_repeat_keeps_its_first_secret() {
         (change(1, set("https://a.example/", 1)), refused(Refusal::EndpointStale)),
         (change(3, set("https://b.example/", 3)), DONE),
     ]);
-    assert_eq!((endpoint.target.url.as_str(), endpoint.state, endpoint.secret), ("https://b.example/", Disabled, seed(1)));
+    assert_eq!(
+        (endpoint.target.url.as_str(), endpoint.state, endpoint.secret),
+        ("https://b.example/", Disabled, seed(1))
+    );
     assert_eq!(endpoint.progress.cursor, FeedPosition::start_of(1));
 }
 
 #[test]
 fn rotation_keeps_one_previous_secret_for_its_overlap() {
-    let rotate = |version, salt, overlap_ms| (change(version, RotateSecret { secret: seed(salt), overlap_ms }), DONE);
+    let rotate = |version, salt, overlap_ms| {
+        (change(version, RotateSecret { secret: seed(salt), overlap_ms }), DONE)
+    };
     let secrets = |endpoint: Endpoint| (endpoint.secret, endpoint.previous_secret);
-    assert_eq!(secrets(after([rotate(2, 2, 99), rotate(3, 3, 10)])), (seed(3), Some((seed(2), LedgerTime(15)))));
+    assert_eq!(
+        secrets(after([rotate(2, 2, 99), rotate(3, 3, 10)])),
+        (seed(3), Some((seed(2), LedgerTime(15))))
+    );
     assert_eq!(secrets(after([rotate(2, 2, 99), rotate(3, 3, 0)])), (seed(3), None));
 }
 
@@ -88,7 +108,10 @@ fn removed_endpoint_starts_afresh_but_never_reuses_a_version_or_a_revision() {
         (change(3, set("https://b.example/", 2)), DONE),
         (record(1, 99, None, None), refused(Refusal::EndpointStale)),
     ]);
-    assert_eq!((endpoint.state, endpoint.secret, endpoint.progress.cursor.log_index), (Active, seed(2), 7));
+    assert_eq!(
+        (endpoint.state, endpoint.secret, endpoint.progress.cursor.log_index),
+        (Active, seed(2), 7)
+    );
     assert_eq!(endpoint.progress.failures, []);
 }
 
@@ -104,21 +127,37 @@ fn delayed_progress_undoes_no_replay_and_a_replay_skips_nothing() {
         (change(4, RetryFailures), DONE),
     ]);
     assert_eq!(endpoint.progress.cursor.log_index, 20);
-    assert_eq!(endpoint.progress.failures, [FailedDelivery { retries: 0, retry_at: Some(LedgerTime(5)), ..failure(10) }]);
-    assert_eq!(after([(record(1, 50, Some(&[10]), None), DONE), (change(2, DiscardFailures), DONE)]).progress.failures, []);
+    assert_eq!(
+        endpoint.progress.failures,
+        [FailedDelivery { retries: 0, retry_at: Some(LedgerTime(5)), ..failure(10) }]
+    );
+    assert_eq!(
+        after([(record(1, 50, Some(&[10]), None), DONE), (change(2, DiscardFailures), DONE)])
+            .progress
+            .failures,
+        []
+    );
 }
 
 #[test]
 fn gone_endpoint_keeps_its_cursor_until_it_is_enabled() {
     let gone = || (record(1, 9, None, Some(DeliveryProblem::GONE)), DONE);
-    assert_eq!(after([gone(), (record(2, 10, None, None), refused(Refusal::EndpointStale))]).state, Gone);
+    assert_eq!(
+        after([gone(), (record(2, 10, None, None), refused(Refusal::EndpointStale))]).state,
+        Gone
+    );
     let enabled = after([gone(), (change(2, SetState(Active)), DONE)]);
-    assert_eq!((enabled.state, enabled.progress.cursor.log_index, enabled.progress.problem), (Active, 9, None));
+    assert_eq!(
+        (enabled.state, enabled.progress.cursor.log_index, enabled.progress.problem),
+        (Active, 9, None)
+    );
 }
 
 #[test]
 fn only_enabling_ends_the_hold_after_a_restore() {
-    let restore = || (Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 }, Done(Outcome::RestoreRecorded));
+    let restore = || {
+        (Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 }, Done(Outcome::RestoreRecorded))
+    };
     let rotate = |version| (change(version, RotateSecret { secret: seed(2), overlap_ms: 0 }), DONE);
     assert_eq!(after([restore(), rotate(2)]).state, Disabled);
     assert_eq!(after([restore(), (change(2, SetState(Active)), DONE), rotate(3)]).state, Active);
@@ -126,14 +165,22 @@ fn only_enabling_ends_the_hold_after_a_restore() {
 
 #[test]
 fn only_an_admin_changes_an_endpoint_and_only_at_level_two() {
-    let by = |role, command: Command| command.given_by(Caller::new(role, "shop", Credential::ApiKey).unwrap());
+    let by = |role, command: Command| {
+        command.given_by(Caller::new(role, "shop", Credential::ApiKey).unwrap())
+    };
     let others = Role::ALL.into_iter().filter(|role| *role != Role::Admin);
-    let denied = others.map(|role| by(role, change(2, SetState(Disabled)))).chain([by(Role::Admin, record(1, 9, None, None))]);
+    let denied = others
+        .map(|role| by(role, change(2, SetState(Disabled))))
+        .chain([by(Role::Admin, record(1, 9, None, None))]);
     let denied = denied.map(|command| (command, refused(Refusal::NotPermitted)));
-    assert_eq!(after(denied.chain([(by(Role::Admin, change(2, SetState(Disabled))), DONE)])).state, Disabled);
+    assert_eq!(
+        after(denied.chain([(by(Role::Admin, change(2, SetState(Disabled))), DONE)])).state,
+        Disabled
+    );
 
     let place = Place { log_index: 1, offset: 0 };
     let command = change(1, set("https://a.example/", 1));
-    let Ok(decision) = apply_at_level(&MemoryLedger::default(), FeatureLevel::ONE, place, LedgerTime(1), &command);
+    let Ok(decision) =
+        apply_at_level(&MemoryLedger::default(), FeatureLevel::ONE, place, LedgerTime(1), &command);
     assert_eq!(decision.reply.outcome, Outcome::Refused(Refusal::LevelTooLow));
 }

@@ -2,7 +2,12 @@
 //! in the proto files, and the frozen serial codes.
 
 // A failed unwrap is a failed test.
-#![allow(clippy::unwrap_used, clippy::cast_possible_truncation, clippy::cast_sign_loss, unreachable_pub)]
+#![allow(
+    clippy::unwrap_used,
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    unreachable_pub
+)]
 
 mod accounts;
 mod documents;

@@ -4,8 +4,8 @@
 use stampede::domain::ReversedAmount::{self, Whole};
 use stampede::domain::invariants::violations;
 use stampede::domain::{
-    Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentOutcome, Place, Refusal, Reply, Rupiah,
-    apply_at_level,
+    Command, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentOutcome, Place,
+    Refusal, Reply, Rupiah, apply_at_level,
 };
 use stampede::limits::{PARTIAL_REVERSALS_MAX, VOID_WINDOW_MS_DEFAULT};
 
@@ -23,10 +23,15 @@ struct Books {
 impl Books {
     fn of(commands: impl IntoIterator<Item = Command>) -> Self {
         let mut books = Self { ledger: MemoryLedger::default(), next_index: 7, now_ms: 1 };
-        for command in [open("A24", 100, 20), place(1, "ani", "A24", 2), place(2, "budi", "A24", 2)].into_iter().chain(commands)
+        for command in [open("A24", 100, 20), place(1, "ani", "A24", 2), place(2, "budi", "A24", 2)]
+            .into_iter()
+            .chain(commands)
         {
             let reply = books.run(&command);
-            assert!(!reply.replayed && !matches!(reply.outcome, Outcome::Refused(_)), "{command:?}: {reply:?}");
+            assert!(
+                !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_)),
+                "{command:?}: {reply:?}"
+            );
         }
         books
     }
@@ -52,8 +57,17 @@ impl Books {
     /// Received, issued value, fees, held, due, refunded, reversed and lost.
     fn sums(&self) -> [u64; 8] {
         let Ok(all) = self.ledger.totals();
-        [all.received, all.issued_value(), all.fees, all.held, all.refund_due(), all.refunded, all.reversed, all.lost]
-            .map(Rupiah::as_idr)
+        [
+            all.received,
+            all.issued_value(),
+            all.fees,
+            all.held,
+            all.refund_due(),
+            all.refunded,
+            all.reversed,
+            all.lost,
+        ]
+        .map(Rupiah::as_idr)
     }
 }
 
@@ -130,7 +144,8 @@ fn nothing_is_owed_or_stamped_after_the_money_has_gone_back() {
 
 #[test]
 fn reversal_counts_once_however_it_is_reported() {
-    let mut books = Books::of([paid(), reverse("p", "r1", part(4_000)), reverse("p", "r2", total(9_000))]);
+    let mut books =
+        Books::of([paid(), reverse("p", "r1", part(4_000)), reverse("p", "r2", total(9_000))]);
     for (again, log_index) in [
         (reverse("p", "r1", total(4_000)), 11),
         (reverse("p", "r2", part(5_000)), 12),
@@ -138,10 +153,12 @@ fn reversal_counts_once_however_it_is_reported() {
     ] {
         books.replays(&again, log_index);
     }
-    books.refuses(&reverse("p", "r1", part(5_000)), Refusal::ReversalReused { field: "amount_idr" });
+    books
+        .refuses(&reverse("p", "r1", part(5_000)), Refusal::ReversalReused { field: "amount_idr" });
     books.refuses(&reverse("p", "r3", part(11_001)), Refusal::ReversalTooLarge);
     books.refuses(&reverse("q", "r1", Whole), Refusal::PaymentUnknown);
-    (2..PARTIAL_REVERSALS_MAX).for_each(|nth| assert!(!books.run(&reverse("p", &format!("n{nth}"), part(1))).replayed));
+    (2..PARTIAL_REVERSALS_MAX)
+        .for_each(|nth| assert!(!books.run(&reverse("p", &format!("n{nth}"), part(1))).replayed));
     books.refuses(&reverse("p", "one-more", part(1)), Refusal::ReversalsFull);
     let last = books.run(&reverse("p", "c1", Whole)).place.log_index;
     books.replays(&reverse("p", "r9", Whole), last);
@@ -150,13 +167,19 @@ fn reversal_counts_once_however_it_is_reported() {
 
 #[test]
 fn chargeback_is_never_taken_for_a_repeat_of_a_refund() {
-    Books::of([paid(), reverse("p", "r1", Whole)]).refuses(&reverse("p", "c1", Whole), Refusal::ReversalTooLarge);
+    Books::of([paid(), reverse("p", "r1", Whole)])
+        .refuses(&reverse("p", "c1", Whole), Refusal::ReversalTooLarge);
 }
 
 #[test]
 fn bounced_payout_is_due_again_after_an_earlier_reversal() {
-    let mut books =
-        Books::of([paid(), reverse("p", "r1", part(10_000)), void_for_seller(1), settle("p", 10_000, "t"), correct("p", 13)]);
+    let mut books = Books::of([
+        paid(),
+        reverse("p", "r1", part(10_000)),
+        void_for_seller(1),
+        settle("p", 10_000, "t"),
+        correct("p", 13),
+    ]);
     assert_eq!(books.sums(), [20_000, 0, 0, 0, 10_000, 0, 10_000, 0]);
     let settled_by_gateway = books.run(&reverse("p", "r2", Whole)).place.log_index;
     books.refuses(&correct("p", settled_by_gateway), Refusal::PaymentReversed);
@@ -192,29 +215,43 @@ fn correction_undoes_only_the_entry_that_it_names() {
 
 #[test]
 fn report_without_a_fee_repeats_one_with_it() {
-    for (first, second) in [(paid_with_fee(), paid()), (paid_with_fee(), pay("p", 1, 20_141)), (paid(), paid_with_fee())] {
+    for (first, second) in [
+        (paid_with_fee(), paid()),
+        (paid_with_fee(), pay("p", 1, 20_141)),
+        (paid(), paid_with_fee()),
+    ] {
         Books::of([first]).replays(&second, 10);
     }
     let mut books = Books::of([paid_with_fee()]);
-    books.refuses(&with_details(pay("p", 1, 20_141), 140, &[]), Refusal::PaymentIdReused { field: "fee_idr" });
-    books.refuses(&with_details(pay("p", 1, 20_142), 142, &[]), Refusal::PaymentIdReused { field: "amount_idr" });
+    books.refuses(
+        &with_details(pay("p", 1, 20_141), 140, &[]),
+        Refusal::PaymentIdReused { field: "fee_idr" },
+    );
+    books.refuses(
+        &with_details(pay("p", 1, 20_142), 142, &[]),
+        Refusal::PaymentIdReused { field: "amount_idr" },
+    );
 }
 
 #[test]
 fn two_ids_of_one_payment_count_once_in_either_order() {
-    let xendit = |id: &str, ids: &[&str]| with_details(pay_through("xendit", id, 1, 20_000), 0, ids);
-    let pairs =
-        ["ewc_", "qrpy_", "plc_", "py-", "ddpy-"].map(|prefix| [xendit(&format!("{prefix}{UUID}"), &[]), xendit(UUID, &[])]);
-    let linked =
-        [[xendit("1476", &["57fb"]), xendit("57fb", &[])], [xendit("invoice", &[&format!("ewc_{UUID}")]), xendit(UUID, &[])]];
+    let xendit =
+        |id: &str, ids: &[&str]| with_details(pay_through("xendit", id, 1, 20_000), 0, ids);
+    let pairs = ["ewc_", "qrpy_", "plc_", "py-", "ddpy-"]
+        .map(|prefix| [xendit(&format!("{prefix}{UUID}"), &[]), xendit(UUID, &[])]);
+    let linked = [
+        [xendit("1476", &["57fb"]), xendit("57fb", &[])],
+        [xendit("invoice", &[&format!("ewc_{UUID}")]), xendit(UUID, &[])],
+    ];
     for [notified, reported] in pairs.into_iter().chain(linked) {
         Books::of([notified.clone()]).replays(&reported, 10);
         Books::of([reported]).replays(&notified, 10);
     }
     // Both are second payments: a shared alias alone, and another gateway's prefix, prove nothing.
-    for pair in
-        [[xendit("py-1", &["pr-1"]), xendit("py-2", &["pr-1"])], [pay(UUID, 1, 20_000), pay(&format!("ewc_{UUID}"), 1, 20_000)]]
-    {
+    for pair in [
+        [xendit("py-1", &["pr-1"]), xendit("py-2", &["pr-1"])],
+        [pay(UUID, 1, 20_000), pay(&format!("ewc_{UUID}"), 1, 20_000)],
+    ] {
         assert_eq!(Books::of(pair).sums(), [40_000, 20_000, 0, 0, 20_000, 0, 0, 0]);
     }
 }
@@ -236,12 +273,22 @@ fn exclusive_id_confirms_one_payment_until_that_is_corrected() {
 fn level_0_keeps_its_rules() {
     let books = Books::of([pay_through("xendit", &format!("ewc_{UUID}"), 1, 20_000)]);
     let at_level_0 = |command: &Command| {
-        let Ok(decision) =
-            apply_at_level(&books.ledger, FeatureLevel::BASE, Place { log_index: 11, offset: 0 }, LedgerTime(1), command);
+        let Ok(decision) = apply_at_level(
+            &books.ledger,
+            FeatureLevel::BASE,
+            Place { log_index: 11, offset: 0 },
+            LedgerTime(1),
+            command,
+        );
         decision.reply.outcome
     };
-    assert_eq!(at_level_0(&pay_through("xendit", UUID, 1, 20_000)), Outcome::PaymentRecorded(PaymentOutcome::AlreadyPaid));
-    for command in [paid_with_fee(), reverse("p", "r1", Whole), correct("p", 10), void_for_seller(1)] {
+    assert_eq!(
+        at_level_0(&pay_through("xendit", UUID, 1, 20_000)),
+        Outcome::PaymentRecorded(PaymentOutcome::AlreadyPaid)
+    );
+    for command in
+        [paid_with_fee(), reverse("p", "r1", Whole), correct("p", 10), void_for_seller(1)]
+    {
         assert_eq!(at_level_0(&command), Outcome::Refused(Refusal::LevelTooLow));
     }
 }

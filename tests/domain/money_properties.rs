@@ -5,8 +5,12 @@ use std::collections::BTreeMap;
 use rand::seq::IndexedRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use stampede::domain::invariants::{order_transition_is_valid, payment_never_changed, refund_only_settled, violations};
-use stampede::domain::{Command, LedgerView, MemoryLedger, Outcome, PaymentOutcome, ReversedAmount, Rupiah, Undone};
+use stampede::domain::invariants::{
+    order_transition_is_valid, payment_never_changed, refund_only_settled, violations,
+};
+use stampede::domain::{
+    Command, LedgerView, MemoryLedger, Outcome, PaymentOutcome, ReversedAmount, Rupiah, Undone,
+};
 
 use crate::properties::{play_in_batches, play_one_by_one};
 use crate::support::*;
@@ -42,7 +46,9 @@ pub(crate) fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Comman
             )
         }
         12..14 => {
-            let settled = refund.and_then(|refund| refund.settled.as_ref()).map(|settlement| settlement.place);
+            let settled = refund
+                .and_then(|refund| refund.settled.as_ref())
+                .map(|settlement| settlement.place);
             correct(
                 &id,
                 settled
@@ -63,18 +69,34 @@ fn checked_history(seed: u64, seen: &mut BTreeMap<&'static str, u64>) -> Vec<(u6
     let mut ledger = MemoryLedger::default();
     let mut entries = Vec::new();
     for log_index in 1..=COMMANDS {
-        let command = if log_index == 1 { open("A24", 0, 9) } else { any_command(&mut rng, &ledger) };
+        let command =
+            if log_index == 1 { open("A24", 0, 9) } else { any_command(&mut rng, &ledger) };
         let before = ledger.clone();
         let reply = execute(&mut ledger, log_index, 1, &command);
         assert_eq!(violations(&ledger), [], "seed {seed}: {command:?}");
         for order in before.all_orders() {
-            assert_eq!(order_transition_is_valid(Some(order), ledger.peek_order(order.id)), Ok(()), "seed {seed}");
-        }
-        let corrected = if let Outcome::EntryCorrected(correction) = &reply.outcome { Some(&correction.payment) } else { None };
-        for payment in before.all_payments().filter(|payment| Some(&payment.name) != corrected) {
-            assert_eq!(payment_never_changed(Some(payment), ledger.peek_payment(&payment.name)), Ok(()), "seed {seed}");
             assert_eq!(
-                refund_only_settled(before.peek_refund(&payment.name), ledger.peek_refund(&payment.name)),
+                order_transition_is_valid(Some(order), ledger.peek_order(order.id)),
+                Ok(()),
+                "seed {seed}"
+            );
+        }
+        let corrected = if let Outcome::EntryCorrected(correction) = &reply.outcome {
+            Some(&correction.payment)
+        } else {
+            None
+        };
+        for payment in before.all_payments().filter(|payment| Some(&payment.name) != corrected) {
+            assert_eq!(
+                payment_never_changed(Some(payment), ledger.peek_payment(&payment.name)),
+                Ok(()),
+                "seed {seed}"
+            );
+            assert_eq!(
+                refund_only_settled(
+                    before.peek_refund(&payment.name),
+                    ledger.peek_refund(&payment.name)
+                ),
                 Ok(()),
                 "seed {seed}"
             );
@@ -93,20 +115,30 @@ fn checked_history(seed: u64, seen: &mut BTreeMap<&'static str, u64>) -> Vec<(u6
         entries.push((1, command));
     }
     let Ok(due) = ledger.refunds_due(None, usize::MAX);
-    assert_eq!(due.len(), ledger.all_refunds().filter(|refund| refund.settled.is_none()).count(), "seed {seed}");
+    assert_eq!(
+        due.len(),
+        ledger.all_refunds().filter(|refund| refund.settled.is_none()).count(),
+        "seed {seed}"
+    );
     entries
 }
 
 fn kind_of(outcome: &Outcome) -> &'static str {
     match outcome {
         Outcome::PaymentReversed(it) if it.reversal.settles_refund => "settles a refund",
-        Outcome::PaymentReversed(it) if it.reversal.refund_part > Rupiah::ZERO => "pays part of a refund",
+        Outcome::PaymentReversed(it) if it.reversal.refund_part > Rupiah::ZERO => {
+            "pays part of a refund"
+        }
         Outcome::PaymentReversed(it) if it.reversal.voids_order => "voids an order",
         Outcome::PaymentReversed(it) if it.reversal.stamps_voided > 0 => "voids some stamps",
         Outcome::PaymentReversed(it) if it.reversal.loss > Rupiah::ZERO => "is a loss",
         Outcome::EntryCorrected(it) if it.undone == Undone::Settlement => "corrects a settlement",
         Outcome::EntryCorrected(it) if it.loss > Rupiah::ZERO => "corrects used stamps",
-        Outcome::EntryCorrected(it) if matches!(it.undone, Undone::Payment(PaymentOutcome::Applied(_))) => "corrects an issue",
+        Outcome::EntryCorrected(it)
+            if matches!(it.undone, Undone::Payment(PaymentOutcome::Applied(_))) =>
+        {
+            "corrects an issue"
+        }
         Outcome::EntryCorrected(_) => "corrects a refund due",
         _ => "other",
     }
@@ -117,7 +149,11 @@ fn invariants_hold_retries_replay_and_batches_agree() {
     let mut seen = BTreeMap::new();
     for seed in 0..HISTORIES {
         let entries = checked_history(seed, &mut seen);
-        assert_eq!(play_in_batches(&entries, &[7, 1, 20]), play_one_by_one(&entries), "seed {seed}");
+        assert_eq!(
+            play_in_batches(&entries, &[7, 1, 20]),
+            play_one_by_one(&entries),
+            "seed {seed}"
+        );
     }
     assert!(seen.len() == 10 && seen.values().all(|count| *count >= 10), "{seen:?}");
 }

@@ -85,22 +85,51 @@ fn refusals() -> Vec<Refusal> {
     // A new refusal does not compile here until it stands above too.
     for refusal in &all {
         match refusal {
-            Refusal::SeriesReused { .. } | Refusal::OrderIdReused { .. } | Refusal::PaymentIdReused { .. } => {}
-            Refusal::RefundReused { .. } | Refusal::PolicyVersionReused { .. } | Refusal::OtherSerialKey => {}
-            Refusal::SeriesUnknown | Refusal::StockExhausted | Refusal::OrderUnknown | Refusal::RefundUnknown => {}
+            Refusal::SeriesReused { .. }
+            | Refusal::OrderIdReused { .. }
+            | Refusal::PaymentIdReused { .. } => {}
+            Refusal::RefundReused { .. }
+            | Refusal::PolicyVersionReused { .. }
+            | Refusal::OtherSerialKey => {}
+            Refusal::SeriesUnknown
+            | Refusal::StockExhausted
+            | Refusal::OrderUnknown
+            | Refusal::RefundUnknown => {}
             Refusal::SerialKeyReused | Refusal::NotPermitted => {}
-            Refusal::OrderNotIssued | Refusal::OrderIssued | Refusal::OrderExpired | Refusal::OrderVoided => {}
-            Refusal::OrderStamped | Refusal::OrderExhausted | Refusal::VoidWindowClosed | Refusal::FloorRequired => {}
+            Refusal::OrderNotIssued
+            | Refusal::OrderIssued
+            | Refusal::OrderExpired
+            | Refusal::OrderVoided => {}
+            Refusal::OrderStamped
+            | Refusal::OrderExhausted
+            | Refusal::VoidWindowClosed
+            | Refusal::FloorRequired => {}
             Refusal::RefundAmountWrong | Refusal::PolicyVersionSkipped | Refusal::LevelTooLow => {}
-            Refusal::ReversalReused { .. } | Refusal::CorrectionReused { .. } | Refusal::PaymentUnknown => {}
+            Refusal::ReversalReused { .. }
+            | Refusal::CorrectionReused { .. }
+            | Refusal::PaymentUnknown => {}
             Refusal::EntryUnknown | Refusal::PaymentReversed | Refusal::RefundSettled => {}
             Refusal::ReversalTooLarge | Refusal::ReversalsFull | Refusal::BalanceExhausted => {}
-            Refusal::Rehearsal | Refusal::TrafficHeld | Refusal::NotRestored | Refusal::LeaseStale => {}
+            Refusal::Rehearsal
+            | Refusal::TrafficHeld
+            | Refusal::NotRestored
+            | Refusal::LeaseStale => {}
             Refusal::NewKeyRequired | Refusal::NoReplacement | Refusal::RecoveryOpen => {}
-            Refusal::ReceiptConflict | Refusal::LeaseExhausted | Refusal::TransferFailed | Refusal::AttemptStale => {}
-            Refusal::AttemptOpen | Refusal::RefundClaimed | Refusal::PaymentDisputed | Refusal::RefundNotAutomatic => {}
-            Refusal::DailyCapReached | Refusal::TransfersFull | Refusal::CallerUnknown | Refusal::ApprovalRequired => {}
-            Refusal::DocumentRefReused { .. } | Refusal::StampNotOnDocument | Refusal::SealsFull => {}
+            Refusal::ReceiptConflict
+            | Refusal::LeaseExhausted
+            | Refusal::TransferFailed
+            | Refusal::AttemptStale => {}
+            Refusal::AttemptOpen
+            | Refusal::RefundClaimed
+            | Refusal::PaymentDisputed
+            | Refusal::RefundNotAutomatic => {}
+            Refusal::DailyCapReached
+            | Refusal::TransfersFull
+            | Refusal::CallerUnknown
+            | Refusal::ApprovalRequired => {}
+            Refusal::DocumentRefReused { .. }
+            | Refusal::StampNotOnDocument
+            | Refusal::SealsFull => {}
             Refusal::EndpointStale | Refusal::EndpointUnknown => {}
             Refusal::QuotaStale | Refusal::AccountQuotaExceeded | Refusal::PortalQuotaExceeded => {}
         }
@@ -119,10 +148,15 @@ fn methods(proto: &str) -> Vec<(&str, Vec<&str>)> {
     for line in proto.lines().map(str::trim) {
         let words: Vec<&str> = line.split_whitespace().collect();
         match words[..] {
-            ["//", code, reason, ..] if is_constant(code) && is_constant(reason) => reasons.push(reason),
+            ["//", code, reason, ..] if is_constant(code) && is_constant(reason) => {
+                reasons.push(reason)
+            }
             ["//", ..] => {}
             ["rpc", method, ..] => {
-                methods.push((method.split('(').next().unwrap_or(method), std::mem::take(&mut reasons)));
+                methods.push((
+                    method.split('(').next().unwrap_or(method),
+                    std::mem::take(&mut reasons),
+                ));
             }
             // What stood above was no method's comment.
             _ => reasons.clear(),
@@ -151,27 +185,47 @@ fn misplaced<'a>(methods: &[(&str, Vec<&'a str>)]) -> Vec<&'a str> {
 fn protos_list_refusals_in_precedence_order() {
     // The other methods of the operators are no commands: the ledger refuses none of them.
     let commands = ["OpenSeries", "RotateSerialKey", "SetPolicy", "SettleRefund"];
-    let of_operators = methods(OPERATORS).into_iter().filter(|(method, _)| commands.contains(method));
-    let methods: Vec<_> = [PUBLIC, PAYMENTS, RECEIPTS, DOCUMENTS, REFUNDS, PAYOUT_LINKS, QUOTAS, ENDPOINTS]
-        .into_iter()
-        .flat_map(methods)
-        .chain(of_operators)
-        .collect();
+    let of_operators =
+        methods(OPERATORS).into_iter().filter(|(method, _)| commands.contains(method));
+    let methods: Vec<_> =
+        [PUBLIC, PAYMENTS, RECEIPTS, DOCUMENTS, REFUNDS, PAYOUT_LINKS, QUOTAS, ENDPOINTS]
+            .into_iter()
+            .flat_map(methods)
+            .chain(of_operators)
+            .collect();
     assert_eq!(misplaced(&methods), Vec::<&str>::new());
     // The level, the role, a hold and the lease concern many commands alike, so a file's header
     // documents them.
-    let (general, specific): (Vec<_>, Vec<_>) =
-        refusals().into_iter().partition(|refusal| *refusal <= Refusal::LeaseStale || *refusal == Refusal::LeaseExhausted);
-    assert!(general.iter().all(|refusal| [OPERATORS, PUBLIC].iter().any(|proto| proto.contains(refusal.reason()))));
+    let (general, specific): (Vec<_>, Vec<_>) = refusals().into_iter().partition(|refusal| {
+        *refusal <= Refusal::LeaseStale || *refusal == Refusal::LeaseExhausted
+    });
+    assert!(
+        general.iter().all(|refusal| [OPERATORS, PUBLIC]
+            .iter()
+            .any(|proto| proto.contains(refusal.reason())))
+    );
     for refusal in specific {
         let is_documented = methods.iter().any(|(_, reasons)| reasons.contains(&refusal.reason()));
         assert!(is_documented, "no method documents {}", refusal.reason());
     }
     // The comments were found at all.
-    let of = |name| methods.iter().find(|(method, _)| *method == name).map(|(_, reasons)| reasons.as_slice());
-    let of_order = ["ORDER_ID_REUSED", "SERIES_UNKNOWN", "STOCK_EXHAUSTED", "ACCOUNT_QUOTA_EXCEEDED", "PORTAL_QUOTA_EXCEEDED"];
+    let of = |name| {
+        methods.iter().find(|(method, _)| *method == name).map(|(_, reasons)| reasons.as_slice())
+    };
+    let of_order = [
+        "ORDER_ID_REUSED",
+        "SERIES_UNKNOWN",
+        "STOCK_EXHAUSTED",
+        "ACCOUNT_QUOTA_EXCEEDED",
+        "PORTAL_QUOTA_EXCEEDED",
+    ];
     assert_eq!(of("PlaceOrder"), Some(of_order.as_slice()));
-    assert_eq!(of("OpenSeries"), Some(["SERIES_REUSED", "OTHER_SERIAL_KEY", "FLOOR_REQUIRED", "NEW_KEY_REQUIRED"].as_slice()));
+    assert_eq!(
+        of("OpenSeries"),
+        Some(
+            ["SERIES_REUSED", "OTHER_SERIAL_KEY", "FLOOR_REQUIRED", "NEW_KEY_REQUIRED"].as_slice()
+        )
+    );
     assert_eq!(of("GetPayment"), Some([].as_slice()));
 }
 
@@ -185,14 +239,19 @@ fn refusals_round_trip_through_reason() {
 
 #[test]
 fn misordered_refusals_are_detected() {
-    let swapped = "// NOT_FOUND SERIES_UNKNOWN no series\n// ALREADY_EXISTS ORDER_ID_REUSED another order\nrpc PlaceOrder(";
+    let swapped = "// NOT_FOUND SERIES_UNKNOWN no series\n// ALREADY_EXISTS ORDER_ID_REUSED \
+                   another order\nrpc PlaceOrder(";
     assert_eq!(misplaced(&methods(swapped)), ["ORDER_ID_REUSED"]);
-    assert_eq!(misplaced(&methods("// ABORTED NO_SUCH_REASON words\nrpc PlaceOrder(")), ["NO_SUCH_REASON"]);
+    assert_eq!(
+        misplaced(&methods("// ABORTED NO_SUCH_REASON words\nrpc PlaceOrder(")),
+        ["NO_SUCH_REASON"]
+    );
 }
 
 /// All of them, in the order of the enum.
 fn outcomes() -> Vec<PaymentOutcome> {
-    let serials = SerialRange { series: series_code("A24"), first: stamp(0), quantity: quantity(1) };
+    let serials =
+        SerialRange { series: series_code("A24"), first: stamp(0), quantity: quantity(1) };
     let all = vec![
         PaymentOutcome::Applied(serials),
         PaymentOutcome::OrderUnknown,
@@ -205,9 +264,12 @@ fn outcomes() -> Vec<PaymentOutcome> {
     assert!(all.is_sorted(), "not the order of the enum");
     for outcome in &all {
         match outcome {
-            PaymentOutcome::Applied(_) | PaymentOutcome::OrderUnknown | PaymentOutcome::OrderCancelled => {}
+            PaymentOutcome::Applied(_)
+            | PaymentOutcome::OrderUnknown
+            | PaymentOutcome::OrderCancelled => {}
             PaymentOutcome::OrderVoided => {}
-            PaymentOutcome::AlreadyPaid | PaymentOutcome::WrongAmount | PaymentOutcome::NoStock => {}
+            PaymentOutcome::AlreadyPaid | PaymentOutcome::WrongAmount | PaymentOutcome::NoStock => {
+            }
         }
     }
     all
@@ -228,9 +290,14 @@ fn screaming(outcome: &PaymentOutcome) -> String {
 #[test]
 fn protos_list_payment_outcomes_in_precedence_order() {
     for (proto, refund) in [(PUBLIC, "REFUND_DUE_"), (STORED, "")] {
-        let of_enum = proto.split("enum PaymentOutcome {").nth(1).and_then(|rest| rest.split('}').next());
-        let documented: Vec<&str> =
-            of_enum.unwrap().lines().map(str::trim).filter(|line| line.starts_with("PAYMENT_OUTCOME_")).collect();
+        let of_enum =
+            proto.split("enum PaymentOutcome {").nth(1).and_then(|rest| rest.split('}').next());
+        let documented: Vec<&str> = of_enum
+            .unwrap()
+            .lines()
+            .map(str::trim)
+            .filter(|line| line.starts_with("PAYMENT_OUTCOME_"))
+            .collect();
         let mut expect = vec!["PAYMENT_OUTCOME_UNSPECIFIED = 0;".to_owned()];
         for (number, outcome) in (1..).zip(outcomes()) {
             let refund = if matches!(outcome, PaymentOutcome::Applied(_)) { "" } else { refund };

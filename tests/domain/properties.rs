@@ -6,11 +6,12 @@ use proptest::prelude::*;
 use proptest::strategy::ValueTree;
 use proptest::test_runner::TestRunner;
 use stampede::domain::invariants::{
-    order_transition_is_valid, payment_never_changed, refund_only_settled, stamping_never_changed, violations,
+    order_transition_is_valid, payment_never_changed, refund_only_settled, stamping_never_changed,
+    violations,
 };
 use stampede::domain::{
-    Change, Command, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay, PaymentOutcome, Place, Refusal, Reply, apply,
-    clamp_time,
+    Change, Command, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay, PaymentOutcome, Place,
+    Refusal, Reply, apply, clamp_time,
 };
 
 const CASES: u32 = 400;
@@ -72,7 +73,10 @@ fn history() -> impl Strategy<Value = Vec<(u64, Command)>> {
 
 /// The entries in batches, as storage applies them: an overlay for each batch, whose edits are
 /// taken after each entry.
-pub(crate) fn play_in_batches(entries: &[(u64, Command)], batch_sizes: &[usize]) -> (MemoryLedger, Vec<Reply>) {
+pub(crate) fn play_in_batches(
+    entries: &[(u64, Command)],
+    batch_sizes: &[usize],
+) -> (MemoryLedger, Vec<Reply>) {
     let mut ledger = MemoryLedger::default();
     let mut replies = Vec::new();
     let mut rest = (1_u64..).zip(entries).collect::<Vec<_>>();
@@ -99,7 +103,10 @@ pub(crate) fn play_in_batches(entries: &[(u64, Command)], batch_sizes: &[usize])
 
 pub(crate) fn play_one_by_one(entries: &[(u64, Command)]) -> (MemoryLedger, Vec<Reply>) {
     let mut ledger = MemoryLedger::default();
-    let replies = (1..).zip(entries).map(|(index, (at, command))| execute(&mut ledger, index, *at, command)).collect();
+    let replies = (1..)
+        .zip(entries)
+        .map(|(index, (at, command))| execute(&mut ledger, index, *at, command))
+        .collect();
     (ledger, replies)
 }
 
@@ -107,8 +114,9 @@ pub(crate) fn play_one_by_one(entries: &[(u64, Command)]) -> (MemoryLedger, Vec<
 fn histories_cover_every_race_outcome() {
     const HISTORIES_MIN: usize = 15;
     let mut runner = TestRunner::deterministic();
-    let runs: Vec<Vec<Reply>> =
-        (0..CASES).map(|_| play_one_by_one(&history().new_tree(&mut runner).expect("no filter").current()).1).collect();
+    let runs: Vec<Vec<Reply>> = (0..CASES)
+        .map(|_| play_one_by_one(&history().new_tree(&mut runner).expect("no filter").current()).1)
+        .collect();
     macro_rules! assert_often {
         ($($outcome:pat),+ $(,)?) => {$(
             let reached = runs.iter().filter(|run| run.iter().any(|reply| matches!(reply.outcome, $outcome))).count();

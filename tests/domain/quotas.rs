@@ -2,8 +2,8 @@
 //! every row.
 
 use stampede::domain::{
-    Caller, Change, Command, Credential, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Place, Refusal,
-    Role, apply_at_level,
+    Caller, Change, Command, Credential, DrillId, FeatureLevel, LedgerTime, LedgerView,
+    MemoryLedger, Outcome, Place, Refusal, Role, apply_at_level,
 };
 use stampede::testing::Limit::{self, Inherited, Stamps, Unlimited};
 use stampede::testing::{PortalCommand, PortalName, QuotaHolder, QuotaTerms};
@@ -14,7 +14,11 @@ use crate::tables::{applied, opened, placed, play, refused};
 
 /// An empty name sets the default quota.
 fn set_quota(name: &str, version: u32, portal: Limit, account: Limit) -> Command {
-    PortalCommand::SetQuota { portal: PortalName::new(name).ok(), terms: QuotaTerms { version, portal, account } }.into()
+    PortalCommand::SetQuota {
+        portal: PortalName::new(name).ok(),
+        terms: QuotaTerms { version, portal, account },
+    }
+    .into()
 }
 
 const fn set() -> Expect {
@@ -121,7 +125,10 @@ fn own_limits_of_a_portal_outrank_the_default() {
 
 #[test]
 fn credentials_name_the_portal_and_otherwise_the_account_does() {
-    let owner_of_all = Caller::new(Role::Portal, "old", Credential::ApiKey).unwrap().with_accounts(Some("")).unwrap();
+    let owner_of_all = Caller::new(Role::Portal, "old", Credential::ApiKey)
+        .unwrap()
+        .with_accounts(Some(""))
+        .unwrap();
     let ledger = play_rows([
         (set_quota("", 1, Stamps(3), Inherited), set()),
         (order(1, "a.1", 2).given_by(owner_of_all), admitted(2)),
@@ -154,11 +161,21 @@ fn versions_are_consecutive_and_a_delayed_retry_undoes_nothing() {
 #[test]
 fn only_operators_and_admins_set_limits() {
     let command = |version| set_quota("shop", version, Stamps(9), Inherited);
-    let others = [Role::Portal, Role::Gateway, Role::Verifier, Role::Clerk, Role::Auditor, Role::Drill, Role::Sealer];
-    let forbidden = others.map(|role| (by(role, "shop", command(1)), refused(Refusal::NotPermitted)));
-    play_rows(
-        forbidden.into_iter().chain([(by(Role::Operator, "a", command(1)), set()), (by(Role::Admin, "a", command(2)), set())]),
-    );
+    let others = [
+        Role::Portal,
+        Role::Gateway,
+        Role::Verifier,
+        Role::Clerk,
+        Role::Auditor,
+        Role::Drill,
+        Role::Sealer,
+    ];
+    let forbidden =
+        others.map(|role| (by(role, "shop", command(1)), refused(Refusal::NotPermitted)));
+    play_rows(forbidden.into_iter().chain([
+        (by(Role::Operator, "a", command(1)), set()),
+        (by(Role::Admin, "a", command(2)), set()),
+    ]));
 }
 
 #[test]
@@ -179,8 +196,12 @@ fn drill_has_quotas_of_its_own() {
 fn order_from_below_level_two_is_never_counted() {
     let mut ledger = play_rows([]);
     let mut run = |level, log_index, command: Command| {
-        let Ok(decision) = apply_at_level(&ledger, level, Place { log_index, offset: 0 }, LedgerTime(1), &command);
-        let is_counted = decision.changes.iter().any(|change| matches!(change, Change::Quota(_) | Change::QuotaRemoved(_)));
+        let Ok(decision) =
+            apply_at_level(&ledger, level, Place { log_index, offset: 0 }, LedgerTime(1), &command);
+        let is_counted = decision
+            .changes
+            .iter()
+            .any(|change| matches!(change, Change::Quota(_) | Change::QuotaRemoved(_)));
         decision.changes.into_iter().for_each(|change| ledger.absorb(change));
         (matches!(decision.reply.outcome, Outcome::Refused(_)), is_counted)
     };

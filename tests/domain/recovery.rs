@@ -4,14 +4,17 @@
 use stampede::domain::invariants::{contradictions, violations};
 use stampede::domain::series::SerialRange;
 use stampede::domain::{
-    AccountId, Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentDetails,
-    PaymentOutcome, Place, Refusal, Role, Rupiah, SettlementReference, Totals, apply_at_level,
+    AccountId, Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView, MemoryLedger,
+    Outcome, PaymentDetails, PaymentOutcome, Place, Refusal, Role, Rupiah, SettlementReference,
+    Totals, apply_at_level,
 };
-use stampede::testing::{LeaseChange, LostSale, LostStamping, RecoveryCommand, RecoveryOutcome, RecoveryTerms};
+use stampede::testing::{
+    LeaseChange, LostSale, LostStamping, RecoveryCommand, RecoveryOutcome, RecoveryTerms,
+};
 
 use crate::support::{
-    document, execute, open, open_with_key, order_id, pay, payment_name, place, quantity, rotate, series_code, set_policy,
-    settle, stamp, stamp_document, stamp_from, void, with_details,
+    document, execute, open, open_with_key, order_id, pay, payment_name, place, quantity, rotate,
+    series_code, set_policy, settle, stamp, stamp_document, stamp_from, void, with_details,
 };
 
 #[derive(Default)]
@@ -32,7 +35,11 @@ impl Story {
     /// Restores, and continues at `floor`.
     pub(crate) fn restored(mut self, floor: u64, terms: RecoveryTerms) -> Self {
         let skip = Command::SkipSerials { series: series_code("A24"), floor };
-        self.all([Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 }, skip, RecoveryCommand::Begin(terms).into()]);
+        self.all([
+            Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 },
+            skip,
+            RecoveryCommand::Begin(terms).into(),
+        ]);
         self
     }
 
@@ -40,7 +47,10 @@ impl Story {
         self.log_index += 1;
         let outcome = execute(&mut self.ledger, self.log_index, self.now, &command.into()).outcome;
         assert_eq!(violations(&self.ledger), []);
-        assert_eq!(contradictions(&self.totals(), &self.ledger.all_series().cloned().collect::<Vec<_>>()), []);
+        assert_eq!(
+            contradictions(&self.totals(), &self.ledger.all_series().cloned().collect::<Vec<_>>()),
+            []
+        );
         outcome
     }
 
@@ -101,7 +111,14 @@ fn stamping(order: u8, number: u64, on: u8) -> Command {
     let order = order_id(order);
     let document = document(on);
     let series = series_code("A24");
-    let lost = LostStamping { order, document, series, number: stamp(number), at: LedgerTime(0), reference: None };
+    let lost = LostStamping {
+        order,
+        document,
+        series,
+        number: stamp(number),
+        at: LedgerTime(0),
+        reference: None,
+    };
     RecoveryCommand::RestoreStamping(lost).into()
 }
 
@@ -117,23 +134,39 @@ fn reapply(payment: &str) -> Command {
 
 fn lease(revision: u64, ceiling: Option<u64>) -> Command {
     let ceilings = ceiling.map(|ceiling| (series_code("A24"), ceiling)).into_iter().collect();
-    RecoveryCommand::SetLeases(LeaseChange { revision, target: ceiling.map(|_| "t".into()), record: 1, ceilings }).into()
+    RecoveryCommand::SetLeases(LeaseChange {
+        revision,
+        target: ceiling.map(|_| "t".into()),
+        record: 1,
+        ceilings,
+    })
+    .into()
 }
 
 #[test]
 fn stamp_from_before_a_restore_gets_a_new_serial_and_a_new_order_its_own() {
     let mut story = restored();
-    assert_eq!([story.run(stamp_document(1, 1)), story.run(stamp_document(1, 1))], [stamped("A24", 50), stamped("A24", 50)]);
+    assert_eq!(
+        [story.run(stamp_document(1, 1)), story.run(stamp_document(1, 1))],
+        [stamped("A24", 50), stamped("A24", 50)]
+    );
     story.all([place(2, "budi", "A24", 2)]);
-    assert_eq!([story.run(pay("p2", 2, 20_000)), story.run(stamp_document(2, 1))], [issued(51, 2), stamped("A24", 51)]);
+    assert_eq!(
+        [story.run(pay("p2", 2, 20_000)), story.run(stamp_document(2, 1))],
+        [issued(51, 2), stamped("A24", 51)]
+    );
     story.all([stamp_from("ani", 2), stamp_from("ani", 3)]);
     story.refuses(stamp_from("ani", 4), Refusal::BalanceExhausted);
-    assert_eq!([0, 1, 2, 53, 54].map(|number| story.document_of(number)), [None, None, None, Some(2), Some(3)]);
+    assert_eq!(
+        [0, 1, 2, 53, 54].map(|number| story.document_of(number)),
+        [None, None, None, Some(2), Some(3)]
+    );
 }
 
 #[test]
 fn sealed_series_takes_its_replacements_from_another_of_its_face_value() {
-    let mut story = Story::sold().restored(100, RecoveryTerms { knows_all_series: true, ..RecoveryTerms::default() });
+    let mut story = Story::sold()
+        .restored(100, RecoveryTerms { knows_all_series: true, ..RecoveryTerms::default() });
     story.refuses(stamp_document(1, 1), Refusal::NoReplacement);
     story.all([open("B24", 7, 1)]);
     assert_eq!(story.run(stamp_document(1, 1)), stamped("B24", 7));
@@ -146,7 +179,11 @@ fn receipts_put_stampings_back_in_any_order_and_use_the_stamps() {
     assert_eq!(story.totals().recovery.counts.unconfirmed_value, Rupiah::from_idr(30_000));
     story.all([stamping(1, 2, 3), stamping(1, 0, 1), stamping(1, 1, 2), stamping(1, 0, 1)]);
     assert_eq!([0, 1, 2].map(|number| story.document_of(number)), [Some(1), Some(2), Some(3)]);
-    assert_eq!(story.run(stamp_document(1, 3)), stamped("A24", 2), "a repeat gets the printed code");
+    assert_eq!(
+        story.run(stamp_document(1, 3)),
+        stamped("A24", 2),
+        "a repeat gets the printed code"
+    );
     story.refuses(stamp_document(1, 4), Refusal::OrderExhausted);
     story.refuses(stamping(1, 0, 9), Refusal::ReceiptConflict);
     let counts = story.totals().recovery.counts;
@@ -156,7 +193,13 @@ fn receipts_put_stampings_back_in_any_order_and_use_the_stamps() {
 #[test]
 fn late_receipt_verifies_and_is_a_loss_unless_its_document_was_stamped_again() {
     let mut story = restored();
-    story.all([stamp_document(1, 1), stamp_document(1, 8), stamp_document(1, 9), stamping(1, 0, 1), stamping(1, 1, 2)]);
+    story.all([
+        stamp_document(1, 1),
+        stamp_document(1, 8),
+        stamp_document(1, 9),
+        stamping(1, 0, 1),
+        stamping(1, 1, 2),
+    ]);
     assert_eq!([0, 50, 1].map(|number| story.document_of(number)), [Some(1), Some(1), Some(2)]);
     assert_eq!(story.totals().recovery.counts.surplus_value, Rupiah::from_idr(10_000));
 }
@@ -165,12 +208,21 @@ fn late_receipt_verifies_and_is_a_loss_unless_its_document_was_stamped_again() {
 fn receipt_puts_a_sale_back_whatever_was_repeated_before() {
     let placed = place(2, "ani", "A24", 2);
     let paid = pay("p2", 2, 20_000);
-    for before in [vec![], vec![placed.clone()], vec![paid.clone()], vec![paid.clone(), placed.clone()]] {
+    for before in
+        [vec![], vec![placed.clone()], vec![paid.clone()], vec![paid.clone(), placed.clone()]]
+    {
         let mut story = restored();
         story.all(before.into_iter().chain([sale(2, 3, 2), sale(2, 3, 2), placed.clone()]));
         assert_eq!(story.run(paid.clone()), issued(3, 2));
-        assert_eq!((story.totals().received, story.totals().refunds_due()), (Rupiah::from_idr(50_000), 0));
-        assert_eq!(story.run(stamp_document(2, 1)), stamped("A24", 50), "its stamps may be on lost documents too");
+        assert_eq!(
+            (story.totals().received, story.totals().refunds_due()),
+            (Rupiah::from_idr(50_000), 0)
+        );
+        assert_eq!(
+            story.run(stamp_document(2, 1)),
+            stamped("A24", 50),
+            "its stamps may be on lost documents too"
+        );
         story.refuses(sale(3, 4, 2), Refusal::ReceiptConflict);
     }
 }
@@ -192,10 +244,17 @@ fn receipt_issues_nothing_for_money_that_has_gone_back() {
 #[test]
 fn cancelled_order_takes_all_its_receipts_and_another_accounts_order_none() {
     let mut story = restored();
-    story.all([place(2, "ani", "A24", 2), Command::CancelOrder { order: order_id(2) }, place(3, "budi", "A24", 1)]);
+    story.all([
+        place(2, "ani", "A24", 2),
+        Command::CancelOrder { order: order_id(2) },
+        place(3, "budi", "A24", 1),
+    ]);
     story.all([sale(2, 3, 2), stamping(2, 3, 1), sale(2, 3, 2), stamping(2, 4, 2)]);
     assert_eq!(
-        ([3, 4].map(|number| story.document_of(number)), story.totals().recovery.counts.surplus_stamps),
+        (
+            [3, 4].map(|number| story.document_of(number)),
+            story.totals().recovery.counts.surplus_stamps
+        ),
         ([Some(1), Some(2)], 2)
     );
     story.refuses(sale(3, 5, 1), Refusal::ReceiptConflict);
@@ -211,21 +270,37 @@ fn receipt_names_the_fee_that_a_statement_did_not() {
     lost.details.fee = Rupiah::from_idr(2_500);
     let mut story = restored();
     story.all([place(2, "ani", "A24", 2), pay("p2", 2, 22_500), Command::Recovery(with_fee)]);
-    assert_eq!((story.totals().fees.as_idr(), story.totals().refunds_due(), story.totals().serials_issued), (2_500, 0, 5));
+    assert_eq!(
+        (story.totals().fees.as_idr(), story.totals().refunds_due(), story.totals().serials_issued),
+        (2_500, 0, 5)
+    );
 }
 
 #[test]
 fn receipt_issues_an_order_that_was_placed_again_in_another_series() {
-    let mut story = Story::sold().restored(100, RecoveryTerms { knows_all_series: true, ..RecoveryTerms::default() });
-    story.all([open("B24", 0, 9), pay("p2", 2, 20_000), place(2, "ani", "B24", 2), sale(2, 3, 2), stamping(2, 3, 1)]);
-    assert_eq!((story.document_of(3), story.run(stamp_document(2, 2))), (Some(1), stamped("B24", 1)));
+    let mut story = Story::sold()
+        .restored(100, RecoveryTerms { knows_all_series: true, ..RecoveryTerms::default() });
+    story.all([
+        open("B24", 0, 9),
+        pay("p2", 2, 20_000),
+        place(2, "ani", "B24", 2),
+        sale(2, 3, 2),
+        stamping(2, 3, 1),
+    ]);
+    assert_eq!(
+        (story.document_of(3), story.run(stamp_document(2, 2))),
+        (Some(1), stamped("B24", 1))
+    );
 }
 
 #[test]
 fn lost_stamping_uses_a_stamp_of_an_order_that_was_sold_again() {
     let mut story = restored();
     story.all([place(2, "ani", "A24", 2), pay("p2", 2, 20_000), sale(2, 3, 2), stamping(2, 3, 1)]);
-    assert_eq!((story.document_of(3), story.run(stamp_document(2, 2))), (Some(1), stamped("A24", 51)));
+    assert_eq!(
+        (story.document_of(3), story.run(stamp_document(2, 2))),
+        (Some(1), stamped("A24", 51))
+    );
     story.refuses(stamp_document(2, 3), Refusal::OrderExhausted);
 }
 
@@ -256,11 +331,15 @@ fn early_payment_becomes_stamps_once_its_order_is_placed_again() {
     let paid = with_details(pay("p2", 2, 22_500), 2_500, &["!t", "a", "b", "c"]);
     story.all([paid.clone(), pay("p3", 3, 5), with_details(pay("p5", 5, 10_000), 700, &[])]);
     story.refuses(reapply("p2"), Refusal::OrderNotIssued);
-    story.all([2, 3, 4, 5].map(|order| place(order, "budi", "A24", if order == 2 { 2 } else { 1 })));
+    story
+        .all([2, 3, 4, 5].map(|order| place(order, "budi", "A24", if order == 2 { 2 } else { 1 })));
     story.all([reapply("p2"), reapply("p5")]);
     assert_eq!(story.run(paid), issued(50, 2));
     assert_eq!(
-        (story.ledger.peek_payment(&payment_name("p2")).unwrap().aliases.len(), story.totals().fees.as_idr()),
+        (
+            story.ledger.peek_payment(&payment_name("p2")).unwrap().aliases.len(),
+            story.totals().fees.as_idr()
+        ),
         (4, 2_500)
     );
     story.refuses(reapply("p3"), Refusal::OrderNotIssued);
@@ -297,27 +376,44 @@ fn lost_payout_of_a_lost_void_voids_the_order_or_else_is_a_loss() {
         let voided = RecoveryOutcome::VoidedAndSettled { order: order_id(1) };
         assert_eq!(story.run(payout("p1", amount_idr, "t1")), voided.into());
         assert_eq!(story.run(payout("p1", amount_idr, "t1")), Outcome::RefundSettled);
-        assert_eq!((story.totals().refunded.as_idr(), story.totals().serials_issued), (amount_idr, 0));
+        assert_eq!(
+            (story.totals().refunded.as_idr(), story.totals().serials_issued),
+            (amount_idr, 0)
+        );
     }
     let mut story = restored();
     story.all([1, 2, 3].map(|document| stamp_document(1, document)));
     story.all([payout("p1", 22_500, "t1"), payout("p1", 22_500, "t1")]);
-    assert_eq!((story.totals().lost.as_idr(), story.totals().recovery.counts.lost_payouts), (22_500, 1));
+    assert_eq!(
+        (story.totals().lost.as_idr(), story.totals().recovery.counts.lost_payouts),
+        (22_500, 1)
+    );
 }
 
 #[test]
 fn hold_ends_and_a_rehearsal_never_does() {
-    let traffic = [place(2, "ani", "A24", 1), pay("p1", 1, 30_000), stamp_document(1, 1), stamp_from("ani", 1), void(1)];
-    let mut held = Story::sold().restored(50, RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() });
+    let traffic = [
+        place(2, "ani", "A24", 1),
+        pay("p1", 1, 30_000),
+        stamp_document(1, 1),
+        stamp_from("ani", 1),
+        void(1),
+    ];
+    let mut held = Story::sold()
+        .restored(50, RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() });
     traffic.iter().for_each(|command| held.refuses(command.clone(), Refusal::TrafficHeld));
     held.refuses(RecoveryCommand::Finish, Refusal::TrafficHeld);
     held.all([stamping(1, 0, 1), RecoveryCommand::Resume.into(), traffic[0].clone()]);
 
-    let rehearsal = Story::sold().restored(50, RecoveryTerms { is_rehearsal: true, ..RecoveryTerms::default() });
+    let rehearsal = Story::sold()
+        .restored(50, RecoveryTerms { is_rehearsal: true, ..RecoveryTerms::default() });
     let mut rehearsal = rehearsal.restored(60, RecoveryTerms::default());
     rehearsal.all([RecoveryCommand::Resume.into(), RecoveryCommand::Finish.into()]);
     let others = [sale(2, 3, 1), settle("p1", 1, "t1"), payout("p1", 1, "t1")];
-    traffic.into_iter().chain(others).for_each(|command| rehearsal.refuses(command, Refusal::Rehearsal));
+    traffic
+        .into_iter()
+        .chain(others)
+        .for_each(|command| rehearsal.refuses(command, Refusal::Rehearsal));
 }
 
 #[test]
@@ -342,18 +438,31 @@ fn lease_covers_reservations_and_delays_a_late_payment_instead_of_refunding_it()
 #[test]
 fn lease_outlasts_a_renewal_of_other_series_but_not_a_change_of_target() {
     let without_ceilings = |revision, target: &str| {
-        RecoveryCommand::SetLeases(LeaseChange { revision, target: Some(target.into()), record: 1, ceilings: Vec::new() })
-            .into()
+        RecoveryCommand::SetLeases(LeaseChange {
+            revision,
+            target: Some(target.into()),
+            record: 1,
+            ceilings: Vec::new(),
+        })
+        .into()
     };
     let mut story = Story::sold();
-    story.all([lease(0, Some(50)), without_ceilings(1, "t"), place(2, "ani", "A24", 1), without_ceilings(2, "other")]);
+    story.all([
+        lease(0, Some(50)),
+        without_ceilings(1, "t"),
+        place(2, "ani", "A24", 1),
+        without_ceilings(2, "other"),
+    ]);
     story.refuses(place(3, "ani", "A24", 1), Refusal::LeaseExhausted);
 }
 
 #[test]
 fn new_series_needs_a_new_key_beside_an_unknown_restore() {
-    let terms = RecoveryTerms { knows_all_series: true, needs_new_key: true, ..RecoveryTerms::default() };
-    let mut story = Story::sold().restored(50, terms).restored(60, RecoveryTerms { needs_new_key: false, ..terms });
+    let terms =
+        RecoveryTerms { knows_all_series: true, needs_new_key: true, ..RecoveryTerms::default() };
+    let mut story = Story::sold()
+        .restored(50, terms)
+        .restored(60, RecoveryTerms { needs_new_key: false, ..terms });
     story.refuses(open_with_key("B24", 7), Refusal::NewKeyRequired);
     story.all([rotate(7, 8), open_with_key("B24", 8)]);
 }
@@ -362,15 +471,24 @@ fn new_series_needs_a_new_key_beside_an_unknown_restore() {
 fn recovery_needs_level_two_and_the_right_role() {
     let mut story = restored();
     let caller = |role| Caller::new(role, "x", Credential::ApiKey).unwrap();
-    for command in
-        [Command::from(RecoveryCommand::Finish), Command::from(RecoveryCommand::Finish).given_by(caller(Role::Clerk))]
-    {
+    for command in [
+        Command::from(RecoveryCommand::Finish),
+        Command::from(RecoveryCommand::Finish).given_by(caller(Role::Clerk)),
+    ] {
         assert_eq!(command.level(), FeatureLevel(2));
-        let Ok(decision) =
-            apply_at_level(&story.ledger, FeatureLevel::ONE, Place { log_index: 99, offset: 0 }, LedgerTime(0), &command);
+        let Ok(decision) = apply_at_level(
+            &story.ledger,
+            FeatureLevel::ONE,
+            Place { log_index: 99, offset: 0 },
+            LedgerTime(0),
+            &command,
+        );
         assert_eq!(decision.reply.outcome, Outcome::Refused(Refusal::LevelTooLow));
     }
-    story.refuses(Command::from(RecoveryCommand::Finish).given_by(caller(Role::Operator)), Refusal::NotPermitted);
+    story.refuses(
+        Command::from(RecoveryCommand::Finish).given_by(caller(Role::Operator)),
+        Refusal::NotPermitted,
+    );
     story.refuses(stamping(1, 0, 1).given_by(caller(Role::Gateway)), Refusal::NotPermitted);
     story.refuses(reapply("p1").given_by(caller(Role::Clerk)), Refusal::NotPermitted);
     story.all([stamping(1, 0, 1).given_by(caller(Role::Clerk))]);

@@ -6,8 +6,8 @@ use proptest::prelude::*;
 use stampede::domain::invariants::violations;
 use stampede::domain::restore::{self, Discarded, FloorError};
 use stampede::domain::{
-    Command, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome, PaymentOutcome, Place, Refusal, SerialGap,
-    apply_at_level, serial_keys,
+    Command, FeatureLevel, LedgerTime, LedgerView as _, MemoryLedger, Outcome, PaymentOutcome,
+    Place, Refusal, SerialGap, apply_at_level, serial_keys,
 };
 
 use crate::support::*;
@@ -53,17 +53,31 @@ impl History {
     }
 
     fn serials(&self) -> BTreeSet<u64> {
-        self.ledger.all_orders().filter_map(|order| order.serials()).flat_map(|range| range.numbers()).collect()
+        self.ledger
+            .all_orders()
+            .filter_map(|order| order.serials())
+            .flat_map(|range| range.numbers())
+            .collect()
     }
 }
 
 #[test]
 fn reserved_orders_share_what_a_gap_leaves_and_the_rest_are_refunded() {
-    let mut history =
-        History::of(&[open("A24", 100, 10), place(1, "a", "A24", 2), place(2, "a", "A24", 3), place(3, "a", "A24", 3)]);
+    let mut history = History::of(&[
+        open("A24", 100, 10),
+        place(1, "a", "A24", 2),
+        place(2, "a", "A24", 3),
+        place(3, "a", "A24", 3),
+    ]);
     assert_eq!(history.pay("p1", 1, 2), Ok(100));
-    assert_eq!(history.run(&skip(106)), Outcome::SerialsSkipped(SerialGap { first: 102, end: 106 }));
-    assert_eq!(history.run(&skip(104)), Outcome::SerialsSkipped(SerialGap { first: 106, end: 106 }));
+    assert_eq!(
+        history.run(&skip(106)),
+        Outcome::SerialsSkipped(SerialGap { first: 102, end: 106 })
+    );
+    assert_eq!(
+        history.run(&skip(104)),
+        Outcome::SerialsSkipped(SerialGap { first: 106, end: 106 })
+    );
     assert_eq!(history.run(&place(4, "a", "A24", 1)), Outcome::Refused(Refusal::StockExhausted));
     assert_eq!(history.pay("p3", 3, 3), Ok(106));
     assert_eq!(history.pay("p2", 2, 3), Err(Outcome::PaymentRecorded(PaymentOutcome::NoStock)));
@@ -82,13 +96,26 @@ fn new_series_needs_a_floor_once_restored() {
     history.run(&place(1, "a", "B24", 2));
     assert_eq!(history.pay("p1", 1, 2), Ok(104));
     assert_eq!(history.run(&open_above("B24", 104)), Outcome::SeriesOpened);
-    assert_eq!(history.run(&open_above("B24", 105)), Outcome::Refused(Refusal::SeriesReused { field: "floor" }));
-    assert!([99, 111].into_iter().all(|floor| terms("C24", 100, 10).with_floor(Some(floor)).is_err()));
+    assert_eq!(
+        history.run(&open_above("B24", 105)),
+        Outcome::Refused(Refusal::SeriesReused { field: "floor" })
+    );
+    assert!(
+        [99, 111].into_iter().all(|floor| terms("C24", 100, 10).with_floor(Some(floor)).is_err())
+    );
 
     let Ok(totals) = history.ledger.totals();
-    let in_gap =
-        |code, number| restore::is_in_gap(&totals, history.ledger.series(series_code(code)).unwrap().as_ref(), stamp(number));
-    assert_eq!([103, 104, 109, 110].map(|number| in_gap("B24", number)), [true, false, false, true]);
+    let in_gap = |code, number| {
+        restore::is_in_gap(
+            &totals,
+            history.ledger.series(series_code(code)).unwrap().as_ref(),
+            stamp(number),
+        )
+    };
+    assert_eq!(
+        [103, 104, 109, 110].map(|number| in_gap("B24", number)),
+        [true, false, false, true]
+    );
     assert!(in_gap("C24", 0) && !restore::is_in_gap(&Default::default(), None, stamp(0)));
 }
 
@@ -96,7 +123,13 @@ fn new_series_needs_a_floor_once_restored() {
 fn commands_of_a_restore_need_level_one() {
     for command in [RECORD, skip(5), open_above("A24", 100)] {
         let place = Place { log_index: 1, offset: 0 };
-        let Ok(decision) = apply_at_level(&MemoryLedger::default(), FeatureLevel::BASE, place, LedgerTime(0), &command);
+        let Ok(decision) = apply_at_level(
+            &MemoryLedger::default(),
+            FeatureLevel::BASE,
+            place,
+            LedgerTime(0),
+            &command,
+        );
         assert_eq!(decision.reply.outcome, Outcome::Refused(Refusal::LevelTooLow));
     }
 }
@@ -106,18 +139,27 @@ fn discarded_records_reopen_their_series_sealed_and_bound_every_floor() {
     let mut history = History::of(&[open("A24", 100, 10)]);
     let kept: Vec<_> = history.ledger.all_series().cloned().collect();
     let mut discarded = Discarded::default();
-    for command in [skip(105), open("B24", 100, 10), place(1, "a", "B24", 3), pay("p1", 1, 3 * FACE_VALUE_IDR)] {
+    for command in
+        [skip(105), open("B24", 100, 10), place(1, "a", "B24", 3), pay("p1", 1, 3 * FACE_VALUE_IDR)]
+    {
         discarded.note(&command, &history.run(&command));
     }
     let commands = |floors: &[(&str, u64)]| {
         let floors = floors.iter().map(|(code, floor)| (series_code(code), *floor)).collect();
-        restore::gaps(&kept, &discarded, &floors).map(|gaps| gaps.into_iter().map(|gap| gap.command).collect::<Vec<_>>())
+        restore::gaps(&kept, &discarded, &floors)
+            .map(|gaps| gaps.into_iter().map(|gap| gap.command).collect::<Vec<_>>())
     };
     assert_eq!(commands(&[]), Ok(vec![skip(110), open_above("B24", 110)]));
-    assert_eq!(commands(&[("A24", 105), ("B24", 103)]), Ok(vec![skip(105), open_above("B24", 103)]));
+    assert_eq!(
+        commands(&[("A24", 105), ("B24", 103)]),
+        Ok(vec![skip(105), open_above("B24", 103)])
+    );
     for (code, lowest) in [("A24", 105), ("B24", 103)] {
         let floor = lowest - 1;
-        assert_eq!(commands(&[(code, floor)]), Err(FloorError::TooLow { series: series_code(code), floor, lowest }));
+        assert_eq!(
+            commands(&[(code, floor)]),
+            Err(FloorError::TooLow { series: series_code(code), floor, lowest })
+        );
     }
 }
 
@@ -171,7 +213,8 @@ fn restore_to_any_point_repeats_the_discarded_rotations_and_keeps_the_key_of_eac
         rotate(6, 5),
     ];
     let keys = |history: &History| {
-        let of_series: Vec<_> = history.ledger.all_series().map(|series| (series.code, series.key_check)).collect();
+        let of_series: Vec<_> =
+            history.ledger.all_series().map(|series| (series.code, series.key_check)).collect();
         (serial_keys::of_ledger(&history.ledger).unwrap(), of_series)
     };
     for point in 0..=all.len() {
@@ -183,7 +226,10 @@ fn restore_to_any_point_repeats_the_discarded_rotations_and_keeps_the_key_of_eac
         let kept = restored.ledger.all_series().cloned().collect::<Vec<_>>();
         let gaps = restore::gaps(&kept, &discarded, &BTreeMap::new()).unwrap();
         for command in [vec![RECORD], restore::commands(&kept_keys, &discarded, &gaps)].concat() {
-            assert!(!matches!(restored.run(&command), Outcome::Refused(_)), "point {point}: {command:?}");
+            assert!(
+                !matches!(restored.run(&command), Outcome::Refused(_)),
+                "point {point}: {command:?}"
+            );
         }
         assert_eq!(keys(&restored), keys(&old), "point {point}");
         assert_eq!(discarded.keys_after(&kept_keys), keys(&old).0, "point {point}");

@@ -1,6 +1,8 @@
 //! Serial codes: frozen vectors, typing errors and forgeries.
 
-use stampede::domain::serial_code::{Forged, SerialKey, encode, normalize, normalize_series, verify};
+use stampede::domain::serial_code::{
+    Forged, SerialKey, encode, normalize, normalize_series, verify,
+};
 use stampede::domain::{SeriesCode, StampNumber};
 use stampede::limits::STAMP_NUMBER_MAX;
 
@@ -17,8 +19,8 @@ fn stamp(series: &str, number: u64) -> (SeriesCode, StampNumber) {
     (SeriesCode::new(series).expect("valid"), StampNumber::new(number).expect("valid"))
 }
 
-/// Computed by another implementation (Python, from the layout in `serial_code.rs` alone). Never change these: such codes
-/// are printed on documents.
+/// Computed by another implementation (Python, from the layout in `serial_code.rs` alone). Never
+/// change these: such codes are printed on documents.
 #[test]
 fn vectors_are_frozen() {
     let vectors = [
@@ -110,8 +112,20 @@ fn typed_code_gives_the_clean_one() {
         let code = encode(&counting_key(), series, number);
         let text = code.as_str();
         endings.extend(text.chars().last());
-        let grouped = |separator| [&text[..3], &text[3..12], &text[12..21], &text[21..]].join(separator);
-        let separators = ["-", " ", " - ", "\u{a0}", "\u{202f}", "\u{2011}", "\u{2013}", "\u{2212}", "\u{ad}\r\n", "\u{200b}"];
+        let grouped =
+            |separator| [&text[..3], &text[3..12], &text[12..21], &text[21..]].join(separator);
+        let separators = [
+            "-",
+            " ",
+            " - ",
+            "\u{a0}",
+            "\u{202f}",
+            "\u{2011}",
+            "\u{2013}",
+            "\u{2212}",
+            "\u{ad}\r\n",
+            "\u{200b}",
+        ];
         let others = [
             text.to_owned(),
             text.to_lowercase(),
@@ -132,8 +146,19 @@ fn typed_code_gives_the_clean_one() {
 fn text_that_is_no_code_is_malformed() {
     let code = "A240003NQK8NEQPGMF990V";
     let [short, long] = [code[..21].to_owned(), format!("{code}0")];
-    let replaced = [("Q", "U"), ("P", "U"), ("A", "\u{410}"), ("V", "?"), ("K", "\u{14b}"), ("8", "\u{202e}8")];
-    for typed in replaced.map(|(from, to)| code.replace(from, to)).into_iter().chain([short, long, "-".repeat(22)]) {
+    let replaced = [
+        ("Q", "U"),
+        ("P", "U"),
+        ("A", "\u{410}"),
+        ("V", "?"),
+        ("K", "\u{14b}"),
+        ("8", "\u{202e}8"),
+    ];
+    for typed in replaced.map(|(from, to)| code.replace(from, to)).into_iter().chain([
+        short,
+        long,
+        "-".repeat(22),
+    ]) {
         assert_eq!(normalize(&typed), Err(Forged::Malformed), "{typed:?}");
     }
 }
@@ -145,11 +170,17 @@ fn every_wrong_character_is_recognised_as_a_typing_error() {
     for number in 0..100 {
         let (series, number) = stamp("A24", number);
         let code = encode(&counting_key(), series, number);
-        for (at, other) in (0..22).flat_map(|at| ('0'..='9').chain('A'..='Z').map(move |other| (at, other))) {
+        for (at, other) in
+            (0..22).flat_map(|at| ('0'..='9').chain('A'..='Z').map(move |other| (at, other)))
+        {
             let mut typed = code.to_string();
             typed.replace_range(at..=at, &other.to_string());
             if let Some(read) = normalize(&typed).ok().filter(|read| *read != code) {
-                assert!(!read.has_check_as_typed(&typed) && verify(&counting_key(), read.as_str()).is_err(), "{typed}");
+                assert!(
+                    !read.has_check_as_typed(&typed)
+                        && verify(&counting_key(), read.as_str()).is_err(),
+                    "{typed}"
+                );
                 hidden_by_look_alike += 1;
             }
         }

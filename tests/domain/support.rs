@@ -2,9 +2,10 @@
 
 use stampede::domain::series::SeriesTerms;
 use stampede::domain::{
-    AccountId, Command, CorrectionReason, DocumentDigest, Gateway, LedgerTime, LedgerView, MemoryLedger, OrderId,
-    PaymentDetails, PaymentId, PaymentName, Place, PolicyTerms, Quantity, Reply, ReversalKind, ReversedAmount, Rupiah,
-    SeriesCode, SettlementReference, StampNumber, apply, clamp_time,
+    AccountId, Command, CorrectionReason, DocumentDigest, Gateway, LedgerTime, LedgerView,
+    MemoryLedger, OrderId, PaymentDetails, PaymentId, PaymentName, Place, PolicyTerms, Quantity,
+    Reply, ReversalKind, ReversedAmount, Rupiah, SeriesCode, SettlementReference, StampNumber,
+    apply, clamp_time,
 };
 
 pub(crate) const FACE_VALUE_IDR: u64 = 10_000;
@@ -27,12 +28,22 @@ pub(crate) fn quantity(stamps: u32) -> Quantity {
 }
 
 pub(crate) fn payment_name(id: &str) -> PaymentName {
-    PaymentName { gateway: Gateway::new("midtrans").expect("valid"), payment_id: PaymentId::new(id).expect("valid") }
+    PaymentName {
+        gateway: Gateway::new("midtrans").expect("valid"),
+        payment_id: PaymentId::new(id).expect("valid"),
+    }
 }
 
 pub(crate) fn terms(code: &str, first_number: u64, capacity: u64) -> SeriesTerms {
-    SeriesTerms::new(series_code(code), stamp(first_number), capacity, FACE_VALUE_IDR, PAYMENT_WINDOW_MS, [7; 8])
-        .expect("valid")
+    SeriesTerms::new(
+        series_code(code),
+        stamp(first_number),
+        capacity,
+        FACE_VALUE_IDR,
+        PAYMENT_WINDOW_MS,
+        [7; 8],
+    )
+    .expect("valid")
 }
 
 pub(crate) fn open(code: &str, first_number: u64, capacity: u64) -> Command {
@@ -41,7 +52,14 @@ pub(crate) fn open(code: &str, first_number: u64, capacity: u64) -> Command {
 
 /// Opens a series with the key whose check repeats this byte. [`open`] uses 7.
 pub(crate) fn open_with_key(code: &str, key: u8) -> Command {
-    let terms = SeriesTerms::new(series_code(code), stamp(100), 10, FACE_VALUE_IDR, PAYMENT_WINDOW_MS, [key; 8]);
+    let terms = SeriesTerms::new(
+        series_code(code),
+        stamp(100),
+        10,
+        FACE_VALUE_IDR,
+        PAYMENT_WINDOW_MS,
+        [key; 8],
+    );
     Command::OpenSeries(terms.expect("valid"))
 }
 
@@ -70,7 +88,9 @@ pub(crate) fn pay_through(gateway: &str, payment: &str, order: u8, amount_idr: u
 
 /// Adds a fee and further ids to a `RecordPayment`. An id that begins with `!` is exclusive.
 pub(crate) fn with_details(command: Command, fee_idr: u64, ids: &[&str]) -> Command {
-    let Command::RecordPayment { payment, order, amount } = command else { panic!("not a payment") };
+    let Command::RecordPayment { payment, order, amount } = command else {
+        panic!("not a payment")
+    };
     let id = |text: &str| PaymentId::new(text).expect("valid");
     let details = PaymentDetails {
         fee: Rupiah::from_idr(fee_idr),
@@ -83,7 +103,8 @@ pub(crate) fn with_details(command: Command, fee_idr: u64, ids: &[&str]) -> Comm
 
 /// A reference that begins with `c` is that of a chargeback.
 pub(crate) fn reverse(payment: &str, reference: &str, amount: ReversedAmount) -> Command {
-    let kind = if reference.starts_with('c') { ReversalKind::Chargeback } else { ReversalKind::Refund };
+    let kind =
+        if reference.starts_with('c') { ReversalKind::Chargeback } else { ReversalKind::Refund };
     Command::ReversePayment {
         payment: payment_name(payment),
         reference: SettlementReference::new(reference).expect("valid"),
@@ -94,7 +115,11 @@ pub(crate) fn reverse(payment: &str, reference: &str, amount: ReversedAmount) ->
 
 pub(crate) fn correct(payment: &str, log_index: u64) -> Command {
     let reason = CorrectionReason::new("mistyped").expect("valid");
-    Command::CorrectEntry { payment: payment_name(payment), entry: Place { log_index, offset: 0 }, reason }
+    Command::CorrectEntry {
+        payment: payment_name(payment),
+        entry: Place { log_index, offset: 0 },
+        reason,
+    }
 }
 
 pub(crate) fn void_for_seller(order: u8) -> Command {
@@ -118,16 +143,25 @@ pub(crate) fn stamp_document(order: u8, number: u8) -> Command {
 }
 
 pub(crate) fn stamp_from(account: &str, number: u8) -> Command {
-    Command::StampFromAccount { account: AccountId::new(account).expect("valid"), document: document(number) }
+    Command::StampFromAccount {
+        account: AccountId::new(account).expect("valid"),
+        document: document(number),
+    }
 }
 
 pub(crate) fn settle(payment: &str, amount_idr: u64, reference: &str) -> Command {
     let reference = SettlementReference::new(reference).expect("valid");
-    Command::SettleRefund { payment: payment_name(payment), amount: Rupiah::from_idr(amount_idr), reference }
+    Command::SettleRefund {
+        payment: payment_name(payment),
+        amount: Rupiah::from_idr(amount_idr),
+        reference,
+    }
 }
 
 pub(crate) fn set_policy(version: u32, void_refund_percent: u32, void_window_ms: i64) -> Command {
-    Command::SetPolicy(PolicyTerms::new(version, void_refund_percent, void_window_ms).expect("valid"))
+    Command::SetPolicy(
+        PolicyTerms::new(version, void_refund_percent, void_window_ms).expect("valid"),
+    )
 }
 
 pub(crate) fn expire(limit: u32) -> Command {
@@ -135,7 +169,12 @@ pub(crate) fn expire(limit: u32) -> Command {
 }
 
 /// Executes one command as an entry of its own, as storage does: clock first.
-pub(crate) fn execute(ledger: &mut MemoryLedger, log_index: u64, proposed_at: u64, command: &Command) -> Reply {
+pub(crate) fn execute(
+    ledger: &mut MemoryLedger,
+    log_index: u64,
+    proposed_at: u64,
+    command: &Command,
+) -> Reply {
     let Ok((now, clock)) = clamp_time(ledger, LedgerTime(proposed_at));
     clock.into_iter().for_each(|change| ledger.absorb(change));
     let Ok(decision) = apply(ledger, Place { log_index, offset: 0 }, now, command);

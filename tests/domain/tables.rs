@@ -5,8 +5,12 @@
 use crate::support::*;
 use stampede::domain::invariants::violations;
 use stampede::domain::series::{SerialRange, SeriesTerms};
-use stampede::domain::{Command, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentOutcome, Refusal, Rupiah};
-use stampede::limits::{EXPIRE_ORDERS_MAX, SERIES_CAPACITY_MAX, STAMP_NUMBER_MAX, VOID_WINDOW_MS_DEFAULT};
+use stampede::domain::{
+    Command, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentOutcome, Refusal, Rupiah,
+};
+use stampede::limits::{
+    EXPIRE_ORDERS_MAX, SERIES_CAPACITY_MAX, STAMP_NUMBER_MAX, VOID_WINDOW_MS_DEFAULT,
+};
 
 pub(crate) enum Expect {
     Done(Outcome),
@@ -27,7 +31,11 @@ pub(crate) fn play(rows: Vec<Row>) -> MemoryLedger {
         let reply = execute(&mut ledger, number, at, &command);
         let (place, replayed, outcome): (u64, bool, Outcome) = match expect {
             Done(outcome) => (number, false, outcome),
-            AnswerOf(original) => (original, true, Outcome::clone(&outcomes[usize::try_from(original).expect("a row") - 1])),
+            AnswerOf(original) => (
+                original,
+                true,
+                Outcome::clone(&outcomes[usize::try_from(original).expect("a row") - 1]),
+            ),
         };
         assert_eq!(
             (reply.place.log_index, reply.replayed, &reply.outcome),
@@ -54,11 +62,15 @@ pub(crate) fn opened() -> Expect {
 }
 
 pub(crate) fn placed(amount_idr: u64, expires_at: u64) -> Expect {
-    Done(Outcome::OrderPlaced { amount: Rupiah::from_idr(amount_idr), expires_at: LedgerTime(expires_at) })
+    Done(Outcome::OrderPlaced {
+        amount: Rupiah::from_idr(amount_idr),
+        expires_at: LedgerTime(expires_at),
+    })
 }
 
 pub(crate) fn applied(first: u64, stamps: u32) -> Expect {
-    let serials = SerialRange { series: series_code("A24"), first: stamp(first), quantity: quantity(stamps) };
+    let serials =
+        SerialRange { series: series_code("A24"), first: stamp(first), quantity: quantity(stamps) };
     Done(Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)))
 }
 
@@ -127,10 +139,13 @@ fn open_series_reports_first_differing_term_and_requires_one_key() {
     let of = |code, first_number, capacity, face_value_idr: u64, window_ms: u64, key_check| {
         let code = series_code(code);
         let first_number = stamp(first_number);
-        let terms = SeriesTerms::new(code, first_number, capacity, face_value_idr, window_ms, key_check);
+        let terms =
+            SeriesTerms::new(code, first_number, capacity, face_value_idr, window_ms, key_check);
         Command::OpenSeries(terms.expect("valid"))
     };
-    let with = |first, capacity, face_value, window, key| of("A24", first, capacity, face_value, window, key);
+    let with = |first, capacity, face_value, window, key| {
+        of("A24", first, capacity, face_value, window, key)
+    };
     let reused = |field| refused(Refusal::SeriesReused { field });
     play(vec![
         (1, open("A24", 100, 10), opened()),
@@ -142,8 +157,16 @@ fn open_series_reports_first_differing_term_and_requires_one_key() {
         (3, with(100, 10, FACE_VALUE_IDR, PAYMENT_WINDOW_MS, [0; 8]), reused("key_check")),
         (4, open("B24", 100, 10), opened()),
         // Before and behind those that are open.
-        (5, of("024", 100, 10, FACE_VALUE_IDR, PAYMENT_WINDOW_MS, [0; 8]), refused(Refusal::OtherSerialKey)),
-        (5, of("C24", 100, 10, FACE_VALUE_IDR, PAYMENT_WINDOW_MS, [0; 8]), refused(Refusal::OtherSerialKey)),
+        (
+            5,
+            of("024", 100, 10, FACE_VALUE_IDR, PAYMENT_WINDOW_MS, [0; 8]),
+            refused(Refusal::OtherSerialKey),
+        ),
+        (
+            5,
+            of("C24", 100, 10, FACE_VALUE_IDR, PAYMENT_WINDOW_MS, [0; 8]),
+            refused(Refusal::OtherSerialKey),
+        ),
         (5, open("024", 100, 10), opened()),
     ]);
 }
@@ -151,9 +174,16 @@ fn open_series_reports_first_differing_term_and_requires_one_key() {
 #[test]
 fn series_terms_are_validated() {
     let terms = |first_number, capacity, face_value_idr: i64, window_ms: i64| {
-        SeriesTerms::new(series_code("A24"), stamp(first_number), capacity, face_value_idr, window_ms, [7; 8])
-            .map(drop)
-            .map_err(|term| term.to_string())
+        SeriesTerms::new(
+            series_code("A24"),
+            stamp(first_number),
+            capacity,
+            face_value_idr,
+            window_ms,
+            [7; 8],
+        )
+        .map(drop)
+        .map_err(|term| term.to_string())
     };
     let window_max = 31 * 24 * 60 * 60 * 1_000;
     let ok = || Ok(());
@@ -162,12 +192,18 @@ fn series_terms_are_validated() {
         ((0, 1, 1, 1_000), ok()),
         ((0, SERIES_CAPACITY_MAX, 1_000_000, window_max), ok()),
         ((0, 0, 1, 1_000), bad("capacity must be 1 to 1000000000, is 0")),
-        ((0, SERIES_CAPACITY_MAX + 1, 1, 1_000), bad("capacity must be 1 to 1000000000, is 1000000001")),
+        (
+            (0, SERIES_CAPACITY_MAX + 1, 1, 1_000),
+            bad("capacity must be 1 to 1000000000, is 1000000001"),
+        ),
         ((0, 1, 0, 1_000), bad("face_value_idr must be 1 to 1000000, is 0")),
         ((0, 1, -1, 1_000), bad("face_value_idr must be 1 to 1000000, is -1")),
         ((0, 1, 1_000_001, 1_000), bad("face_value_idr must be 1 to 1000000, is 1000001")),
         ((0, 1, 1, 999), bad("payment_window_ms must be 1000 to 2678400000, is 999")),
-        ((0, 1, 1, window_max + 1), bad("payment_window_ms must be 1000 to 2678400000, is 2678400001")),
+        (
+            (0, 1, 1, window_max + 1),
+            bad("payment_window_ms must be 1000 to 2678400000, is 2678400001"),
+        ),
         // Up to the last number of the printed code, and not one further.
         ((STAMP_NUMBER_MAX, 1, 1, 1_000), ok()),
         ((STAMP_NUMBER_MAX, 2, 1, 1_000), bad("capacity must be 1 to 1, is 2")),
@@ -216,7 +252,10 @@ fn place_order_reserves_until_stock_is_exhausted() {
         (500, place(2, "ani", "A24", 3), placed(30_000, 1_500)),
         (500, place(3, "ani", "A24", 1), refused(Refusal::StockExhausted)),
     ]);
-    assert_eq!(ledger.peek_series(series_code("A24")).map(|series| (series.reserved, series.free())), Some((10, 0)));
+    assert_eq!(
+        ledger.peek_series(series_code("A24")).map(|series| (series.reserved, series.free())),
+        Some((10, 0))
+    );
 }
 
 #[test]
@@ -312,10 +351,14 @@ fn cancel_order_cancels_only_unpaid_orders() {
         (20, cancel(2), AnswerOf(8)),
         (1_000, expire(100), expired(1)),
         (1_000, cancel(3), refused(Refusal::OrderExpired)),
-        // A cancelled order cannot be placed again under its id; the retry of its placing is answered.
+        // A cancelled order cannot be placed again under its id; the retry of its placing is
+        // answered.
         (1_000, place(2, "budi", "A24", 1), AnswerOf(3)),
     ]);
-    assert_eq!(ledger.peek_series(series_code("A24")).map(|series| (series.reserved, series.free())), Some((0, 9)));
+    assert_eq!(
+        ledger.peek_series(series_code("A24")).map(|series| (series.reserved, series.free())),
+        Some((0, 9))
+    );
 }
 
 #[test]
@@ -342,12 +385,18 @@ fn expire_orders_respects_limit() {
     execute(&mut ledger, 1, 0, &open("A24", 0, 10_000));
     let orders = EXPIRE_ORDERS_MAX + 1;
     for number in 0..orders {
-        let Command::PlaceOrder { account, series, quantity, .. } = place(0, "ani", "A24", 1) else { unreachable!("placed") };
+        let Command::PlaceOrder { account, series, quantity, .. } = place(0, "ani", "A24", 1)
+        else {
+            unreachable!("placed")
+        };
         let order = stampede::domain::OrderId::from_bytes(u128::from(number).to_be_bytes());
         execute(&mut ledger, 2, 0, &Command::PlaceOrder { order, account, series, quantity });
     }
     let expired = |count| Outcome::OrdersExpired { count };
-    assert_eq!(execute(&mut ledger, 3, 5_000, &expire(EXPIRE_ORDERS_MAX)).outcome, expired(EXPIRE_ORDERS_MAX));
+    assert_eq!(
+        execute(&mut ledger, 3, 5_000, &expire(EXPIRE_ORDERS_MAX)).outcome,
+        expired(EXPIRE_ORDERS_MAX)
+    );
     assert_eq!(execute(&mut ledger, 4, 5_000, &expire(EXPIRE_ORDERS_MAX)).outcome, expired(1));
 }
 
@@ -370,7 +419,10 @@ fn money_totals_saturate() {
     let reply = execute(&mut ledger, 2, 0, &pay("p2", 1, u64::MAX));
     assert_eq!(reply.outcome, Outcome::PaymentRecorded(PaymentOutcome::OrderUnknown));
     let Ok(totals) = ledger.totals();
-    assert_eq!((totals.received, totals.refund_due()), (Rupiah::from_idr(u64::MAX), Rupiah::from_idr(u64::MAX)));
+    assert_eq!(
+        (totals.received, totals.refund_due()),
+        (Rupiah::from_idr(u64::MAX), Rupiah::from_idr(u64::MAX))
+    );
     assert_eq!(violations(&ledger), []);
 }
 
@@ -408,9 +460,15 @@ fn void_order_refunds_by_policy_and_retires_serials() {
     ]);
     let series = ledger.peek_series(series_code("A24")).expect("opened");
     assert_eq!((series.issued, series.voided, series.reserved, series.free()), (4, 2, 0, 0));
-    assert_eq!(ledger.holder(series_code("A24"), stamp(101)), Ok(Some(order_id(1))), "a voided stamp stays its order's");
+    assert_eq!(
+        ledger.holder(series_code("A24"), stamp(101)),
+        Ok(Some(order_id(1))),
+        "a voided stamp stays its order's"
+    );
     let Ok(totals) = ledger.totals();
-    let money = [totals.received, totals.issued_value(), totals.held, totals.refund_due(), totals.refunded].map(Rupiah::as_idr);
+    let money =
+        [totals.received, totals.issued_value(), totals.held, totals.refund_due(), totals.refunded]
+            .map(Rupiah::as_idr);
     assert_eq!(money, [80_000, 40_000, 5_000, 35_000, 0]);
 }
 
@@ -490,7 +548,9 @@ fn refunds_due_are_listed_oldest_first() {
     ]);
     let page = |after, limit| {
         let Ok(due) = ledger.refunds_due(after, limit);
-        due.into_iter().map(|refund| (refund.payment.payment_id.to_string(), refund.due)).collect::<Vec<_>>()
+        due.into_iter()
+            .map(|refund| (refund.payment.payment_id.to_string(), refund.due))
+            .collect::<Vec<_>>()
     };
     let all = page(None, 9);
     assert_eq!(all.iter().map(|(payment, _)| payment.as_str()).collect::<Vec<_>>(), ["p3", "p2"]);
@@ -532,7 +592,9 @@ fn policy_versions_are_consecutive_and_not_retroactive() {
 #[test]
 fn policy_terms_are_validated() {
     let terms = |version, percent, window_ms: i64| {
-        stampede::domain::PolicyTerms::new(version, percent, window_ms).map(drop).map_err(|term| term.to_string())
+        stampede::domain::PolicyTerms::new(version, percent, window_ms)
+            .map(drop)
+            .map_err(|term| term.to_string())
     };
     let year = 366 * 24 * 60 * 60 * 1_000;
     let bad = |text: &str| Err(text.to_owned());
@@ -554,9 +616,15 @@ fn policy_terms_are_validated() {
 #[test]
 fn refund_rounds_up_for_buyer() {
     let policy = stampede::domain::PolicyTerms::new(1, 75, 1_000).expect("valid");
-    for (paid, refund) in
-        [(1, 1), (2, 2), (3, 3), (4, 3), (10_000, 7_500), (10_001, 7_501), (u64::MAX, 13_835_058_055_282_163_712)]
-    {
+    for (paid, refund) in [
+        (1, 1),
+        (2, 2),
+        (3, 3),
+        (4, 3),
+        (10_000, 7_500),
+        (10_001, 7_501),
+        (u64::MAX, 13_835_058_055_282_163_712),
+    ] {
         assert_eq!(policy.refund_of(Rupiah::from_idr(paid)), Rupiah::from_idr(refund), "{paid}");
     }
 }
@@ -580,5 +648,8 @@ fn void_and_settlement_work_at_maximum_time_and_sums() {
         (late, settle("p1", 7_500, "t1"), settled()),
     ]);
     let Ok(totals) = ledger.totals();
-    assert_eq!((totals.received.as_idr(), totals.refunded.as_idr(), totals.refunds_due()), (u64::MAX, u64::MAX, 1));
+    assert_eq!(
+        (totals.received.as_idr(), totals.refunded.as_idr(), totals.refunds_due()),
+        (u64::MAX, u64::MAX, 1)
+    );
 }

@@ -24,8 +24,16 @@ fn failures_have_exit_codes_and_next_steps() {
         (&["init", "--admin", &nobody], 3, "--admin host:port"),
         (&["status", "--admin", &nobody], 3, "--admin"),
         (&["node"], 9, "config print"),
-        (&["config", "validate", "--set", "raft.hartbeat=1ms"], 9, "unknown key raft.hartbeat in flag --set"),
-        (&["config", "validate", "--config", "/no/such/file.toml"], 9, "cannot read /no/such/file.toml"),
+        (
+            &["config", "validate", "--set", "raft.hartbeat=1ms"],
+            9,
+            "unknown key raft.hartbeat in flag --set",
+        ),
+        (
+            &["config", "validate", "--config", "/no/such/file.toml"],
+            9,
+            "cannot read /no/such/file.toml",
+        ),
     ];
     for (args, code, message) in table {
         let output = stampede(args);
@@ -38,8 +46,12 @@ fn failures_have_exit_codes_and_next_steps() {
 #[test]
 fn validate_fails_without_the_key_file() {
     let root = env!("CARGO_MANIFEST_DIR");
-    let files =
-        ["--config", &format!("{root}/cluster-config/shared.toml"), "--config", &format!("{root}/cluster-config/node-1.toml")];
+    let files = [
+        "--config",
+        &format!("{root}/cluster-config/shared.toml"),
+        "--config",
+        &format!("{root}/cluster-config/node-1.toml"),
+    ];
     let mut args = vec!["config", "validate"];
     args.extend(files);
     args.extend(["--set", "serials.key_file=/no/such/key"]);
@@ -62,9 +74,13 @@ fn order_id_is_printed_before_sending() {
 #[cfg(target_os = "linux")]
 fn failed_write_to_stdout_is_an_error() {
     let full = std::fs::OpenOptions::new().write(true).open("/dev/full").unwrap();
-    let output = Command::new(env!("CARGO_BIN_EXE_stampede")).arg("version").stdout(full).output().unwrap();
+    let output =
+        Command::new(env!("CARGO_BIN_EXE_stampede")).arg("version").stdout(full).output().unwrap();
     let stderr = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(1) && stderr.contains("cannot write to standard output"), "{stderr}");
+    assert!(
+        output.status.code() == Some(1) && stderr.contains("cannot write to standard output"),
+        "{stderr}"
+    );
 }
 
 #[test]
@@ -76,7 +92,11 @@ fn version_prints_table_and_json() {
     let json: serde_json::Value = serde_json::from_slice(&json.stdout).unwrap();
     assert_eq!(json["profile"], "dev");
     let features = if cfg!(feature = "drill-controls") { &["DRILL-CONTROLS"][..] } else { &[] };
-    assert_eq!(json["features"], serde_json::json!(features), "the version lists the enabled features");
+    assert_eq!(
+        json["features"],
+        serde_json::json!(features),
+        "the version lists the enabled features"
+    );
 }
 
 #[test]
@@ -84,8 +104,19 @@ fn sample_config_is_valid_and_shows_origins() {
     let root = env!("CARGO_MANIFEST_DIR");
     let shared = format!("{root}/cluster-config/shared.toml");
     let node = format!("{root}/cluster-config/node-1.toml");
-    assert!(stampede(&["config", "validate", "--config", &shared, "--config", &node]).status.success());
-    let printed = stampede(&["config", "print", "--effective", "--show-origin", "--config", &shared, "--config", &node]);
+    assert!(
+        stampede(&["config", "validate", "--config", &shared, "--config", &node]).status.success()
+    );
+    let printed = stampede(&[
+        "config",
+        "print",
+        "--effective",
+        "--show-origin",
+        "--config",
+        &shared,
+        "--config",
+        &node,
+    ]);
     let printed = String::from_utf8(printed.stdout).unwrap();
     assert!(printed.contains(&format!("id = 1  # {node}")), "{printed}");
     assert!(printed.contains(&format!("profile = \"local\"  # {shared}")), "{printed}");
@@ -98,9 +129,22 @@ fn validate_fails_if_the_peer_port_contradicts_the_member_list() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config");
     let shared = format!("{folder}/shared.toml");
     let node = format!("{folder}/node-1.toml");
-    let output =
-        stampede(&["config", "validate", "--config", &shared, "--config", &node, "--set", "listen.peer=127.0.0.1:7791"]);
+    let output = stampede(&[
+        "config",
+        "validate",
+        "--config",
+        &shared,
+        "--config",
+        &node,
+        "--set",
+        "listen.peer=127.0.0.1:7791",
+    ]);
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(9), "{stderr}");
-    assert!(stderr.contains("listen.peer is 127.0.0.1:7791, but cluster.members lists node 1 at 127.0.0.1:7701"), "{stderr}");
+    assert!(
+        stderr.contains(
+            "listen.peer is 127.0.0.1:7791, but cluster.members lists node 1 at 127.0.0.1:7701"
+        ),
+        "{stderr}"
+    );
 }

@@ -57,7 +57,8 @@ const UPDATE: &str = "STAMPEDE_UPDATE_KEYS_TOML";
 fn keys_toml_is_up_to_date() {
     let path = folder().join("keys.toml");
     let made = format!(
-        "# Every key with its default, as `stampede config print` shows it. A test generates this file.\n\n{}",
+        "# Every key with its default, as `stampede config print` shows it. A test generates this \
+         file.\n\n{}",
         reference()
     );
     if std::env::var_os(UPDATE).is_some() {
@@ -79,11 +80,16 @@ fn systemd_and_container_samples_are_valid_and_secure_for_each_member() {
     for files in [&["systemd/shared.toml", "systemd/node.toml"][..], &["containers/cluster.toml"]] {
         for id in 1..=3 {
             let key = folder().join("dev-only-serial.key");
-            let flags = vec![format!("node.id={id}"), format!("serials.key_file={}", key.display())];
+            let flags =
+                vec![format!("node.id={id}"), format!("serials.key_file={}", key.display())];
             let files = files.iter().map(|file| folder().join(file)).collect();
             let config = load(&Sources { files, flags, ..Sources::default() }).unwrap().config;
             assert_eq!((config.node.id, config.cluster.members.len()), (id, 3));
-            assert!(config.security.requires_tls() && config.security.enforces_roles() && !config.security.insecure);
+            assert!(
+                config.security.requires_tls()
+                    && config.security.enforces_roles()
+                    && !config.security.insecure
+            );
             assert_eq!(config.local_socket(), Some("/var/lib/stampede/admin.sock".into()));
             assert_eq!(config.node.data_dir, PathBuf::from("/var/lib/stampede"));
             assert_eq!(config.raft.timing(), Profile::Zone.timing());
@@ -97,26 +103,50 @@ const SEALER_EXPOSURE_MAX: &str = "--threshold=20";
 #[test]
 fn generated_sealer_unit_is_valid_and_hardened() {
     let generated = tempfile::tempdir().unwrap();
-    assert!(stampede(&["generate", "systemd", "--dir", generated.path().to_str().unwrap()]).status.success());
+    assert!(
+        stampede(&["generate", "systemd", "--dir", generated.path().to_str().unwrap()])
+            .status
+            .success()
+    );
     let samples = std::fs::read_dir(folder().join("systemd")).unwrap().map(Result::unwrap);
     // The installer needs a folder from `generate cluster`: see tests/cluster/security/machines.rs.
     for file in samples.filter(|file| file.file_name() != "install.sh") {
-        assert_eq!(std::fs::read(generated.path().join(file.file_name())).ok(), std::fs::read(file.path()).ok(), "{file:?}");
+        assert_eq!(
+            std::fs::read(generated.path().join(file.file_name())).ok(),
+            std::fs::read(file.path()).ok(),
+            "{file:?}"
+        );
     }
-    let path = |kind: &str| generated.path().join(format!("stampede-sealer.{kind}")).display().to_string();
-    let Some(checked) = output_of("systemd-analyze", &["verify", "--man=no", &path("service")]) else { return };
+    let path =
+        |kind: &str| generated.path().join(format!("stampede-sealer.{kind}")).display().to_string();
+    let Some(checked) = output_of("systemd-analyze", &["verify", "--man=no", &path("service")])
+    else {
+        return;
+    };
     // The program is not installed here.
-    assert!(said(&checked).lines().all(|line| line.contains("is not executable")), "{}", said(&checked));
-    let rated = output_of("systemd-analyze", &["security", "--offline=true", SEALER_EXPOSURE_MAX, &path("service")]).unwrap();
+    assert!(
+        said(&checked).lines().all(|line| line.contains("is not executable")),
+        "{}",
+        said(&checked)
+    );
+    let rated = output_of(
+        "systemd-analyze",
+        &["security", "--offline=true", SEALER_EXPOSURE_MAX, &path("service")],
+    )
+    .unwrap();
     assert!(rated.status.success(), "{}", said(&rated));
-    let Some(made) = output_of("systemd-sysusers", &["--dry-run", &path("sysusers.conf")]) else { return };
+    let Some(made) = output_of("systemd-sysusers", &["--dry-run", &path("sysusers.conf")]) else {
+        return;
+    };
     assert!(made.status.success() && !said(&made).contains("ignoring"), "{}", said(&made));
 }
 
 #[test]
 fn every_file_has_a_test() {
-    let mut names: Vec<String> =
-        std::fs::read_dir(folder()).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    let mut names: Vec<String> = std::fs::read_dir(folder())
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+        .collect();
     names.sort();
     let known = [
         "README.md",

@@ -14,15 +14,20 @@ fn generated(args: &[&str]) -> String {
 
 #[test]
 fn completions_cover_the_commands_in_each_shell() {
-    for (shell, mark) in [("bash", "complete -F"), ("zsh", "#compdef stampede"), ("fish", "complete -c stampede")] {
+    for (shell, mark) in
+        [("bash", "complete -F"), ("zsh", "#compdef stampede"), ("fish", "complete -c stampede")]
+    {
         let script = generated(&["completion", shell]);
-        assert!(script.contains(mark) && script.contains("log-level") && script.contains("bundle"), "{shell}");
+        assert!(
+            script.contains(mark) && script.contains("log-level") && script.contains("bundle"),
+            "{shell}"
+        );
     }
     let folder = tempfile::tempdir().unwrap();
     let script = folder.path().join("completion");
     std::fs::write(&script, generated(&["completion", "bash"])).unwrap();
-    let ask =
-        "source \"$0\"; COMP_WORDS=(stampede hea) COMP_CWORD=1; _stampede stampede hea stampede; echo \"${COMPREPLY[@]}\"";
+    let ask = "source \"$0\"; COMP_WORDS=(stampede hea) COMP_CWORD=1; _stampede stampede hea \
+               stampede; echo \"${COMPREPLY[@]}\"";
     let completed = Command::new("bash").args(["-c", ask]).arg(&script).output().unwrap();
     assert_eq!(String::from_utf8_lossy(&completed.stdout).trim(), "health", "{}", said(&completed));
 }
@@ -30,15 +35,26 @@ fn completions_cover_the_commands_in_each_shell() {
 #[test]
 fn manual_has_command_pages_and_exit_codes() {
     let page = generated(&["man"]);
-    assert!(page.contains(".TH stampede 1") && page.contains("11  degraded: the cluster works"), "{page}");
+    assert!(
+        page.contains(".TH stampede 1") && page.contains("11  degraded: the cluster works"),
+        "{page}"
+    );
     let folder = tempfile::tempdir().unwrap();
     generated(&["man", "--dir", folder.path().to_str().unwrap()]);
-    for name in ["stampede.1", "stampede-health.1", "stampede-member-replace.1", "stampede-debug-bundle.1"] {
+    for name in
+        ["stampede.1", "stampede-health.1", "stampede-member-replace.1", "stampede-debug-bundle.1"]
+    {
         let page = std::fs::read_to_string(folder.path().join(name)).unwrap();
         assert!(page.contains(".SH SYNOPSIS"), "{name}: {page}");
         let path = folder.path().join(name);
-        let Some(checked) = output_of("man", &["--warnings", "-l", path.to_str().unwrap()]) else { continue };
-        assert!(checked.status.success() && checked.stderr.is_empty(), "{name}: {}", String::from_utf8_lossy(&checked.stderr));
+        let Some(checked) = output_of("man", &["--warnings", "-l", path.to_str().unwrap()]) else {
+            continue;
+        };
+        assert!(
+            checked.status.success() && checked.stderr.is_empty(),
+            "{name}: {}",
+            String::from_utf8_lossy(&checked.stderr)
+        );
     }
 }
 
@@ -46,8 +62,14 @@ fn manual_has_command_pages_and_exit_codes() {
 fn promtool_accepts_the_rules() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("stampede.yml");
-    std::fs::write(&path, generated(&["prometheus-rules", "--runbooks", "https://wiki.example/stampede"])).unwrap();
-    let Some(checked) = output_of("promtool", &["check", "rules", path.to_str().unwrap()]) else { return };
+    std::fs::write(
+        &path,
+        generated(&["prometheus-rules", "--runbooks", "https://wiki.example/stampede"]),
+    )
+    .unwrap();
+    let Some(checked) = output_of("promtool", &["check", "rules", path.to_str().unwrap()]) else {
+        return;
+    };
     assert!(checked.status.success(), "{}", said(&checked));
 }
 
@@ -56,23 +78,35 @@ fn dashboards_are_listed_printed_and_written() {
     let names = generated(&["dashboards"]);
     assert_eq!(names.lines().count(), 7, "{names}");
     for name in names.lines() {
-        let board: serde_json::Value = serde_json::from_str(&generated(&["dashboards", name])).unwrap();
+        let board: serde_json::Value =
+            serde_json::from_str(&generated(&["dashboards", name])).unwrap();
         assert!(board["panels"].as_array().is_some_and(|panels| !panels.is_empty()), "{name}");
     }
     let unknown = stampede(&["generate", "dashboards", "raff"]);
-    assert!(unknown.status.code() == Some(2) && said(&unknown).contains("overview, raft"), "{}", said(&unknown));
+    assert!(
+        unknown.status.code() == Some(2) && said(&unknown).contains("overview, raft"),
+        "{}",
+        said(&unknown)
+    );
     let folder = tempfile::tempdir().unwrap();
     generated(&["dashboards", "--dir", folder.path().to_str().unwrap()]);
     assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 7);
     let nowhere = stampede(&["generate", "dashboards", "--dir", "/no/such/folder"]);
-    assert!(nowhere.status.code() == Some(1) && said(&nowhere).contains("an existing, writable folder"), "{}", said(&nowhere));
+    assert!(
+        nowhere.status.code() == Some(1) && said(&nowhere).contains("an existing, writable folder"),
+        "{}",
+        said(&nowhere)
+    );
 }
 
 /// On systemd's scale, where 10 is a service without any protection.
 const EXPOSURE_MAX: f64 = 2.0;
 
 fn exposure(unit: &Path) -> Option<f64> {
-    let output = said(&output_of("systemd-analyze", &["security", "--offline=true", unit.to_str().unwrap()])?);
+    let output = said(&output_of(
+        "systemd-analyze",
+        &["security", "--offline=true", unit.to_str().unwrap()],
+    )?);
     let (_, overall) = output.split_once("Overall exposure level for stampede.service: ")?;
     overall.split_whitespace().next()?.parse().ok()
 }
@@ -83,23 +117,35 @@ fn systemd_unit_is_valid_and_hardened() {
     generated(&["systemd", "--dir", folder.path().to_str().unwrap()]);
     let unit = folder.path().join("stampede.service");
     assert_eq!(std::fs::read_to_string(&unit).unwrap(), generated(&["systemd"]));
-    let Some(checked) = output_of("systemd-analyze", &["verify", unit.to_str().unwrap()]) else { return };
+    let Some(checked) = output_of("systemd-analyze", &["verify", unit.to_str().unwrap()]) else {
+        return;
+    };
     // Neither the binary nor its manual is installed here.
     let of_elsewhere = ["is not executable", "Command 'man "];
     let output = said(&checked);
-    let others: Vec<&str> = output.lines().filter(|line| !of_elsewhere.iter().any(|known| line.contains(known))).collect();
+    let others: Vec<&str> = output
+        .lines()
+        .filter(|line| !of_elsewhere.iter().any(|known| line.contains(known)))
+        .collect();
     assert_eq!(others, Vec::<&str>::new());
     let exposure = exposure(&unit).unwrap();
     assert!(exposure < EXPOSURE_MAX, "{exposure}");
     let users = folder.path().join("stampede.sysusers.conf");
-    let Some(made) = output_of("systemd-sysusers", &["--dry-run", users.to_str().unwrap()]) else { return };
+    let Some(made) = output_of("systemd-sysusers", &["--dry-run", users.to_str().unwrap()]) else {
+        return;
+    };
     assert!(made.status.success() && !said(&made).contains("ignoring"), "{}", said(&made));
 }
 
 /// Returns the relative paths of all files under a folder.
 fn files_in(folder: &Path) -> Vec<String> {
-    let listed = Command::new("find").args([".", "-type", "f"]).current_dir(folder).output().unwrap();
-    let mut files: Vec<String> = String::from_utf8(listed.stdout).unwrap().lines().map(|line| line[2..].to_owned()).collect();
+    let listed =
+        Command::new("find").args([".", "-type", "f"]).current_dir(folder).output().unwrap();
+    let mut files: Vec<String> = String::from_utf8(listed.stdout)
+        .unwrap()
+        .lines()
+        .map(|line| line[2..].to_owned())
+        .collect();
     files.sort();
     files
 }
@@ -111,12 +157,25 @@ fn compose_files_are_complete_and_match_the_repository() {
     let ours = Path::new(env!("CARGO_MANIFEST_DIR")).join("cluster-config");
     let files = files_in(folder.path());
     for file in &files {
-        assert_eq!(std::fs::read(folder.path().join(file)).unwrap(), std::fs::read(ours.join(file)).unwrap(), "{file}");
+        assert_eq!(
+            std::fs::read(folder.path().join(file)).unwrap(),
+            std::fs::read(ours.join(file)).unwrap(),
+            "{file}"
+        );
     }
     // These files only build the images from source.
     let of_the_image = ["Dockerfile", "drill.Dockerfile", "image.sh"];
-    let read = files_in(&ours.join("containers")).into_iter().filter(|file| !of_the_image.contains(&file.as_str()));
-    let missing: Vec<String> = read.map(|file| format!("containers/{file}")).filter(|file| !files.contains(file)).collect();
+    let read = files_in(&ours.join("containers"))
+        .into_iter()
+        .filter(|file| !of_the_image.contains(&file.as_str()));
+    let missing: Vec<String> = read
+        .map(|file| format!("containers/{file}"))
+        .filter(|file| !files.contains(file))
+        .collect();
     assert_eq!(missing, Vec::<String>::new());
-    assert!(files.contains(&"monitoring/alerts.yml".to_owned()) && files.contains(&"compose.yml".to_owned()), "{files:?}");
+    assert!(
+        files.contains(&"monitoring/alerts.yml".to_owned())
+            && files.contains(&"compose.yml".to_owned()),
+        "{files:?}"
+    );
 }

@@ -12,7 +12,9 @@ fn errors_of(feature: Option<&str>, debug_assertions: bool) -> Option<String> {
     let path = folder.path().join("lib.rs");
     std::fs::write(&path, root).unwrap();
     let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
-    rustc.args(["--edition=2024", "--crate-type=lib", "--emit=metadata", "--out-dir"]).args([folder.path(), &path]);
+    rustc
+        .args(["--edition=2024", "--crate-type=lib", "--emit=metadata", "--out-dir"])
+        .args([folder.path(), &path]);
     rustc.arg(format!("-Cdebug-assertions={debug_assertions}"));
     rustc.args(feature.map(|feature| format!("--cfg=feature=\"{feature}\"")));
     let output = rustc.output().expect("rustc runs");
@@ -24,7 +26,8 @@ fn release_rejects_drill_controls_and_planted_bugs() {
     assert_eq!(errors_of(None, false), None, "a release without them compiles");
     for feature in ["drill-controls", "planted-bugs"] {
         assert_eq!(errors_of(Some(feature), true), None, "a drill build with {feature} compiles");
-        let errors = errors_of(Some(feature), false).unwrap_or_else(|| panic!("{feature} compiled"));
+        let errors =
+            errors_of(Some(feature), false).unwrap_or_else(|| panic!("{feature} compiled"));
         assert!(errors.contains("a release cannot contain them"), "{feature}: {errors}");
     }
 }

@@ -13,7 +13,12 @@ fn child() {
 
 fn run_child(ci: &str, list: &Path) -> Output {
     let mut child = Command::new(std::env::current_exe().unwrap());
-    child.args(["--exact", "skips::child", "--ignored"]).env("CI", ci).env("SKIPPED_TESTS_FILE", list).output().unwrap()
+    child
+        .args(["--exact", "skips::child", "--ignored"])
+        .env("CI", ci)
+        .env("SKIPPED_TESTS_FILE", list)
+        .output()
+        .unwrap()
 }
 
 #[test]
@@ -22,12 +27,20 @@ fn each_skip_is_listed_with_its_test_and_reason() {
     for _ in 0..2 {
         assert!(run_child("", list.path()).status.success());
     }
-    assert_eq!(std::fs::read_to_string(list).unwrap(), "packaging skips::child: needs a tool\n".repeat(2));
+    assert_eq!(
+        std::fs::read_to_string(list).unwrap(),
+        "packaging skips::child: needs a tool\n".repeat(2)
+    );
 }
 
 #[test]
 fn a_skip_fails_in_ci() {
     let list = tempfile::NamedTempFile::new().unwrap();
     let output = run_child("true", list.path());
-    assert!(!output.status.success() && said(&output).contains("CI=true, but this machine lacks a tool"), "{}", said(&output));
+    assert!(
+        !output.status.success()
+            && said(&output).contains("CI=true, but this machine lacks a tool"),
+        "{}",
+        said(&output)
+    );
 }

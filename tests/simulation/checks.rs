@@ -76,26 +76,38 @@ impl Checks {
             && batch.proposed_at.0 > unix_ms()
         {
             let ahead_ms = batch.proposed_at.0 - unix_ms();
-            self.world
-                .violate("TimeAhead", format!("the timestamp of index {index} is {ahead_ms} ms ahead: orders expire early"));
+            self.world.violate(
+                "TimeAhead",
+                format!(
+                    "the timestamp of index {index} is {ahead_ms} ms ahead: orders expire early"
+                ),
+            );
         }
         let mut state = self.lock();
         let first = state.applied.entry(index).or_insert_with(|| seen.clone()).clone();
         drop(state);
         if (first.term, first.entry) != (seen.term, seen.entry) {
-            let detail =
-                format!("n{node_id} applied another entry at index {index}: term {} after term {}", seen.term, first.term);
+            let detail = format!(
+                "n{node_id} applied another entry at index {index}: term {} after term {}",
+                seen.term, first.term
+            );
             self.world.violate("CommittedEntriesDiffer", detail);
         } else if first.digest != seen.digest {
-            self.world.violate("ReplicasDiffer", format!("n{node_id} has another digest after index {index}"));
+            self.world.violate(
+                "ReplicasDiffer",
+                format!("n{node_id} has another digest after index {index}"),
+            );
         }
     }
 
     /// Checks the state transitions of the records that an entry changed. New records are skipped,
     /// because the same entry may advance them further.
     pub fn check_transitions(&self, node_id: u64, edits: &[Edit]) {
-        let is_corrected =
-            |name: &_| edits.iter().any(|edit| matches!(&edit.after, Change::Correction(it) if it.payment == *name));
+        let is_corrected = |name: &_| {
+            edits
+                .iter()
+                .any(|edit| matches!(&edit.after, Change::Correction(it) if it.payment == *name))
+        };
         for edit in edits {
             let checked = match (&edit.before, &edit.after) {
                 (Some(Change::Payment(before)), _) if is_corrected(&before.name) => Ok(()),
@@ -103,7 +115,9 @@ impl Checks {
                 (Some(Change::Payment(before)), Change::PaymentRemoved(_)) => {
                     invariants::payment_never_changed(Some(before), None)
                 }
-                (Some(Change::Refund(before)), Change::RefundRemoved(_)) => invariants::refund_only_settled(Some(before), None),
+                (Some(Change::Refund(before)), Change::RefundRemoved(_)) => {
+                    invariants::refund_only_settled(Some(before), None)
+                }
                 (Some(Change::Order(before)), Change::Order(after)) => {
                     invariants::order_transition_is_valid(Some(before), Some(after))
                 }
@@ -116,7 +130,9 @@ impl Checks {
                 (Some(Change::Stamping(before)), Change::Stamping(after)) => {
                     invariants::stamping_never_changed(Some(before), Some(after))
                 }
-                (Some(Change::Seals(before)), Change::Seals(after)) => seals_only_grew(Some(before), Some(after)),
+                (Some(Change::Seals(before)), Change::Seals(after)) => {
+                    seals_only_grew(Some(before), Some(after))
+                }
                 (Some(Change::Policy(before)), Change::Policy(after)) => {
                     invariants::policy_never_changed(Some(before), Some(after))
                 }
@@ -133,10 +149,14 @@ impl Checks {
         let known = self.lock().applied.get(&index).cloned();
         match known {
             Some(applied) if applied.digest == digest => {}
-            Some(_) => self.world.violate("ReplicasDiffer", format!("n{node_id} installed another state of index {index}")),
-            None => {
-                self.world.violate("PhantomSnapshot", format!("n{node_id} installed index {index}, which no replica applied"))
-            }
+            Some(_) => self.world.violate(
+                "ReplicasDiffer",
+                format!("n{node_id} installed another state of index {index}"),
+            ),
+            None => self.world.violate(
+                "PhantomSnapshot",
+                format!("n{node_id} installed index {index}, which no replica applied"),
+            ),
         }
     }
 
@@ -179,7 +199,9 @@ impl Checks {
             RepairCause::OldCopy => !self.lock().reverted.contains(&node_id),
             cause => cause == RepairCause::Divergence,
         };
-        if let Some(repair) = report.history.iter().find(is_false).filter(|_| planted::chosen().is_none()) {
+        if let Some(repair) =
+            report.history.iter().find(is_false).filter(|_| planted::chosen().is_none())
+        {
             self.world.violate("FalseRepair", format!("n{node_id}: {repair:?}"));
         }
     }
@@ -192,14 +214,20 @@ impl Checks {
         if status.role == Role::Leader {
             let leader = *state.leaders.entry(status.term).or_insert(node_id);
             if leader != node_id {
-                found.push(("TwoLeadersInOneTerm", format!("n{leader} and n{node_id} lead in term {}", status.term)));
+                found.push((
+                    "TwoLeadersInOneTerm",
+                    format!("n{leader} and n{node_id} lead in term {}", status.term),
+                ));
             }
         }
         if let Some(fatal) = &status.fatal {
             found.push(("NodeStopped", format!("n{node_id} stopped by itself: {fatal}")));
         }
         for member in status.members.iter().filter(|member| member.ledger_differs.is_some()) {
-            found.push(("FalseDivergence", format!("n{node_id} says that the ledger of n{} differs", member.node_id)));
+            found.push((
+                "FalseDivergence",
+                format!("n{node_id} says that the ledger of n{} differs", member.node_id),
+            ));
         }
         if status.ledgers_disagree {
             found.push(("FalseDivergence", format!("n{node_id} says that ledgers disagree")));
@@ -208,7 +236,10 @@ impl Checks {
             [status.purged, status.snapshot, status.applied, status.committed].map(index);
         let last = status.last_log_index.unwrap_or_default();
         if ![purged, snapshot, applied, committed, last].is_sorted() {
-            let detail = format!("purged {purged}, snapshot {snapshot}, applied {applied}, committed {committed}, last {last}");
+            let detail = format!(
+                "purged {purged}, snapshot {snapshot}, applied {applied}, committed {committed}, \
+                 last {last}"
+            );
             found.push(("LogOrder", format!("n{node_id}: {detail}")));
         }
         if let Some(before) = state.previous.insert((node_id, life), status.clone()) {
@@ -248,15 +279,22 @@ fn went_back(before: &NodeStatus, now: &NodeStatus) -> Vec<(&'static str, String
 }
 
 /// Checks term and vote across restarts: a reported vote is durable.
-fn vote_went_back((term, voted_for): (u64, Option<u64>), now: &NodeStatus) -> Option<(&'static str, String)> {
+fn vote_went_back(
+    (term, voted_for): (u64, Option<u64>),
+    now: &NodeStatus,
+) -> Option<(&'static str, String)> {
     if now.term < term {
         return Some(("WentBack", format!("n{}: term from {term} to {}", now.node_id, now.term)));
     }
     // A candidate that lost records the winner of its term as its vote; openraft keeps both in one
     // value.
     let follows_the_winner = now.leader.is_some() && now.leader == now.voted_for;
-    if now.term == term && voted_for.is_some() && voted_for != now.voted_for && !follows_the_winner {
-        let detail = format!("n{} voted for {voted_for:?} and {:?} in term {term}", now.node_id, now.voted_for);
+    if now.term == term && voted_for.is_some() && voted_for != now.voted_for && !follows_the_winner
+    {
+        let detail = format!(
+            "n{} voted for {voted_for:?} and {:?} in term {term}",
+            now.node_id, now.voted_for
+        );
         return Some(("VoteChanged", detail));
     }
     None
@@ -316,8 +354,15 @@ mod tests {
     fn vote_lost_in_a_crash_is_detected() {
         assert_eq!(found(&status(5, 1, None), &status(4, 2, Some(2))), ["WentBack"]);
         assert_eq!(found(&status(5, 1, None), &status(5, 3, None)), ["VoteChanged"]);
-        assert!(found(&status(5, 1, None), &status(5, 3, Some(3))).is_empty(), "it lost, and follows");
+        assert!(
+            found(&status(5, 1, None), &status(5, 3, Some(3))).is_empty(),
+            "it lost, and follows"
+        );
         assert!(found(&status(5, 1, None), &status(6, 3, None)).is_empty());
-        assert!(found(&status(5, 1, None), &NodeStatus { voted_for: None, ..status(0, 0, None) }).is_empty(), "not read yet");
+        assert!(
+            found(&status(5, 1, None), &NodeStatus { voted_for: None, ..status(0, 0, None) })
+                .is_empty(),
+            "not read yet"
+        );
     }
 }

@@ -70,12 +70,19 @@ impl Cluster {
         let network = Network::new(world.clone(), swarm.network.clone());
         let machine = |node_id| Machine {
             log: SimLog::new(world.clone(), node_id, swarm.disk.clone(), swarm.repair),
-            ledger: SimLedger::new(world.clone(), checks.clone(), node_id, swarm.disk.clone(), swarm.supported_level),
+            ledger: SimLedger::new(
+                world.clone(),
+                checks.clone(),
+                node_id,
+                swarm.disk.clone(),
+                swarm.supported_level,
+            ),
             power: Power::Off,
             clock_offset_ms: Arc::default(),
             disk_low: false,
         };
-        let machines = (1..=swarm.voters.max(SPARE)).map(|node_id| (node_id, machine(node_id))).collect();
+        let machines =
+            (1..=swarm.voters.max(SPARE)).map(|node_id| (node_id, machine(node_id))).collect();
         let members = Arc::new(Mutex::new((1..=swarm.voters).collect()));
         Self { world, swarm, network, checks, machines: Arc::new(Mutex::new(machines)), members }
     }
@@ -147,13 +154,19 @@ impl Cluster {
         let ledger = self.ledger(node_id);
         let clock_offset_ms = self.lock()[&node_id].clock_offset_ms.clone();
         let life = self.network.life(node_id);
-        let clock = Arc::new(move || unix_ms().saturating_add_signed(clock_offset_ms.load(Ordering::Relaxed)));
+        let clock = Arc::new(move || {
+            unix_ms().saturating_add_signed(clock_offset_ms.load(Ordering::Relaxed))
+        });
         let peers = SimPeers::new(self.network.clone(), node_id);
         trace!(self.world, "n{node_id} starts");
         let settings = self.settings(node_id);
         let started = match self.swarm.without {
-            Some(safeguard) => Node::start_without(safeguard, settings, log, ledger, peers, clock).await,
-            None => Node::start_within(self.swarm.log_budget, settings, log, ledger, peers, clock).await,
+            Some(safeguard) => {
+                Node::start_without(safeguard, settings, log, ledger, peers, clock).await
+            }
+            None => {
+                Node::start_within(self.swarm.log_budget, settings, log, ledger, peers, clock).await
+            }
         };
         if self.network.life(node_id) != life {
             // The node crashed while starting: this instance has no disk or network, and the
@@ -248,7 +261,10 @@ impl Cluster {
     }
 
     pub fn running(&self) -> Vec<(u64, SimNode, u64)> {
-        self.members().into_iter().filter_map(|node_id| self.node(node_id).map(|(node, life)| (node_id, node, life))).collect()
+        self.members()
+            .into_iter()
+            .filter_map(|node_id| self.node(node_id).map(|(node, life)| (node_id, node, life)))
+            .collect()
     }
 
     pub fn ledger(&self, node_id: u64) -> SimLedger {

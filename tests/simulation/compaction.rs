@@ -20,7 +20,8 @@ fn only_bytes(limit: u64, catch_up_bytes: u64) -> impl FnOnce(&mut Swarm) {
     move |swarm| {
         swarm.snapshot_after_entries = 1_000_000;
         swarm.entries_kept_after_snapshot = 1_000_000;
-        swarm.log_budget = LogBudget { snapshot_after_bytes: limit, kept_bytes: limit, catch_up_bytes };
+        swarm.log_budget =
+            LogBudget { snapshot_after_bytes: limit, kept_bytes: limit, catch_up_bytes };
     }
 }
 
@@ -32,7 +33,14 @@ async fn write(workload: &Workload, node_id: u64, entries: u64) {
 }
 
 async fn log_bytes(cluster: &Cluster, node_id: u64) -> u64 {
-    cluster.log(node_id).read(0..u64::MAX).await.unwrap().iter().map(|record| record.bytes.len() as u64).sum()
+    cluster
+        .log(node_id)
+        .read(0..u64::MAX)
+        .await
+        .unwrap()
+        .iter()
+        .map(|record| record.bytes.len() as u64)
+        .sum()
 }
 
 fn installs(cluster: &Cluster) -> u64 {
@@ -98,7 +106,10 @@ fn slow_snapshot_is_sent_once_unless_the_log_outgrows_its_bound() {
                 assert!(log_bytes(&cluster, leader).await <= LOG_BYTES_MAX + catch_up_bytes);
             }
             assert_eq!(installs(&cluster), if suffices { 1 } else { 2 });
-            assert!(!suffices || log_bytes(&cluster, leader).await <= LOG_BYTES_MAX, "the hold has ended");
+            assert!(
+                !suffices || log_bytes(&cluster, leader).await <= LOG_BYTES_MAX,
+                "the hold has ended"
+            );
         });
     }
 }

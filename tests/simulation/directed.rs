@@ -23,7 +23,8 @@ pub const SEEDS: u64 = 20;
 /// A lease, an election, a second election after a split vote, and the retry pauses.
 pub const NEW_LEADER_WITHIN: Duration = ELECTION_TIMEOUT_MAX.saturating_mul(5);
 /// Time for a node to detect isolation: the detection time plus one check.
-const ISOLATED_WITHIN: Duration = ELECTION_TIMEOUT_MAX.saturating_mul(limits::ISOLATED_AFTER_ELECTION_TIMEOUTS + 1);
+const ISOLATED_WITHIN: Duration =
+    ELECTION_TIMEOUT_MAX.saturating_mul(limits::ISOLATED_AFTER_ELECTION_TIMEOUTS + 1);
 /// The same, when only the leader can detect it: adds the first unanswered heartbeat and the one
 /// that reports it.
 const ONE_WAY_ISOLATED_WITHIN: Duration = ISOLATED_WITHIN.saturating_add(ELECTION_TIMEOUT_MAX);
@@ -34,7 +35,11 @@ pub const A_WHILE: Duration = Duration::from_secs(1);
 const CALL_PAUSE: Duration = Duration::from_millis(10);
 
 /// Runs `script` on a fault-free cluster once it serves requests.
-pub fn run_scenario<T, F>(seed: u64, change: impl FnOnce(&mut Swarm), script: impl FnOnce(Cluster, Workload) -> F) -> T
+pub fn run_scenario<T, F>(
+    seed: u64,
+    change: impl FnOnce(&mut Swarm),
+    script: impl FnOnce(Cluster, Workload) -> F,
+) -> T
 where
     T: Send + 'static,
     F: Future<Output = T> + Send,
@@ -61,7 +66,10 @@ pub async fn is_served(workload: &Workload, node_id: u64, within: Duration) -> b
 
 pub fn leader_and_term(cluster: &Cluster) -> (u64, u64) {
     let leading = cluster.statuses().into_iter().filter(stampede::consensus::NodeStatus::leads);
-    leading.map(|status| (status.node_id, status.term)).max_by_key(|(_, term)| *term).expect("there is a leader")
+    leading
+        .map(|status| (status.node_id, status.term))
+        .max_by_key(|(_, term)| *term)
+        .expect("there is a leader")
 }
 
 pub fn others(node_id: u64) -> Vec<u64> {
@@ -79,7 +87,9 @@ pub fn from(node_id: u64) -> BTreeSet<Direction> {
 #[test]
 fn lost_transfer_stalls_no_longer_than_a_dead_leader() {
     for seed in 0..SEEDS {
-        let loses = |swarm: &mut Swarm| swarm.network = NetworkFaults { loses: Some("transfer"), ..swarm.network.clone() };
+        let loses = |swarm: &mut Swarm| {
+            swarm.network = NetworkFaults { loses: Some("transfer"), ..swarm.network.clone() }
+        };
         let stalled = run_scenario(seed, loses, |cluster, workload| async move {
             let (leader, _) = leader_and_term(&cluster);
             let (node, _) = cluster.node(leader).expect("it runs");
@@ -88,13 +98,19 @@ fn lost_transfer_stalls_no_longer_than_a_dead_leader() {
             let mut longest = Duration::ZERO;
             while elapsed() < begun + 2 * A_WHILE {
                 let asked = elapsed();
-                assert!(is_served(&workload, leader, A_WHILE).await, "the old leader forwards it to the new one");
+                assert!(
+                    is_served(&workload, leader, A_WHILE).await,
+                    "the old leader forwards it to the new one"
+                );
                 longest = longest.max(elapsed() - asked);
                 sleep(CALL_PAUSE).await;
             }
             longest
         });
-        assert!(stalled > ELECTION_TIMEOUT_MAX, "seed {seed}: the stall is too short for a lost transfer message: {stalled:?}");
+        assert!(
+            stalled > ELECTION_TIMEOUT_MAX,
+            "seed {seed}: the stall is too short for a lost transfer message: {stalled:?}"
+        );
         assert!(stalled <= NEW_LEADER_WITHIN, "seed {seed}: {stalled:?}");
     }
 }
@@ -130,7 +146,12 @@ fn isolated_node_reports_no_leader_until_it_reconnects() {
     let nothing = |_: &mut Swarm| ();
     run_scenario(1, nothing, |cluster, workload| async move {
         let hearing = || -> Vec<u64> {
-            cluster.statuses().iter().filter(|status| status.hears_leader).map(|status| status.node_id).collect()
+            cluster
+                .statuses()
+                .iter()
+                .filter(|status| status.hears_leader)
+                .map(|status| status.node_id)
+                .collect()
         };
         for cuts_leader in [false, true] {
             let (leader, _) = leader_and_term(&cluster);
@@ -141,7 +162,10 @@ fn isolated_node_reports_no_leader_until_it_reconnects() {
             sleep(A_WHILE).await;
             assert!(is_served(&workload, others(cut)[0], A_WHILE).await);
             assert_eq!(hearing(), others(cut), "node {cut} of leader {leader}");
-            assert!(!rejects_immediately(&cluster, cut).await, "the first request waits, as in an election");
+            assert!(
+                !rejects_immediately(&cluster, cut).await,
+                "the first request waits, as in an election"
+            );
             assert!(rejects_immediately(&cluster, cut).await, "node {cut} of leader {leader}");
             assert!(!rejects_immediately(&cluster, others(cut)[0]).await);
             cluster.heal(&links);
@@ -161,7 +185,10 @@ async fn rejects_immediately(cluster: &Cluster, node_id: u64) -> bool {
     let (node, _) = cluster.node(node_id).expect("it runs");
     let begun = elapsed();
     let read = node.read(Consistency::Linearizable, A_WHILE).await.map(|_| ());
-    let write = node.submit(vec![Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }], A_WHILE).await.map(|_| ());
+    let write = node
+        .submit(vec![Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }], A_WHILE)
+        .await
+        .map(|_| ());
     matches!(read, Err(ReadError::Retry { reason: RetryReason::NoLeader, .. }))
         && matches!(write, Err(SubmitError::Retry { reason: RetryReason::NoLeader, .. }))
         && elapsed() == begun
@@ -181,10 +208,23 @@ fn leader_or_follower_is_replaced_and_the_new_node_serves() {
             cluster.crash(stays);
             sleep(A_WHILE).await;
             assert!(is_served(&workload, SPARE, A_WHILE).await, "seed {seed}");
-            let status = cluster.statuses().into_iter().find(|status| status.node_id == SPARE).expect("it runs");
-            let voters: Vec<u64> = status.members.iter().filter(|member| member.voter).map(|member| member.node_id).collect();
+            let status = cluster
+                .statuses()
+                .into_iter()
+                .find(|status| status.node_id == SPARE)
+                .expect("it runs");
+            let voters: Vec<u64> = status
+                .members
+                .iter()
+                .filter(|member| member.voter)
+                .map(|member| member.node_id)
+                .collect();
             let expected: Vec<u64> = others(old).into_iter().chain([SPARE]).collect();
-            assert_eq!((voters, status.joint, status.members.len()), (expected, false, 3), "seed {seed}");
+            assert_eq!(
+                (voters, status.joint, status.members.len()),
+                (expected, false, 3),
+                "seed {seed}"
+            );
         });
     }
 }
@@ -207,8 +247,10 @@ fn leader_that_regains_its_quorum_clears_its_isolation() {
     run_scenario(1, nothing, |cluster, workload| async move {
         let (leader, term) = leader_and_term(&cluster);
         // Every link is cut, so no election can succeed.
-        let links =
-            [leader, others(leader)[0]].into_iter().flat_map(|node| from(node).into_iter().chain(towards(node))).collect();
+        let links = [leader, others(leader)[0]]
+            .into_iter()
+            .flat_map(|node| from(node).into_iter().chain(towards(node)))
+            .collect();
         cluster.cut(&links, Cut::BlackHole);
         time_until_rejected(&cluster, leader).await;
         cluster.heal(&links);
@@ -233,10 +275,16 @@ fn reads_over_the_limit_are_shed_immediately() {
             let ended = node.read(Consistency::Linearizable, A_WHILE).await.map(|_| ());
             (ended.expect_err("no leader is reachable"), elapsed() - begun)
         };
-        futures_util::future::join_all((0..limits::READS_WAITING_MAX + 2).map(|_| read(node.clone()))).await
+        futures_util::future::join_all(
+            (0..limits::READS_WAITING_MAX + 2).map(|_| read(node.clone())),
+        )
+        .await
     });
-    let is_overload = |error: &ReadError| matches!(error, ReadError::Retry { reason: RetryReason::Overloaded, .. });
-    let (shed, waited): (Vec<_>, Vec<_>) = ends.into_iter().partition(|(error, _)| is_overload(error));
+    let is_overload = |error: &ReadError| {
+        matches!(error, ReadError::Retry { reason: RetryReason::Overloaded, .. })
+    };
+    let (shed, waited): (Vec<_>, Vec<_>) =
+        ends.into_iter().partition(|(error, _)| is_overload(error));
     assert_eq!((shed.len(), waited.len()), (2, limits::READS_WAITING_MAX));
     assert!(shed.iter().all(|(_, after)| after.is_zero()));
     assert!(waited.iter().all(|(_, after)| *after > ELECTION_TIMEOUT_MAX), "{waited:?}");
@@ -280,7 +328,10 @@ fn repeated_partition_from_the_same_leader_is_detected_sooner() {
     };
     let soon = limits::CALL_DEADLINE_DEFAULT / 2;
     let later = limits::CALL_DEADLINE_DEFAULT;
-    assert_eq!([is_sooner(soon, false), is_sooner(later, false), is_sooner(soon, true)], [true, false, false]);
+    assert_eq!(
+        [is_sooner(soon, false), is_sooner(later, false), is_sooner(soon, true)],
+        [true, false, false]
+    );
 }
 
 #[test]
@@ -295,7 +346,10 @@ fn follower_behind_a_flapping_link_is_held_down() {
         cluster.heal(&links);
         sleep(3 * ELECTION_TIMEOUT_MAX).await;
         let (node, _) = cluster.node(flaps).expect("it runs");
-        assert!(node.read(Consistency::Linearizable, A_WHILE).await.is_err(), "it has only just regained contact");
+        assert!(
+            node.read(Consistency::Linearizable, A_WHILE).await.is_err(),
+            "it has only just regained contact"
+        );
         assert!(!node.hears_leader(), "it must not report itself as ready");
         sleep(ISOLATED_WITHIN).await;
         assert!(node.hears_leader() && is_served(&workload, flaps, A_WHILE).await);
@@ -316,7 +370,9 @@ fn consecutive_short_silences_count_as_one_partition() {
             cluster.heal(&links);
             sleep(joined_for).await;
             let (node, _) = cluster.node(flaps).expect("it runs");
-            node.read(Consistency::Linearizable, A_WHILE).await.expect("one short silence is not isolation");
+            node.read(Consistency::Linearizable, A_WHILE)
+                .await
+                .expect("one short silence is not isolation");
             cluster.cut(&links, Cut::BlackHole);
             sleep(ELECTION_TIMEOUT_MAX * 5 / 2).await;
             rejects_immediately(&cluster, flaps).await
@@ -330,13 +386,17 @@ async fn time_until_rejected(cluster: &Cluster, node_id: u64) -> Duration {
     const LONG_DEADLINE: Duration = Duration::from_secs(30);
     let (node, _) = cluster.node(node_id).expect("it runs");
     let begun = elapsed();
-    let write = node.submit(vec![Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }], LONG_DEADLINE);
+    let write = node
+        .submit(vec![Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }], LONG_DEADLINE);
     let read = node.read(Consistency::Linearizable, LONG_DEADLINE);
     let (write, read) = futures_util::future::join(write, read).await;
     // The write was in flight when the links were cut: proposed on the leader, or forwarded to it.
     assert!(matches!(write, Err(SubmitError::Unknown { .. })), "{write:?}");
     let read = read.map(|_| ());
-    assert!(matches!(read, Err(ReadError::Retry { reason: RetryReason::NoLeader, .. })), "{read:?}");
+    assert!(
+        matches!(read, Err(ReadError::Retry { reason: RetryReason::NoLeader, .. })),
+        "{read:?}"
+    );
     elapsed() - begun
 }
 
@@ -350,7 +410,11 @@ fn one_way_partitioned_node_rejects_requests_until_healed() {
             cluster.cut(&from(mute), Cut::BlackHole);
             let waited = time_until_rejected(&cluster, mute).await;
             // A former leader only learns of the problem from the next leader.
-            let bound = if led { NEW_LEADER_WITHIN + ONE_WAY_ISOLATED_WITHIN } else { ONE_WAY_ISOLATED_WITHIN };
+            let bound = if led {
+                NEW_LEADER_WITHIN + ONE_WAY_ISOLATED_WITHIN
+            } else {
+                ONE_WAY_ISOLATED_WITHIN
+            };
             assert!(waited <= bound, "seed {seed}: {waited:?}");
             sleep(A_WHILE).await;
             assert!(rejects_immediately(&cluster, mute).await, "seed {seed}");
@@ -371,7 +435,9 @@ fn follower_of_a_leader_without_quorum_rejects_requests() {
         // Only two of the four nodes can reach each other.
         crate::members::add(&cluster).await;
         let (leader, _) = leader_and_term(&cluster);
-        let [follower, away] = others(leader)[..] else { unreachable!("three nodes and a spare one") };
+        let [follower, away] = others(leader)[..] else {
+            unreachable!("three nodes and a spare one")
+        };
         cluster.crash(away);
         cluster.crash(SPARE);
         let waited = time_until_rejected(&cluster, follower).await;
@@ -399,9 +465,13 @@ fn read_waiting_for_apply_fails_before_its_deadline_on_isolation() {
             sleep(ELECTION_TIMEOUT_MAX).await;
             cluster.cut(&from(behind).union(&towards(behind)).copied().collect(), Cut::BlackHole);
         };
-        let (read, ()) = futures_util::future::join(node.read(Consistency::Linearizable, STALL), cut).await;
+        let (read, ()) =
+            futures_util::future::join(node.read(Consistency::Linearizable, STALL), cut).await;
         let read = read.map(|_| ());
-        assert!(matches!(read, Err(ReadError::Retry { reason: RetryReason::NoLeader, .. })), "{read:?}");
+        assert!(
+            matches!(read, Err(ReadError::Retry { reason: RetryReason::NoLeader, .. })),
+            "{read:?}"
+        );
         let waited = elapsed() - begun;
         assert!(waited <= ELECTION_TIMEOUT_MAX + ISOLATED_WITHIN, "{waited:?}");
     });
@@ -420,7 +490,11 @@ fn is_replaced_when_deaf(without: Option<Safeguard>) -> bool {
             is_served(&workload, others(leader)[0], A_WHILE).await;
             let is_served = is_served(&workload, others(leader)[0], A_WHILE).await;
             let (now, new_term) = leader_and_term(&cluster);
-            assert_eq!(is_served, now != leader && new_term > term, "requests are served exactly when there is a new leader");
+            assert_eq!(
+                is_served,
+                now != leader && new_term > term,
+                "requests are served exactly when there is a new leader"
+            );
             is_served
         },
     )
@@ -429,7 +503,10 @@ fn is_replaced_when_deaf(without: Option<Safeguard>) -> bool {
 #[test]
 fn leader_that_receives_nothing_is_replaced() {
     assert!(is_replaced_when_deaf(None));
-    assert!(!is_replaced_when_deaf(Some(Safeguard::QuorumLossProbe)), "only the quorum-loss probe stops its heartbeats");
+    assert!(
+        !is_replaced_when_deaf(Some(Safeguard::QuorumLossProbe)),
+        "only the quorum-loss probe stops its heartbeats"
+    );
 }
 
 /// Disk faults that make every operation take `stall`.
@@ -444,27 +521,40 @@ pub fn stalled_disk(cluster: &Cluster, stall: Duration) -> DiskFaults {
 fn stalls_a_leader(seed: u64, set_faults: fn(&Cluster, u64, DiskFaults)) -> bool {
     const STALL: Duration = Duration::from_secs(10);
     let nothing = |_: &mut Swarm| ();
-    let (others_serve_after, follows, old, new, stepped_down) = run_scenario(seed, nothing, |cluster, workload| async move {
-        let (leader, _) = leader_and_term(&cluster);
-        set_faults(&cluster, leader, stalled_disk(&cluster, STALL));
-        let begun = elapsed();
-        let (node, _) = cluster.node(leader).expect("it runs");
-        while leader_and_term(&cluster).0 == leader {
-            is_served(&workload, others(leader)[0], ELECTION_TIMEOUT_MAX).await;
-            assert!(elapsed() < begun + STALL, "seed {seed}: still the leader with a stalled disk");
-            sleep(CALL_PAUSE).await;
-        }
-        while !is_served(&workload, leader_and_term(&cluster).0, ELECTION_TIMEOUT_MAX).await {}
-        let after = elapsed() - begun;
-        sleep(A_WHILE).await;
-        rejects_immediately(&cluster, leader).await;
-        let follows = !rejects_immediately(&cluster, leader).await;
-        set_faults(&cluster, leader, cluster.swarm.disk.calm());
-        sleep(STALL).await;
-        assert!(is_served(&workload, leader, A_WHILE).await, "seed {seed}: it follows");
-        (after, follows, leader, leader_and_term(&cluster).0, node.metrics().disk_stall_step_downs.get())
-    });
-    assert!(others_serve_after <= limits::DISK_STALL_MAX + NEW_LEADER_WITHIN, "seed {seed}: {others_serve_after:?}");
+    let (others_serve_after, follows, old, new, stepped_down) =
+        run_scenario(seed, nothing, |cluster, workload| async move {
+            let (leader, _) = leader_and_term(&cluster);
+            set_faults(&cluster, leader, stalled_disk(&cluster, STALL));
+            let begun = elapsed();
+            let (node, _) = cluster.node(leader).expect("it runs");
+            while leader_and_term(&cluster).0 == leader {
+                is_served(&workload, others(leader)[0], ELECTION_TIMEOUT_MAX).await;
+                assert!(
+                    elapsed() < begun + STALL,
+                    "seed {seed}: still the leader with a stalled disk"
+                );
+                sleep(CALL_PAUSE).await;
+            }
+            while !is_served(&workload, leader_and_term(&cluster).0, ELECTION_TIMEOUT_MAX).await {}
+            let after = elapsed() - begun;
+            sleep(A_WHILE).await;
+            rejects_immediately(&cluster, leader).await;
+            let follows = !rejects_immediately(&cluster, leader).await;
+            set_faults(&cluster, leader, cluster.swarm.disk.calm());
+            sleep(STALL).await;
+            assert!(is_served(&workload, leader, A_WHILE).await, "seed {seed}: it follows");
+            (
+                after,
+                follows,
+                leader,
+                leader_and_term(&cluster).0,
+                node.metrics().disk_stall_step_downs.get(),
+            )
+        });
+    assert!(
+        others_serve_after <= limits::DISK_STALL_MAX + NEW_LEADER_WITHIN,
+        "seed {seed}: {others_serve_after:?}"
+    );
     assert_ne!(old, new, "seed {seed}");
     assert_eq!(stepped_down, 1, "seed {seed}");
     follows
@@ -473,9 +563,15 @@ fn stalls_a_leader(seed: u64, set_faults: fn(&Cluster, u64, DiskFaults)) -> bool
 #[test]
 fn a_leader_whose_disk_stalls_steps_down() {
     for seed in 0..SEEDS {
-        let follows = stalls_a_leader(seed, |cluster, leader, faults| cluster.log(leader).set_faults(faults));
-        assert!(!follows, "seed {seed}: a node with a stalled log acknowledges nothing and rejects requests");
-        let follows = stalls_a_leader(seed, |cluster, leader, faults| cluster.ledger(leader).set_faults(faults));
+        let follows =
+            stalls_a_leader(seed, |cluster, leader, faults| cluster.log(leader).set_faults(faults));
+        assert!(
+            !follows,
+            "seed {seed}: a node with a stalled log acknowledges nothing and rejects requests"
+        );
+        let follows = stalls_a_leader(seed, |cluster, leader, faults| {
+            cluster.ledger(leader).set_faults(faults)
+        });
         assert!(follows, "seed {seed}: its log still works");
     }
 }
@@ -487,7 +583,9 @@ fn failed_log_sync_stops_the_leader_and_acknowledges_nothing() {
         let (leader, _) = leader_and_term(&cluster);
         let (node, _) = cluster.node(leader).expect("it runs");
         for node_id in NODES {
-            cluster.log(node_id).set_faults(DiskFaults { fails: true, ..cluster.swarm.disk.clone() });
+            cluster
+                .log(node_id)
+                .set_faults(DiskFaults { fails: true, ..cluster.swarm.disk.clone() });
         }
         let is_served = is_served(&workload, leader, A_WHILE).await;
         sleep(A_WHILE).await;

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use stampede::consensus::{Consistency, MemberChange, MemberError, ReadError, RetryReason, SubmitError};
+use stampede::consensus::{
+    Consistency, MemberChange, MemberError, ReadError, RetryReason, SubmitError,
+};
 use stampede::domain::{Command, OrderId};
 use stampede::limits;
 use stampede::storage::LedgerStore as _;
@@ -19,7 +21,9 @@ const NOTICED_WITHIN: Duration = limits::DIGEST_INTERVAL.saturating_add(limits::
 /// Submits a command and makes a read.
 async fn ask(cluster: &Cluster, node_id: u64) -> (Result<(), SubmitError>, Result<(), ReadError>) {
     let (node, _) = cluster.node(node_id).expect("it runs");
-    let written = node.submit(vec![Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }], A_WHILE).await;
+    let written = node
+        .submit(vec![Command::CancelOrder { order: OrderId::from_bytes([0; 16]) }], A_WHILE)
+        .await;
     let read = node.read(Consistency::Linearizable, A_WHILE).await;
     (written.map(drop), read.map(drop))
 }
@@ -31,7 +35,13 @@ pub async fn serves(cluster: &Cluster, node_id: u64) -> bool {
 async fn is_out_of_service(cluster: &Cluster, node_id: u64) -> bool {
     const DIFFERS: RetryReason = RetryReason::LedgerDiffers;
     let results = ask(cluster, node_id).await;
-    matches!(results, (Err(SubmitError::Retry { reason: DIFFERS, .. }), Err(ReadError::Retry { reason: DIFFERS, .. })))
+    matches!(
+        results,
+        (
+            Err(SubmitError::Retry { reason: DIFFERS, .. }),
+            Err(ReadError::Retry { reason: DIFFERS, .. })
+        )
+    )
 }
 
 /// For each running node: the members that it reports as diverged, and whether it reports that no
@@ -63,10 +73,16 @@ fn diverged_leader_steps_down_and_still_counts_for_the_quorum() {
             // The last healthy node needs the diverged node's vote and its log, which may be
             // longer.
             cluster.crash(leader);
-            let last = others(diverged).into_iter().find(|node_id| *node_id != leader).expect("three nodes");
+            let last = others(diverged)
+                .into_iter()
+                .find(|node_id| *node_id != leader)
+                .expect("three nodes");
             let begun = elapsed();
             while !serves(&cluster, last).await {
-                assert!(elapsed() < begun + 3 * NEW_LEADER_WITHIN, "seed {seed}: two of three are there");
+                assert!(
+                    elapsed() < begun + 3 * NEW_LEADER_WITHIN,
+                    "seed {seed}: two of three are there"
+                );
                 sleep(limits::DISK_POLL_INTERVAL).await;
             }
             assert!(is_out_of_service(&cluster, diverged).await, "seed {seed}");
@@ -91,7 +107,9 @@ fn without_an_agreeing_majority_all_nodes_serve_and_report_it() {
 /// with a copy of the leader's would outvote the only correct ledger.
 #[test]
 fn wrong_ledger_is_not_copied_while_no_majority_agrees() {
-    let purges = |swarm: &mut Swarm| (swarm.snapshot_after_entries, swarm.entries_kept_after_snapshot) = (4, 1);
+    let purges = |swarm: &mut Swarm| {
+        (swarm.snapshot_after_entries, swarm.entries_kept_after_snapshot) = (4, 1)
+    };
     for seed in 0..3 {
         run_scenario(seed, purges, |cluster, _workload| async move {
             let (wrong, _) = leader_and_term(&cluster);
@@ -105,26 +123,41 @@ fn wrong_ledger_is_not_copied_while_no_majority_agrees() {
             sleep(NOTICED_WITHIN).await;
             assert_eq!(found(&cluster), vec![(Vec::new(), true); 2], "seed {seed}");
             let (leader, _) = cluster.node(wrong).expect("it runs");
-            assert!(leader.status().leads() && leader.status().purged.is_some(), "seed {seed}: a new node needs a snapshot");
+            assert!(
+                leader.status().leads() && leader.status().purged.is_some(),
+                "seed {seed}: a new node needs a snapshot"
+            );
 
             assert!(joins(&cluster).await, "seed {seed}");
             sleep(NOTICED_WITHIN).await;
-            let replaced = leader.change_members(MemberChange::Replace { old: lost, new: SPARE }, false, A_WHILE).await;
+            let replaced = leader
+                .change_members(MemberChange::Replace { old: lost, new: SPARE }, false, A_WHILE)
+                .await;
             sleep(NOTICED_WITHIN).await;
             assert!(serves(&cluster, right).await, "seed {seed}: the correct ledger was outvoted");
             assert_eq!(replaced, Err(MemberError::LedgersDisagree), "seed {seed}");
-            assert_eq!(cluster.ledger(SPARE).meta().applied, None, "seed {seed}: it was sent no snapshot");
+            assert_eq!(
+                cluster.ledger(SPARE).meta().applied,
+                None,
+                "seed {seed}: it was sent no snapshot"
+            );
 
             // The runbook's repair: remove the lost and the wrong member, then grow again.
             let changes = [lost, wrong].map(|node_id| MemberChange::Remove { node_id });
             for change in changes.into_iter().chain([MemberChange::Promote { node_id: SPARE }]) {
-                let make = |node: crate::cluster::SimNode| async move { node.change_members(change, false, A_WHILE).await };
+                let make = |node: crate::cluster::SimNode| async move {
+                    node.change_members(change, false, A_WHILE).await
+                };
                 at_leader(&cluster, make).await.expect("no violation");
             }
             cluster.retire(wrong);
             sleep(NOTICED_WITHIN).await;
             assert_eq!(found(&cluster), vec![(Vec::new(), false); 2], "seed {seed}");
-            assert_eq!(cluster.ledger(SPARE).contents(), cluster.ledger(right).contents(), "seed {seed}");
+            assert_eq!(
+                cluster.ledger(SPARE).contents(),
+                cluster.ledger(right).contents(),
+                "seed {seed}"
+            );
         });
     }
 }
@@ -133,7 +166,9 @@ fn wrong_ledger_is_not_copied_while_no_majority_agrees() {
 /// It answers heartbeats, but a quorum that depends on it would never commit again.
 #[test]
 fn removal_never_depends_on_a_voter_whose_snapshot_is_withheld() {
-    let purges = |swarm: &mut Swarm| (swarm.snapshot_after_entries, swarm.entries_kept_after_snapshot) = (4, 1);
+    let purges = |swarm: &mut Swarm| {
+        (swarm.snapshot_after_entries, swarm.entries_kept_after_snapshot) = (4, 1)
+    };
     run_scenario(0, purges, |cluster, _workload| async move {
         let (right, _) = leader_and_term(&cluster);
         let [wrong, late] = others(right)[..] else { unreachable!("three nodes") };
@@ -147,9 +182,14 @@ fn removal_never_depends_on_a_voter_whose_snapshot_is_withheld() {
         sleep(NOTICED_WITHIN).await;
 
         let (leader, _) = cluster.node(right).expect("it runs");
-        let remove = |node_id| leader.change_members(MemberChange::Remove { node_id }, false, A_WHILE);
-        let refusal = remove(wrong).await.expect_err("the quorum would need the late node").to_string();
-        assert!(refusal.contains(&format!("depends on node {late}, which cannot catch up")), "{refusal}");
+        let remove =
+            |node_id| leader.change_members(MemberChange::Remove { node_id }, false, A_WHILE);
+        let refusal =
+            remove(wrong).await.expect_err("the quorum would need the late node").to_string();
+        assert!(
+            refusal.contains(&format!("depends on node {late}, which cannot catch up")),
+            "{refusal}"
+        );
         assert!(serves(&cluster, right).await);
 
         remove(late).await.expect("the other two commit it");

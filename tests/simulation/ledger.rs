@@ -8,14 +8,15 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use rand::RngExt;
 use stampede::domain::{
-    AccountId, Change, Correction, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Order, OrderId, Overlay,
-    Payment, PaymentId, PaymentName, Place, Policy, PolicyTerms, Refund, Reply, Series, SeriesCode, StampNumber, Stamping,
-    Totals,
+    AccountId, Change, Correction, DocumentDigest, FeatureLevel, LedgerTime, LedgerView,
+    MemoryLedger, Order, OrderId, Overlay, Payment, PaymentId, PaymentName, Place, Policy,
+    PolicyTerms, Refund, Reply, Series, SeriesCode, StampNumber, Stamping, Totals,
 };
 use stampede::storage::audit::{Chain, Replay};
 use stampede::storage::digest::EncodedRecord;
 use stampede::storage::{
-    AuditHash, CommittedEntry, LedgerMeta, LedgerState, LedgerStore, StateDigest, StorageError, apply_entry,
+    AuditHash, CommittedEntry, LedgerMeta, LedgerState, LedgerStore, StateDigest, StorageError,
+    apply_entry,
 };
 use stampede::testing::{Endpoint, PortalName, Quota, QuotaHolder, Seals};
 
@@ -104,7 +105,13 @@ fn compute_digest(ledger: &SimSnapshot) -> Result<StateDigest, StorageError> {
 
 impl SimLedger {
     /// Creates an empty ledger, and returns the first incarnation's handle to it.
-    pub fn new(world: World, checks: Checks, node_id: u64, faults: DiskFaults, supported: FeatureLevel) -> Self {
+    pub fn new(
+        world: World,
+        checks: Checks,
+        node_id: u64,
+        faults: DiskFaults,
+        supported: FeatureLevel,
+    ) -> Self {
         let state = State {
             incarnation: 0,
             now: SimSnapshot::default(),
@@ -156,7 +163,12 @@ impl SimLedger {
         if !twins::snapshots_are_durable() {
             state.snapshot = None;
         }
-        trace!(self.world, "n{} ledger crash: {lost} applies lost, back at {}", self.node_id, index(&survivor.meta));
+        trace!(
+            self.world,
+            "n{} ledger crash: {lost} applies lost, back at {}",
+            self.node_id,
+            index(&survivor.meta)
+        );
         if lost > 0 {
             self.world.count("unsynced applies lost");
         }
@@ -234,7 +246,10 @@ impl SimLedger {
         let level = state.now.meta.cluster.level;
         let pledged = state.pledged;
         if level > pledged {
-            self.world.violate("LevelNotPledged", format!("n{} holds level {level} and has pledged {pledged}", self.node_id));
+            self.world.violate(
+                "LevelNotPledged",
+                format!("n{} holds level {level} and has pledged {pledged}", self.node_id),
+            );
         }
     }
 
@@ -247,14 +262,21 @@ impl SimLedger {
     pub fn verify_digest(&self) -> Result<(), String> {
         let now = self.lock().now.clone();
         let counted = compute_digest(&now).map_err(|error| error.to_string())?;
-        if counted == now.meta.digest { Ok(()) } else { Err(format!("kept {}, counted {counted}", now.meta.digest)) }
+        if counted == now.meta.digest {
+            Ok(())
+        } else {
+            Err(format!("kept {}, counted {counted}", now.meta.digest))
+        }
     }
 
     /// Checks that replaying the audit trail reproduces this ledger and the same audit records.
     pub fn verify_audit(&self) -> Result<(), String> {
         let now = self.lock().now.clone();
         let mut replay = Replay::default();
-        now.audit.iter().try_for_each(|record| replay.feed(record).map(drop)).map_err(|error| error.to_string())?;
+        now.audit
+            .iter()
+            .try_for_each(|record| replay.feed(record).map(drop))
+            .map_err(|error| error.to_string())?;
         if *replay.meta() == now.meta && *replay.ledger() == *now.records {
             return Ok(());
         }
@@ -332,7 +354,11 @@ impl LedgerStore for SimLedger {
             state.flushed = now.clone();
             state.unflushed.clear();
         } else {
-            state.unflushed.push(Applied { changes: all_changes, audit: all_audit, meta: now.meta.clone() });
+            state.unflushed.push(Applied {
+                changes: all_changes,
+                audit: all_audit,
+                meta: now.meta.clone(),
+            });
         }
         state.now = now;
         self.check_pledged(&state);
@@ -341,7 +367,13 @@ impl LedgerStore for SimLedger {
 
     async fn has_expired(&self, now: LedgerTime) -> Result<bool, StorageError> {
         self.maybe_stall().await;
-        Ok(!self.alive("looking for expired orders")?.now.records.expiring(now, 1).unwrap_or_default().is_empty())
+        Ok(!self
+            .alive("looking for expired orders")?
+            .now
+            .records
+            .expiring(now, 1)
+            .unwrap_or_default()
+            .is_empty())
     }
 
     fn view(&self) -> SimView {
@@ -352,12 +384,18 @@ impl LedgerStore for SimLedger {
         self.lock().recent.iter().copied().collect()
     }
 
-    async fn audit_record(&self, snapshot: Option<&SimSnapshot>, index: u64) -> Result<Option<Vec<u8>>, StorageError> {
+    async fn audit_record(
+        &self,
+        snapshot: Option<&SimSnapshot>,
+        index: u64,
+    ) -> Result<Option<Vec<u8>>, StorageError> {
         let state = self.alive("reading an audit record")?;
         Ok(snapshot.unwrap_or(&state.now).audit.get(index as usize).map(|record| record.to_vec()))
     }
 
-    fn build_snapshot(&self) -> impl Future<Output = Result<(LedgerMeta, SimSnapshot), StorageError>> + Send {
+    fn build_snapshot(
+        &self,
+    ) -> impl Future<Output = Result<(LedgerMeta, SimSnapshot), StorageError>> + Send {
         // Capture the state before the first await, so that it is the state at the time of the
         // call.
         let captured = self.alive("building a snapshot").map(|state| state.now.clone());
@@ -455,17 +493,29 @@ impl LedgerView for SimView {
         Ok(found)
     }
 
-    fn next_unused(&self, account: &AccountId, after: Option<Place>) -> Result<Option<Order>, StorageError> {
+    fn next_unused(
+        &self,
+        account: &AccountId,
+        after: Option<Place>,
+    ) -> Result<Option<Order>, StorageError> {
         let Ok(found) = self.0.records.next_unused(account, after);
         Ok(found)
     }
 
-    fn account_stamping(&self, account: &AccountId, document: DocumentDigest) -> Result<Option<Stamping>, StorageError> {
+    fn account_stamping(
+        &self,
+        account: &AccountId,
+        document: DocumentDigest,
+    ) -> Result<Option<Stamping>, StorageError> {
         let Ok(found) = self.0.records.account_stamping(account, document);
         Ok(found)
     }
 
-    fn stamping(&self, order: OrderId, document: DocumentDigest) -> Result<Option<Stamping>, StorageError> {
+    fn stamping(
+        &self,
+        order: OrderId,
+        document: DocumentDigest,
+    ) -> Result<Option<Stamping>, StorageError> {
         let Ok(found) = self.0.records.stamping(order, document);
         Ok(found)
     }
@@ -475,12 +525,20 @@ impl LedgerView for SimView {
         Ok(found)
     }
 
-    fn document(&self, series: SeriesCode, number: StampNumber) -> Result<Option<DocumentDigest>, StorageError> {
+    fn document(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<DocumentDigest>, StorageError> {
         let Ok(found) = self.0.records.document(series, number);
         Ok(found)
     }
 
-    fn seals(&self, series: SeriesCode, number: StampNumber) -> Result<Option<Seals>, StorageError> {
+    fn seals(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<Seals>, StorageError> {
         let Ok(found) = self.0.records.seals(series, number);
         Ok(found)
     }
@@ -510,7 +568,11 @@ impl LedgerView for SimView {
         Ok(found)
     }
 
-    fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, StorageError> {
+    fn holder(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<OrderId>, StorageError> {
         let Ok(found) = self.0.records.holder(series, number);
         Ok(found)
     }
@@ -549,7 +611,9 @@ mod twins {
         }
         if Bug::SkipReadChecksums.is_active() {
             altered(survivor, |change| match change {
-                Change::Series(series) => Some(Change::Series(Series { reserved: series.reserved ^ 0x55, ..series })),
+                Change::Series(series) => {
+                    Some(Change::Series(Series { reserved: series.reserved ^ 0x55, ..series }))
+                }
                 other => Some(other),
             });
         }
@@ -559,7 +623,9 @@ mod twins {
     pub(super) fn installed(mut snapshot: SimSnapshot) -> SimSnapshot {
         if Bug::SnapshotOmitsSerialCounter.is_active() {
             altered(&mut snapshot, |change| match change {
-                Change::Series(series) => Some(Change::Series(Series { issued: 0, voided: 0, ..series })),
+                Change::Series(series) => {
+                    Some(Change::Series(Series { issued: 0, voided: 0, ..series }))
+                }
                 other => Some(other),
             });
         }

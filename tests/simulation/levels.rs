@@ -51,7 +51,9 @@ fn levels(cluster: &Cluster) -> Vec<FeatureLevel> {
 }
 
 async fn finalize(cluster: &Cluster) {
-    at_leader(cluster, |node| async move { node.finalize_upgrade(A_WHILE).await }).await.expect("no violation");
+    at_leader(cluster, |node| async move { node.finalize_upgrade(A_WHILE).await })
+        .await
+        .expect("no violation");
     sleep(A_WHILE).await;
 }
 
@@ -78,10 +80,15 @@ fn rollback_during_finalize_either_is_refused_or_prevents_it() {
                 sleep(delay).await;
                 restart_on(&cluster, follower, OLD).await
             };
-            let (finalized, rolled_back) = join(leader.finalize_upgrade(10 * A_WHILE), roll_back).await;
+            let (finalized, rolled_back) =
+                join(leader.finalize_upgrade(10 * A_WHILE), roll_back).await;
             sleep(A_WHILE).await;
             assert!(!(finalized.is_ok() && rolled_back), "seed {seed}");
-            assert_eq!(levels(&cluster), [if finalized.is_ok() { NEW } else { OLD }; 3], "seed {seed}: {finalized:?}");
+            assert_eq!(
+                levels(&cluster),
+                [if finalized.is_ok() { NEW } else { OLD }; 3],
+                "seed {seed}: {finalized:?}"
+            );
             for node_id in NODES {
                 assert!(serves(&cluster, node_id).await, "seed {seed}: node {node_id}");
             }
@@ -96,7 +103,11 @@ fn rollback_during_finalize_either_is_refused_or_prevents_it() {
             }
         }));
     }
-    assert_eq!(outcomes, ["incomplete", "raised", "refused"].into(), "the rollback must hit every step");
+    assert_eq!(
+        outcomes,
+        ["incomplete", "raised", "refused"].into(),
+        "the rollback must hit every step"
+    );
 }
 
 #[test]
@@ -125,7 +136,9 @@ fn power_cut_during_finalize_is_completed_by_a_second_run() {
 }
 
 async fn upgrade_remaining(cluster: &Cluster) {
-    for node_id in NODES.into_iter().filter(|node_id| cluster.ledger(*node_id).supported_level() < NEW) {
+    for node_id in
+        NODES.into_iter().filter(|node_id| cluster.ledger(*node_id).supported_level() < NEW)
+    {
         assert!(restart_on(cluster, node_id, NEW).await);
     }
 }
@@ -143,10 +156,21 @@ fn old_node_never_joins_across_a_finalize() {
             };
             let (admitted, finalized) = join(admit(leader.clone(), OLD), finalize).await;
             let is_member = leader.status().members.len() == 4;
-            assert_eq!((is_member, leader.level() == NEW), (admitted.is_ok(), finalized.is_ok()), "seed {seed}");
-            assert_ne!(admitted.is_ok(), finalized.is_ok(), "seed {seed}: {admitted:?}, {finalized:?}");
+            assert_eq!(
+                (is_member, leader.level() == NEW),
+                (admitted.is_ok(), finalized.is_ok()),
+                "seed {seed}"
+            );
+            assert_ne!(
+                admitted.is_ok(),
+                finalized.is_ok(),
+                "seed {seed}: {admitted:?}, {finalized:?}"
+            );
             if finalized.is_ok() {
-                assert!(matches!(admit(leader, OLD).await, Err(MemberError::LevelUnsupported(_))), "seed {seed}");
+                assert!(
+                    matches!(admit(leader, OLD).await, Err(MemberError::LevelUnsupported(_))),
+                    "seed {seed}"
+                );
             }
             is_member
         }));
@@ -170,7 +194,8 @@ fn learner_that_was_rolled_back_after_its_admission_is_not_promoted() {
         cluster.join(SPARE);
         assert!(restart_on(&cluster, SPARE, OLD).await, "it has received nothing yet");
         sleep(A_WHILE).await;
-        let promoted = leader.change_members(MemberChange::Promote { node_id: SPARE }, false, A_WHILE).await;
+        let promoted =
+            leader.change_members(MemberChange::Promote { node_id: SPARE }, false, A_WHILE).await;
         assert!(matches!(promoted, Err(MemberError::LevelUnsupported(_))), "{promoted:?}");
     });
 }

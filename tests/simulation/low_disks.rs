@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use stampede::consensus::{RetryReason, SubmitError};
 use stampede::domain::{
-    AccountId, Command, Gateway, OrderId, Outcome, PaymentId, PaymentName, PaymentOutcome, Quantity, Rupiah, SeriesCode,
+    AccountId, Command, Gateway, OrderId, Outcome, PaymentId, PaymentName, PaymentOutcome,
+    Quantity, Rupiah, SeriesCode,
 };
 use stampede::limits;
 
@@ -34,7 +35,11 @@ fn pay(id: u32) -> Command {
 }
 
 /// The outcome of the last of `commands`, or the reason why they were rejected.
-async fn submit(cluster: &Cluster, node_id: u64, commands: Vec<Command>) -> Result<Outcome, RetryReason> {
+async fn submit(
+    cluster: &Cluster,
+    node_id: u64,
+    commands: Vec<Command>,
+) -> Result<Outcome, RetryReason> {
     let (node, _) = cluster.node(node_id).expect("it runs");
     match node.submit(commands, A_WHILE).await {
         Ok(mut submitted) => Ok(submitted.replies.pop().expect("a reply to each").outcome),
@@ -45,12 +50,18 @@ async fn submit(cluster: &Cluster, node_id: u64, commands: Vec<Command>) -> Resu
 
 async fn accepts_orders(cluster: &Cluster, node_id: u64, id: u32) -> bool {
     let outcome = submit(cluster, node_id, vec![place(id)]).await;
-    assert!(matches!(outcome, Ok(Outcome::OrderPlaced { .. }) | Err(RetryReason::DiskLow)), "{outcome:?}");
+    assert!(
+        matches!(outcome, Ok(Outcome::OrderPlaced { .. }) | Err(RetryReason::DiskLow)),
+        "{outcome:?}"
+    );
     outcome.is_ok()
 }
 
 async fn accepts_payment(cluster: &Cluster, node_id: u64, commands: Vec<Command>) -> bool {
-    matches!(submit(cluster, node_id, commands).await, Ok(Outcome::PaymentRecorded(PaymentOutcome::Applied(_))))
+    matches!(
+        submit(cluster, node_id, commands).await,
+        Ok(Outcome::PaymentRecorded(PaymentOutcome::Applied(_)))
+    )
 }
 
 fn nothing(_: &mut Swarm) {}
@@ -63,7 +74,11 @@ fn majority_of_low_disks_rejects_new_orders_but_accepts_payments() {
             let (leader, _) = leader_and_term(&cluster);
             let followers = others(leader);
             let mut ids = 1..;
-            for low in [followers.clone(), vec![leader, followers[0]], vec![leader, followers[0], followers[1]]] {
+            for low in [
+                followers.clone(),
+                vec![leader, followers[0]],
+                vec![leader, followers[0], followers[1]],
+            ] {
                 let unpaid: Vec<u32> = ids.by_ref().take(6).collect();
                 for id in &unpaid {
                     assert!(accepts_orders(&cluster, leader, *id).await, "seed {seed}");
@@ -75,14 +90,32 @@ fn majority_of_low_disks_rejects_new_orders_but_accepts_payments() {
                 }
                 for (node_id, unpaid) in NODES.into_iter().zip(unpaid.chunks(2)) {
                     let id = ids.next().expect("no end");
-                    assert!(!accepts_orders(&cluster, node_id, id).await, "seed {seed}: node {node_id}, low {low:?}");
+                    assert!(
+                        !accepts_orders(&cluster, node_id, id).await,
+                        "seed {seed}: node {node_id}, low {low:?}"
+                    );
                     let batch = vec![Command::CancelOrder { order: order(id) }, place(id)];
-                    assert_eq!(submit(&cluster, node_id, batch).await, Err(RetryReason::DiskLow), "seed {seed}");
-                    assert!(accepts_payment(&cluster, node_id, vec![pay(unpaid[0])]).await, "seed {seed}: node {node_id}");
+                    assert_eq!(
+                        submit(&cluster, node_id, batch).await,
+                        Err(RetryReason::DiskLow),
+                        "seed {seed}"
+                    );
+                    assert!(
+                        accepts_payment(&cluster, node_id, vec![pay(unpaid[0])]).await,
+                        "seed {seed}: node {node_id}"
+                    );
                     // An order that comes with a payment is admitted with it.
-                    assert!(accepts_payment(&cluster, node_id, vec![place(unpaid[1]), pay(unpaid[1])]).await, "seed {seed}");
+                    assert!(
+                        accepts_payment(&cluster, node_id, vec![place(unpaid[1]), pay(unpaid[1])])
+                            .await,
+                        "seed {seed}"
+                    );
                 }
-                assert_eq!(leader_and_term(&cluster).0, leader, "seed {seed}: there is no better leader");
+                assert_eq!(
+                    leader_and_term(&cluster).0,
+                    leader,
+                    "seed {seed}: there is no better leader"
+                );
                 for node_id in &low {
                     cluster.set_disk_low(*node_id, false);
                 }
@@ -110,7 +143,10 @@ fn low_disk_leader_transfers_leadership_without_rejecting_orders() {
             let begun = elapsed();
             while cluster.leader().is_none_or(|leader| leader == low) {
                 let id = ids.next().expect("no end");
-                assert!(accepts_orders(&cluster, others(low)[0], id).await, "seed {seed}: low {low}");
+                assert!(
+                    accepts_orders(&cluster, others(low)[0], id).await,
+                    "seed {seed}: low {low}"
+                );
                 assert!(
                     elapsed() < begun + NOTICED_WITHIN + NEW_LEADER_WITHIN,
                     "seed {seed}: still the leader with a low disk"
@@ -118,7 +154,10 @@ fn low_disk_leader_transfers_leadership_without_rejecting_orders() {
             }
             sleep(2 * limits::DISK_LOW_TRANSFER_INTERVAL).await;
             for (node_id, id) in NODES.into_iter().zip(ids) {
-                assert!(accepts_orders(&cluster, node_id, id).await, "seed {seed}: node {node_id}, low {low}");
+                assert!(
+                    accepts_orders(&cluster, node_id, id).await,
+                    "seed {seed}: node {node_id}, low {low}"
+                );
             }
             assert_ne!(leader_and_term(&cluster).0, low, "seed {seed}");
             assert_eq!(node.metrics().disk_low_step_downs.get(), 1, "seed {seed}");

@@ -1,8 +1,8 @@
 //! Deterministic simulation of a cluster of three or five nodes.
 //!
 //! The production consensus layer and domain run on a virtual clock, over a simulated network and
-//! simulated disks that lose unsynced writes, and synced ones. `run.rs` defines a run, `swarm.rs` its faults, and
-//! `checks.rs` and `oracle.rs` the invariants.
+//! simulated disks that lose unsynced writes, and synced ones. `run.rs` defines a run, `swarm.rs`
+//! its faults, and `checks.rs` and `oracle.rs` the invariants.
 //!
 //! To replay one seed, run the command below. Add `STAMPEDE_SIM_TRACE=file` for the whole trace.
 //!
@@ -12,7 +12,12 @@
 
 // A failed unwrap is a failed test. A test binary exports nothing, so `pub` only marks each
 // module's interface.
-#![allow(clippy::unwrap_used, clippy::cast_possible_truncation, clippy::cast_sign_loss, unreachable_pub)]
+#![allow(
+    clippy::unwrap_used,
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    unreachable_pub
+)]
 
 mod checks;
 mod cluster;

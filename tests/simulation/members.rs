@@ -58,14 +58,19 @@ pub async fn finished(cluster: &Cluster, is_done: &AtomicBool, deadline: Duratio
 /// Issues the token of [`SPARE`]. Returns false if the run is over.
 pub async fn issue_token(cluster: &Cluster) -> bool {
     let secret = *blake3::hash(SECRET).as_bytes();
-    let issue = |node: SimNode| async move { node.issue_token(TOKEN, secret, limits::JOIN_TOKEN_VALID_MS_MAX, TIMEOUT).await };
+    let issue = |node: SimNode| async move {
+        node.issue_token(TOKEN, secret, limits::JOIN_TOKEN_VALID_MS_MAX, TIMEOUT).await
+    };
     at_leader(cluster, issue).await.is_some()
 }
 
 /// Presents the token of [`SPARE`] once, for a program that supports `supported`.
 pub async fn admit(node: SimNode, supported: FeatureLevel) -> Result<u64, MemberError> {
-    let addresses =
-        MemberNode { node_id: 0, peer_address: format!("n{SPARE}:peer"), client_address: format!("n{SPARE}:client") };
+    let addresses = MemberNode {
+        node_id: 0,
+        peer_address: format!("n{SPARE}:peer"),
+        client_address: format!("n{SPARE}:client"),
+    };
     node.admit_supporting(TOKEN, SECRET, JOINER, addresses, supported, TIMEOUT).await
 }
 
@@ -75,9 +80,14 @@ pub async fn joins(cluster: &Cluster) -> bool {
         return false;
     }
     let supported = cluster.ledger(SPARE).supported_level();
-    let Some(node_id) = at_leader(cluster, |node| admit(node, supported)).await else { return false };
+    let Some(node_id) = at_leader(cluster, |node| admit(node, supported)).await else {
+        return false;
+    };
     if node_id != SPARE {
-        cluster.world.violate("IdMintedTwice", format!("the first id to be minted is {SPARE}, it was {node_id}"));
+        cluster.world.violate(
+            "IdMintedTwice",
+            format!("the first id to be minted is {SPARE}, it was {node_id}"),
+        );
         return false;
     }
     cluster.world.count("nodes joined");
@@ -144,8 +154,10 @@ fn second_concurrent_change_is_rejected_as_in_progress() {
             sleep(A_WHILE).await;
             let (leader, _) = leader_and_term(&cluster);
             let (node, _) = cluster.node(leader).expect("it runs");
-            let remove = |node_id| node.change_members(MemberChange::Remove { node_id }, false, A_WHILE);
-            let results = futures_util::future::join_all(others(leader).into_iter().map(remove)).await;
+            let remove =
+                |node_id| node.change_members(MemberChange::Remove { node_id }, false, A_WHILE);
+            let results =
+                futures_util::future::join_all(others(leader).into_iter().map(remove)).await;
             assert!(matches!(results[..], [Ok(_), Err(MemberError::InProgress(_))]), "{results:?}");
             assert_eq!(node.status().members.iter().filter(|member| member.voter).count(), 2);
         },

@@ -17,9 +17,10 @@ use openraft_rt_sim::{SimInstant, SimRuntime};
 use prost::Message;
 use stampede::consensus::{LinkError, PeerError, PeerLink, Peers, SnapshotSendError};
 use stampede::proto::raft::{
-    AppendRequest, AppendResponse, DigestRequest, DigestResponse, InspectRequest, InspectResponse, LevelRequest, LevelResponse,
-    ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse, SnapshotResponse, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendRequest, AppendResponse, DigestRequest, DigestResponse, InspectRequest, InspectResponse,
+    LevelRequest, LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest,
+    ReadIndexResponse, SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse,
+    VoteRequest, VoteResponse,
 };
 use stampede::storage::Vote;
 use stampede::testing::Repairs as _;
@@ -69,8 +70,13 @@ pub struct Network {
 
 impl Network {
     pub fn new(world: World, faults: NetworkFaults) -> Self {
-        let state =
-            State { cuts: BTreeMap::new(), nodes: BTreeMap::new(), lives: BTreeMap::new(), faults, snapshot_time: None };
+        let state = State {
+            cuts: BTreeMap::new(),
+            nodes: BTreeMap::new(),
+            lives: BTreeMap::new(),
+            faults,
+            snapshot_time: None,
+        };
         Self { world, state: Arc::new(Mutex::new(state)) }
     }
 
@@ -133,7 +139,9 @@ impl Network {
         if is_slow {
             self.world.count("messages delayed");
         }
-        Some(self.world.micros(RngStream::Network, if is_slow { faults.slow } else { faults.delay }))
+        Some(
+            self.world.micros(RngStream::Network, if is_slow { faults.slow } else { faults.delay }),
+        )
     }
 }
 
@@ -156,7 +164,12 @@ impl Peers for SimPeers {
     type Link = SimLink;
 
     fn link(&self, node_id: u64, _peer_address: &str) -> SimLink {
-        SimLink { network: self.network.clone(), from: self.from, from_life: self.life, to: node_id }
+        SimLink {
+            network: self.network.clone(),
+            from: self.from,
+            from_life: self.life,
+            to: node_id,
+        }
     }
 }
 
@@ -193,7 +206,10 @@ impl SimLink {
         if self.network.cut_of((self.from, self.to)) == Some(Cut::Refused) {
             return Err(LinkError::Unreachable("the link is cut".into()));
         }
-        let node = self.network.node(self.to).ok_or_else(|| LinkError::Unreachable("the node is down".into()))?;
+        let node = self
+            .network
+            .node(self.to)
+            .ok_or_else(|| LinkError::Unreachable("the node is down".into()))?;
         Ok((node, self.network.life(self.to)))
     }
 
@@ -344,7 +360,9 @@ fn answers_in_time(
                 Ok(Some(Err(error))) => return Some((Err(error), None)),
                 Ok(None) if unanswered.lock().expect("one thread").is_empty() => return None,
                 Ok(None) => return Some((Err(no_answer("the stream broke")), None)),
-                Err(_) if oldest.is_some() => return Some((Err(no_answer("an answer is late")), None)),
+                Err(_) if oldest.is_some() => {
+                    return Some((Err(no_answer("an answer is late")), None));
+                }
                 // No response was outstanding when the wait began.
                 Err(_) => {}
             }
@@ -369,19 +387,49 @@ impl PeerLink for SimLink {
         let (to_caller, at_caller) = mpsc::channel(STREAM_IN_FLIGHT_MAX);
         SimRuntime::spawn(self.clone().send_requests(requests, to_peer, unanswered.clone()));
         let world = self.network.world.clone();
-        let arriving = self.clone().arrivals(there, to_life, at_peer).inspect(move |request: &AppendRequest| {
-            trace!(world, "net {}>{} append {} after {:?}", there.0, there.1, request.entries.len(), request.previous);
-        });
+        let arriving = self.clone().arrivals(there, to_life, at_peer).inspect(
+            move |request: &AppendRequest| {
+                trace!(
+                    world,
+                    "net {}>{} append {} after {:?}",
+                    there.0,
+                    there.1,
+                    request.entries.len(),
+                    request.previous
+                );
+            },
+        );
         SimRuntime::spawn(self.clone().send_answers(node.on_append(arriving.boxed()), to_caller));
-        Ok(answers_in_time(self.clone().arrivals(back, to_life, at_caller), unanswered, answer_within))
+        Ok(answers_in_time(
+            self.clone().arrivals(back, to_life, at_caller),
+            unanswered,
+            answer_within,
+        ))
     }
 
-    async fn vote(&self, request: VoteRequest, within: Duration) -> Result<VoteResponse, LinkError> {
-        self.call("vote", request, within, |node, request| async move { node.on_vote(request).await }).await
+    async fn vote(
+        &self,
+        request: VoteRequest,
+        within: Duration,
+    ) -> Result<VoteResponse, LinkError> {
+        self.call(
+            "vote",
+            request,
+            within,
+            |node, request| async move { node.on_vote(request).await },
+        )
+        .await
     }
 
-    async fn pre_vote(&self, request: VoteRequest, within: Duration) -> Result<VoteResponse, LinkError> {
-        self.call("pre-vote", request, within, |node, request| async move { node.on_pre_vote(request).await }).await
+    async fn pre_vote(
+        &self,
+        request: VoteRequest,
+        within: Duration,
+    ) -> Result<VoteResponse, LinkError> {
+        self.call("pre-vote", request, within, |node, request| async move {
+            node.on_pre_vote(request).await
+        })
+        .await
     }
 
     async fn install_snapshot(
@@ -407,30 +455,67 @@ impl PeerLink for SimLink {
         request: TransferLeaderRequest,
         within: Duration,
     ) -> Result<TransferLeaderResponse, LinkError> {
-        self.call("transfer", request, within, |node, request| async move { node.on_transfer_leader(request).await }).await
+        self.call("transfer", request, within, |node, request| async move {
+            node.on_transfer_leader(request).await
+        })
+        .await
     }
 
-    async fn propose(&self, request: ProposeRequest, within: Duration) -> Result<ProposeResponse, LinkError> {
-        self.call("propose", request, within, move |node, request| async move { node.on_propose(request, within).await }).await
+    async fn propose(
+        &self,
+        request: ProposeRequest,
+        within: Duration,
+    ) -> Result<ProposeResponse, LinkError> {
+        self.call("propose", request, within, move |node, request| async move {
+            node.on_propose(request, within).await
+        })
+        .await
     }
 
-    async fn read_index(&self, request: ReadIndexRequest, within: Duration) -> Result<ReadIndexResponse, LinkError> {
-        self.call("read index", request, within, move |node, request| async move { node.on_read_index(request, within).await })
-            .await
+    async fn read_index(
+        &self,
+        request: ReadIndexRequest,
+        within: Duration,
+    ) -> Result<ReadIndexResponse, LinkError> {
+        self.call("read index", request, within, move |node, request| async move {
+            node.on_read_index(request, within).await
+        })
+        .await
     }
-    async fn digest(&self, request: DigestRequest, within: Duration) -> Result<DigestResponse, LinkError> {
-        self.call("digest", request, within, move |node, request| async move { node.on_digest(request, within).await }).await
+    async fn digest(
+        &self,
+        request: DigestRequest,
+        within: Duration,
+    ) -> Result<DigestResponse, LinkError> {
+        self.call("digest", request, within, move |node, request| async move {
+            node.on_digest(request, within).await
+        })
+        .await
     }
 
     async fn refuses_connections(&self, _within: Duration) -> bool {
         self.network.cut_of((self.from, self.to)) != Some(Cut::BlackHole) && self.connect().is_err()
     }
 
-    async fn inspect(&self, request: InspectRequest, within: Duration) -> Result<InspectResponse, LinkError> {
-        self.call("inspect", request, within, move |node, request| async move { node.inspected(request).await }).await
+    async fn inspect(
+        &self,
+        request: InspectRequest,
+        within: Duration,
+    ) -> Result<InspectResponse, LinkError> {
+        self.call("inspect", request, within, move |node, request| async move {
+            node.inspected(request).await
+        })
+        .await
     }
 
-    async fn level(&self, request: LevelRequest, within: Duration) -> Result<LevelResponse, LinkError> {
-        self.call("level", request, within, move |node, request| async move { node.on_level(request).await }).await
+    async fn level(
+        &self,
+        request: LevelRequest,
+        within: Duration,
+    ) -> Result<LevelResponse, LinkError> {
+        self.call("level", request, within, move |node, request| async move {
+            node.on_level(request).await
+        })
+        .await
     }
 }

@@ -12,8 +12,9 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use stampede::domain::invariants::Tables as _;
 use stampede::domain::{
-    AccountId, Command, DocumentDigest, LedgerView, MemoryLedger, Order, OrderId, OrderState, Outcome, Payment, PaymentName,
-    PaymentOutcome, Place, Reply, SerialRange, SeriesCode, SettlementReference, StampNumber, Stamping, Undone,
+    AccountId, Command, DocumentDigest, LedgerView, MemoryLedger, Order, OrderId, OrderState,
+    Outcome, Payment, PaymentName, PaymentOutcome, Place, Reply, SerialRange, SeriesCode,
+    SettlementReference, StampNumber, Stamping, Undone,
 };
 use stampede::testing::{DocumentCommand, SealedFile, StampSource};
 
@@ -58,19 +59,26 @@ impl Id {
             Command::Attributed(_) => Self::of(command.action()),
             Command::OpenSeries(terms) => Some(Self::Series(terms.code())),
             Command::PlaceOrder { order, .. } => Some(Self::Order(*order)),
-            Command::RecordPayment { payment, .. } | Command::RecordDetailedPayment { payment, .. } => {
+            Command::RecordPayment { payment, .. }
+            | Command::RecordDetailedPayment { payment, .. } => {
                 Some(Self::Payment(payment.clone()))
             }
-            Command::ReversePayment { payment, reference, .. } => Some(Self::Reverse(payment.clone(), reference.clone())),
+            Command::ReversePayment { payment, reference, .. } => {
+                Some(Self::Reverse(payment.clone(), reference.clone()))
+            }
             Command::CorrectEntry { entry, .. } => Some(Self::Correct(*entry)),
             Command::VoidForSellerFault { order } => Some(Self::SellerVoid(*order)),
             Command::CancelOrder { order } => Some(Self::Cancel(*order)),
             Command::VoidOrder { order } => Some(Self::Void(*order)),
             Command::StampDocument { order, document } => Some(Self::Stamp(*order, *document)),
-            Command::StampFromAccount { account, document } => Some(Self::AccountStamp(account.clone(), *document)),
+            Command::StampFromAccount { account, document } => {
+                Some(Self::AccountStamp(account.clone(), *document))
+            }
             Command::Document(command) => Some(match &**command {
                 DocumentCommand::Stamp { reference, .. } => Self::Reference(reference.to_string()),
-                DocumentCommand::RecordSeal(sealed) => Self::Seal(sealed.series, sealed.number, sealed.file),
+                DocumentCommand::RecordSeal(sealed) => {
+                    Self::Seal(sealed.series, sealed.number, sealed.file)
+                }
             }),
             Command::SettleRefund { payment, .. } => Some(Self::Settle(payment.clone())),
             Command::SetPolicy(terms) => Some(Self::Policy(terms.version())),
@@ -162,11 +170,15 @@ impl Oracle {
                 // A new execution is ordered after every command that was acknowledged before the
                 // call started.
                 if !reply.replayed && floor.latest.is_some_and(|floor| reply.place <= floor) {
-                    found.push(("OutOfOrder", format!("{command:?} is at {}, floor {:?}", reply.place, floor.latest)));
+                    found.push((
+                        "OutOfOrder",
+                        format!("{command:?} is at {}, floor {:?}", reply.place, floor.latest),
+                    ));
                 }
                 state.latest = latest.max(Some(reply.place));
                 if let Outcome::PaymentRecorded(PaymentOutcome::Applied(range)) = &reply.outcome
-                    && let Command::RecordPayment { order, .. } | Command::RecordDetailedPayment { order, .. } = command
+                    && let Command::RecordPayment { order, .. }
+                    | Command::RecordDetailedPayment { order, .. } = command
                 {
                     state.issued.insert(*order, reply.place);
                     found.extend(state.sighted(*order, *range));
@@ -174,13 +186,25 @@ impl Oracle {
                 if let Outcome::EntryCorrected(correction) = &reply.outcome
                     && !state.attempts.contains_key(&Id::Corrected(correction.entry))
                 {
-                    let freed = if correction.undone == Undone::Settlement { Id::Settle } else { Id::Payment };
-                    let attempts = state.attempts.remove(&freed(correction.payment.clone())).expect("it was acknowledged");
+                    let freed = if correction.undone == Undone::Settlement {
+                        Id::Settle
+                    } else {
+                        Id::Payment
+                    };
+                    let attempts = state
+                        .attempts
+                        .remove(&freed(correction.payment.clone()))
+                        .expect("it was acknowledged");
                     state.attempts.insert(Id::Corrected(correction.entry), attempts);
                 }
-                if let (Command::StampDocument { order, document }, Outcome::DocumentStamped { series, number })
-                | (Command::StampFromAccount { document, .. }, Outcome::StampedFromAccount { order, series, number }) =
-                    (command, &reply.outcome)
+                if let (
+                    Command::StampDocument { order, document },
+                    Outcome::DocumentStamped { series, number },
+                )
+                | (
+                    Command::StampFromAccount { document, .. },
+                    Outcome::StampedFromAccount { order, series, number },
+                ) = (command, &reply.outcome)
                 {
                     found.extend(state.stamped(*order, *series, *number, *document));
                 }
@@ -196,24 +220,41 @@ impl Oracle {
         let mut state = self.lock();
         let least = floor.read_index.max(floor.latest.map_or(0, |place| place.log_index));
         if index < least {
-            found.push(("StaleRead", format!("a read of {id} is good for {index}, not for {least}")));
+            found.push((
+                "StaleRead",
+                format!("a read of {id} is good for {index}, not for {least}"),
+            ));
         }
         state.read_index = state.read_index.max(index);
         // The read must reflect every command that was acknowledged at or before `index`.
         let shows = |place: &Place| place.log_index <= index;
-        let done =
-            |id: &Id| state.attempts.get(id).and_then(|attempts| attempts.acknowledged.as_ref()).map(|(_, place, _)| place);
+        let done = |id: &Id| {
+            state
+                .attempts
+                .get(id)
+                .and_then(|attempts| attempts.acknowledged.as_ref())
+                .map(|(_, place, _)| place)
+        };
         let state_seen = order.map(|order| &order.state);
         let must = [
             ("placed", done(&Id::Order(id)), state_seen.is_some()),
-            ("cancelled", done(&Id::Cancel(id)), matches!(state_seen, Some(OrderState::Cancelled { .. }))),
+            (
+                "cancelled",
+                done(&Id::Cancel(id)),
+                matches!(state_seen, Some(OrderState::Cancelled { .. })),
+            ),
             ("voided", done(&Id::Void(id)), matches!(state_seen, Some(OrderState::Voided { .. }))),
             ("issued", state.issued.get(&id), order.is_some_and(|order| order.issue().is_some())),
         ];
         for (what, place, is_seen) in must {
             if place.is_some_and(shows) && !is_seen {
-                found
-                    .push(("StaleRead", format!("order {id} was {what} at {place:?}, a read of {index} shows {state_seen:?}")));
+                found.push((
+                    "StaleRead",
+                    format!(
+                        "order {id} was {what} at {place:?}, a read of {index} shows \
+                         {state_seen:?}"
+                    ),
+                ));
             }
         }
         if let Some(range) = order.and_then(Order::serials) {
@@ -232,15 +273,28 @@ impl Oracle {
                 found.extend(state.sighted(order.id, range));
             }
             if !state.could_be(&Id::Order(order.id), |body| is_body_of_order(body, order)) {
-                found.push(("PhantomOrder", format!("n{node_id}: no client can have placed {order:?}")));
+                found.push((
+                    "PhantomOrder",
+                    format!("n{node_id}: no client can have placed {order:?}"),
+                ));
             }
-            if matches!(order.state, OrderState::Cancelled { .. }) && !state.could_be(&Id::Cancel(order.id), |_| true) {
-                found.push(("PhantomCancel", format!("n{node_id}: no client can have cancelled {order:?}")));
+            if matches!(order.state, OrderState::Cancelled { .. })
+                && !state.could_be(&Id::Cancel(order.id), |_| true)
+            {
+                found.push((
+                    "PhantomCancel",
+                    format!("n{node_id}: no client can have cancelled {order:?}"),
+                ));
             }
         }
         for payment in ledger.all_payments() {
-            if !state.could_be(&Id::Payment(payment.name.clone()), |body| is_body_of_payment(body, payment)) {
-                found.push(("PhantomPayment", format!("n{node_id}: no client can have sent {payment:?}")));
+            if !state.could_be(&Id::Payment(payment.name.clone()), |body| {
+                is_body_of_payment(body, payment)
+            }) {
+                found.push((
+                    "PhantomPayment",
+                    format!("n{node_id}: no client can have sent {payment:?}"),
+                ));
             }
         }
         found.extend(state.phantoms_after_issue(node_id, ledger));
@@ -248,7 +302,10 @@ impl Oracle {
             if let Some((command, place, outcome)) = &attempts.acknowledged
                 && let Err(why) = is_kept(ledger, command, *place, outcome)
             {
-                found.push(("AcknowledgedLost", format!("n{node_id}: {id:?} at {place} was acknowledged: {why}")));
+                found.push((
+                    "AcknowledgedLost",
+                    format!("n{node_id}: {id:?} at {place} was acknowledged: {why}"),
+                ));
             }
         }
         drop(state);
@@ -258,9 +315,12 @@ impl Oracle {
     /// Counts the acknowledged commands, and the ids whose outcome is unknown.
     pub fn tally(&self) -> (usize, usize) {
         let state = self.lock();
-        let acknowledged = state.attempts.values().filter(|attempts| attempts.acknowledged.is_some()).count();
-        let unknown =
-            state.attempts.values().filter(|attempts| attempts.acknowledged.is_none() && !attempts.possible.is_empty());
+        let acknowledged =
+            state.attempts.values().filter(|attempts| attempts.acknowledged.is_some()).count();
+        let unknown = state
+            .attempts
+            .values()
+            .filter(|attempts| attempts.acknowledged.is_none() && !attempts.possible.is_empty());
         (acknowledged, unknown.count())
     }
 
@@ -300,21 +360,36 @@ impl Attempts {
             // A refusal that precedes the execution was correct at the time, whichever response
             // arrived first.
             return (body == command && *place < reply.place).then(|| {
-                ("AnswerChanged", format!("{command:?} was done at {place}, refused at {}: {refusal:?}", reply.place))
+                (
+                    "AnswerChanged",
+                    format!(
+                        "{command:?} was done at {place}, refused at {}: {refusal:?}",
+                        reply.place
+                    ),
+                )
             });
         }
         self.remember(command);
         match &self.acknowledged {
             None => {
                 self.acknowledged = Some((command.clone(), reply.place, reply.outcome.clone()));
-                let refused = self.refused.iter().find(|(body, place)| body == command && *place > reply.place)?;
-                Some(("AnswerChanged", format!("{command:?} was done at {}, refused at {}", reply.place, refused.1)))
+                let refused = self
+                    .refused
+                    .iter()
+                    .find(|(body, place)| body == command && *place > reply.place)?;
+                Some((
+                    "AnswerChanged",
+                    format!("{command:?} was done at {}, refused at {}", reply.place, refused.1),
+                ))
             }
             Some((body, ..)) if body != command => {
                 Some(("IdReusedAccepted", format!("{command:?} was accepted, and so was {body:?}")))
             }
             Some((_, place, outcome)) if (*place, outcome) != (reply.place, &reply.outcome) => {
-                Some(("AnswerChanged", format!("{command:?} was answered {outcome:?} at {place}, then {reply:?}")))
+                Some((
+                    "AnswerChanged",
+                    format!("{command:?} was answered {outcome:?} at {place}, then {reply:?}"),
+                ))
             }
             Some(_) => None,
         }
@@ -326,7 +401,10 @@ impl State {
         for number in range.numbers() {
             let holder = *self.holders.entry((range.series, number)).or_insert(order);
             if holder != order {
-                let detail = format!("{} {number} belongs to order {holder} and to order {order}", range.series);
+                let detail = format!(
+                    "{} {number} belongs to order {holder} and to order {order}",
+                    range.series
+                );
                 return Some(("DuplicateSerial", detail));
             }
         }
@@ -334,15 +412,27 @@ impl State {
     }
 
     /// Checks that a stamp belongs to its order, and is on only one document.
-    fn stamped(&mut self, order: OrderId, series: SeriesCode, number: StampNumber, document: DocumentDigest) -> Vec<Found> {
+    fn stamped(
+        &mut self,
+        order: OrderId,
+        series: SeriesCode,
+        number: StampNumber,
+        document: DocumentDigest,
+    ) -> Vec<Found> {
         let first = *self.documents.entry((series, number)).or_insert(document);
         let holder = *self.holders.entry((series, number.get())).or_insert(order);
         let mut found = Vec::new();
         if first != document {
-            found.push(("StampUsedTwice", format!("{series} {} is on {first} and on {document}", number.get())));
+            found.push((
+                "StampUsedTwice",
+                format!("{series} {} is on {first} and on {document}", number.get()),
+            ));
         }
         if holder != order {
-            let detail = format!("{series} {} of order {holder} was put on a document of order {order}", number.get());
+            let detail = format!(
+                "{series} {} of order {holder} was put on a document of order {order}",
+                number.get()
+            );
             found.push(("DuplicateSerial", detail));
         }
         found
@@ -353,32 +443,52 @@ impl State {
         let mut found = Vec::new();
         for order in ledger.all_orders() {
             // The domain's invariants tie revoked stamps to reversals and corrections.
-            let is_requested = [Id::Void, Id::SellerVoid].iter().any(|id| self.could_be(&id(order.id), |_| true));
+            let is_requested =
+                [Id::Void, Id::SellerVoid].iter().any(|id| self.could_be(&id(order.id), |_| true));
             if matches!(order.state, OrderState::Voided { .. })
                 && !is_requested
                 && order.revoked_stamps() < order.quantity.get()
             {
-                found.push(("PhantomVoid", format!("n{node_id}: no client can have voided {order:?}")));
+                found.push((
+                    "PhantomVoid",
+                    format!("n{node_id}: no client can have voided {order:?}"),
+                ));
             }
         }
         for stamping in ledger.all_stampings() {
-            let by_account =
-                ledger.peek_order(stamping.order).map(|order| Id::AccountStamp(order.account.clone(), stamping.document));
+            let by_account = ledger
+                .peek_order(stamping.order)
+                .map(|order| Id::AccountStamp(order.account.clone(), stamping.document));
             let is_requested = match stamping.reference {
-                Some(it) => self.could_be(&Id::Reference(it.to_string()), |body| is_body_of_stamping(body, ledger, stamping)),
+                Some(it) => self.could_be(&Id::Reference(it.to_string()), |body| {
+                    is_body_of_stamping(body, ledger, stamping)
+                }),
                 None => by_account
                     .iter()
                     .chain([&Id::Stamp(stamping.order, stamping.document)])
                     .any(|id| self.could_be(id, |_| true)),
             };
             if !is_requested {
-                found.push(("PhantomStamp", format!("n{node_id}: no client can have asked for {stamping:?}")));
+                found.push((
+                    "PhantomStamp",
+                    format!("n{node_id}: no client can have asked for {stamping:?}"),
+                ));
             }
-            found.extend(self.stamped(stamping.order, stamping.series, stamping.number, stamping.document));
+            found.extend(self.stamped(
+                stamping.order,
+                stamping.series,
+                stamping.number,
+                stamping.document,
+            ));
         }
         for seals in ledger.seals_by_stamp().flatten() {
-            if !seals.files.iter().all(|seal| self.could_be(&Id::Seal(seals.series, seals.number, seal.file), |_| true)) {
-                found.push(("PhantomSeal", format!("n{node_id}: no client can have recorded all of {seals:?}")));
+            if !seals.files.iter().all(|seal| {
+                self.could_be(&Id::Seal(seals.series, seals.number, seal.file), |_| true)
+            }) {
+                found.push((
+                    "PhantomSeal",
+                    format!("n{node_id}: no client can have recorded all of {seals:?}"),
+                ));
             }
         }
         for refund in ledger.all_refunds() {
@@ -387,34 +497,54 @@ impl State {
                 matches!(command, Command::SettleRefund { amount, reference, .. }
                 if (*amount, reference) == (refund.amount, &settled.reference))
             };
-            let is_by_reversal = self.could_be(&Id::Reverse(refund.payment.clone(), settled.reference.clone()), |_| true);
+            let is_by_reversal = self
+                .could_be(&Id::Reverse(refund.payment.clone(), settled.reference.clone()), |_| {
+                    true
+                });
             if !is_by_reversal && !self.could_be(&Id::Settle(refund.payment.clone()), is_body) {
-                found.push(("PhantomSettlement", format!("n{node_id}: no client can have settled {refund:?}")));
+                found.push((
+                    "PhantomSettlement",
+                    format!("n{node_id}: no client can have settled {refund:?}"),
+                ));
             }
         }
-        for (payment, reversal) in
-            ledger.all_payments().flat_map(|payment| payment.reversals.iter().map(move |it| (payment, it)))
+        for (payment, reversal) in ledger
+            .all_payments()
+            .flat_map(|payment| payment.reversals.iter().map(move |it| (payment, it)))
         {
-            if !self.could_be(&Id::Reverse(payment.name.clone(), reversal.reference.clone()), |_| true) {
-                found.push(("PhantomReversal", format!("n{node_id}: no client can have sent {reversal:?}")));
+            if !self
+                .could_be(&Id::Reverse(payment.name.clone(), reversal.reference.clone()), |_| true)
+            {
+                found.push((
+                    "PhantomReversal",
+                    format!("n{node_id}: no client can have sent {reversal:?}"),
+                ));
             }
         }
         for correction in ledger.all_corrections() {
             if !self.could_be(&Id::Correct(correction.entry), |_| true) {
-                found.push(("PhantomCorrection", format!("n{node_id}: no client can have sent {correction:?}")));
+                found.push((
+                    "PhantomCorrection",
+                    format!("n{node_id}: no client can have sent {correction:?}"),
+                ));
             }
         }
         for policy in ledger.all_policies() {
             let is_body = |command: &Command| matches!(command, Command::SetPolicy(terms) if *terms == policy.terms);
             if !self.could_be(&Id::Policy(policy.terms.version()), is_body) {
-                found.push(("PhantomPolicy", format!("n{node_id}: no client can have set {policy:?}")));
+                found.push((
+                    "PhantomPolicy",
+                    format!("n{node_id}: no client can have set {policy:?}"),
+                ));
             }
         }
         found
     }
 
     fn could_be(&self, id: &Id, is_body: impl Fn(&Command) -> bool) -> bool {
-        self.attempts.get(id).is_some_and(|attempts| attempts.in_flight > 0 || attempts.possible.iter().any(is_body))
+        self.attempts
+            .get(id)
+            .is_some_and(|attempts| attempts.in_flight > 0 || attempts.possible.iter().any(is_body))
     }
 }
 
@@ -433,7 +563,9 @@ fn is_body_of_stamping(command: &Command, ledger: &MemoryLedger, record: &Stampi
     let DocumentCommand::Stamp { source, document, reference } = &**command else { return false };
     let is_its_source = match source {
         StampSource::Order(order) => *order == record.order,
-        StampSource::Account(account) => ledger.peek_order(record.order).is_some_and(|order| order.account == *account),
+        StampSource::Account(account) => {
+            ledger.peek_order(record.order).is_some_and(|order| order.account == *account)
+        }
     };
     is_its_source && (*document, Some(*reference)) == (record.document, record.reference)
 }
@@ -441,11 +573,18 @@ fn is_body_of_stamping(command: &Command, ledger: &MemoryLedger, record: &Stampi
 fn has_seal(ledger: &MemoryLedger, sealed: &SealedFile, place: Place, outcome: &Outcome) -> bool {
     let Ok(seals) = ledger.seals(sealed.series, sealed.number);
     let mut files = (1..).zip(seals.into_iter().flat_map(|seals| seals.files));
-    files.any(|(count, seal)| (seal.file, seal.place, outcome) == (sealed.file, place, &Outcome::SealRecorded { count }))
+    files.any(|(count, seal)| {
+        (seal.file, seal.place, outcome) == (sealed.file, place, &Outcome::SealRecorded { count })
+    })
 }
 
 /// Checks that the ledger holds an acknowledged command's result.
-fn is_kept(ledger: &MemoryLedger, command: &Command, place: Place, outcome: &Outcome) -> Result<(), String> {
+fn is_kept(
+    ledger: &MemoryLedger,
+    command: &Command,
+    place: Place,
+    outcome: &Outcome,
+) -> Result<(), String> {
     let Ok(kept) = match command {
         _ if ledger.peek_correction(place).is_some() => Ok(true),
         Command::CorrectEntry { entry, .. } => {
@@ -539,13 +678,22 @@ mod tests {
 
     fn place(quantity: u32) -> Command {
         let account = AccountId::new("portal-1").expect("plain");
-        Command::PlaceOrder { order: ORDER, account, series: series(), quantity: Quantity::new(quantity).expect("in range") }
+        Command::PlaceOrder {
+            order: ORDER,
+            account,
+            series: series(),
+            quantity: Quantity::new(quantity).expect("in range"),
+        }
     }
 
     fn pay(order: OrderId) -> Command {
         let payment_id = stampede::domain::PaymentId::new(&format!("p-{order}")).expect("plain");
         let gateway = stampede::domain::Gateway::new("midtrans").expect("plain");
-        Command::RecordPayment { payment: PaymentName { gateway, payment_id }, order, amount: Rupiah::from_idr(10_000) }
+        Command::RecordPayment {
+            payment: PaymentName { gateway, payment_id },
+            order,
+            amount: Rupiah::from_idr(10_000),
+        }
     }
 
     fn reply(log_index: u64, outcome: Outcome) -> Answer {
@@ -553,12 +701,19 @@ mod tests {
     }
 
     fn placed(log_index: u64) -> Answer {
-        reply(log_index, Outcome::OrderPlaced { amount: Rupiah::from_idr(10_000), expires_at: LedgerTime(1) })
+        reply(
+            log_index,
+            Outcome::OrderPlaced { amount: Rupiah::from_idr(10_000), expires_at: LedgerTime(1) },
+        )
     }
 
     fn issued(log_index: u64, first: u64) -> Answer {
         let quantity = Quantity::new(1).expect("in range");
-        let range = SerialRange { series: series(), first: StampNumber::new(first).expect("in range"), quantity };
+        let range = SerialRange {
+            series: series(),
+            first: StampNumber::new(first).expect("in range"),
+            quantity,
+        };
         reply(log_index, Outcome::PaymentRecorded(PaymentOutcome::Applied(range)))
     }
 
@@ -634,7 +789,10 @@ mod tests {
 
     #[test]
     fn stamp_used_on_two_documents_is_detected() {
-        let stamp = |document| Command::StampDocument { order: ORDER, document: DocumentDigest::from_bytes([document; 32]) };
+        let stamp = |document| Command::StampDocument {
+            order: ORDER,
+            document: DocumentDigest::from_bytes([document; 32]),
+        };
         let stamped = |log_index| {
             let number = StampNumber::new(1).expect("in range");
             reply(log_index, Outcome::DocumentStamped { series: series(), number })
@@ -667,8 +825,11 @@ mod tests {
             }),
             Change::Seals(Seals { series, number, files: vec![Seal { file, place: sealed, at }] }),
         ]);
-        let stamp = DocumentCommand::Stamp { source: StampSource::Order(ORDER), document, reference }.into();
-        let seal = DocumentCommand::RecordSeal(SealedFile { series, number, document, file }).into();
+        let stamp =
+            DocumentCommand::Stamp { source: StampSource::Order(ORDER), document, reference }
+                .into();
+        let seal =
+            DocumentCommand::RecordSeal(SealedFile { series, number, document, file }).into();
         let acknowledged = |ledger: &MemoryLedger| {
             violations(|oracle| {
                 tell(oracle, &stamp, &reply(5, Outcome::DocumentStamped { series, number }));
@@ -678,7 +839,10 @@ mod tests {
         };
         assert_eq!(acknowledged(&ledger), [""; 0]);
         assert_eq!(acknowledged(&MemoryLedger::default()), ["AcknowledgedLost"; 2]);
-        assert_eq!(violations(|oracle| oracle.final_scan(1, &ledger)), ["PhantomStamp", "PhantomSeal"]);
+        assert_eq!(
+            violations(|oracle| oracle.final_scan(1, &ledger)),
+            ["PhantomStamp", "PhantomSeal"]
+        );
     }
 
     #[test]
@@ -688,10 +852,19 @@ mod tests {
             let mut order = ledger_with_the_order(5).peek_order(ORDER).expect("there").clone();
             let at = LedgerTime(1);
             let payment_id = stampede::domain::PaymentId::new("p-1").expect("plain");
-            let paid_by = PaymentName { gateway: stampede::domain::Gateway::new("midtrans").expect("plain"), payment_id };
+            let paid_by = PaymentName {
+                gateway: stampede::domain::Gateway::new("midtrans").expect("plain"),
+                payment_id,
+            };
             let place = Place { log_index: 6, offset: 0 };
-            let issue = stampede::domain::Issue { first: StampNumber::new(1).expect("in range"), paid_by, place, at };
-            order.state = OrderState::Voided { issue, place: Place { log_index: 7, offset: 0 }, at };
+            let issue = stampede::domain::Issue {
+                first: StampNumber::new(1).expect("in range"),
+                paid_by,
+                place,
+                at,
+            };
+            order.state =
+                OrderState::Voided { issue, place: Place { log_index: 7, offset: 0 }, at };
             oracle.final_scan(1, &MemoryLedger::from_iter([Change::Order(order)]));
         });
         assert_eq!(found, ["PhantomVoid"]);

@@ -52,7 +52,9 @@ pub fn run(seed: u64, plan: impl FnOnce(&World) -> Swarm) -> Report {
     let mut runtime = SimRuntime::with_seed(seed);
     SEED.set(seed);
     capture_panics();
-    let lived = catch_unwind(AssertUnwindSafe(|| runtime.block_on(simulate(Cluster::new(world.clone(), swarm)))));
+    let lived = catch_unwind(AssertUnwindSafe(|| {
+        runtime.block_on(simulate(Cluster::new(world.clone(), swarm)))
+    }));
     let (acknowledged, virtual_time) = lived.unwrap_or_default();
     let mut violations = world.violations();
     let panics = PANICS.with_borrow_mut(std::mem::take);
@@ -166,9 +168,18 @@ fn answered(answers: &[crate::oracle::Answer]) -> bool {
 
 fn is_over(cluster: &Cluster, deadline: Duration, name: &'static str, node_id: u64) -> bool {
     let is_over = elapsed() > deadline;
-    let states = || cluster.running().iter().map(|(_, node, _)| (node.status(), node.repairs().current)).collect::<Vec<_>>();
+    let states = || {
+        cluster
+            .running()
+            .iter()
+            .map(|(_, node, _)| (node.status(), node.repairs().current))
+            .collect::<Vec<_>>()
+    };
     if is_over {
-        cluster.world.violate(name, format!("n{node_id}, {:?} after the heal: {:#?}", CONVERGES_WITHIN, states()));
+        cluster.world.violate(
+            name,
+            format!("n{node_id}, {:?} after the heal: {:#?}", CONVERGES_WITHIN, states()),
+        );
     }
     is_over
 }
@@ -197,7 +208,10 @@ fn scan(cluster: &Cluster, workload: &Workload) {
         cluster.checks.ledger(node_id, &contents);
         workload.oracle.final_scan(node_id, &contents);
         if contents != first {
-            cluster.world.violate("ReplicasDiffer", format!("n{node_id} and n{} hold different records", members[0]));
+            cluster.world.violate(
+                "ReplicasDiffer",
+                format!("n{node_id} and n{} hold different records", members[0]),
+            );
         }
         if let Err(why) = ledger.verify_digest() {
             cluster.world.violate("DigestWrong", format!("n{node_id}: {why}"));
@@ -211,7 +225,10 @@ fn scan(cluster: &Cluster, workload: &Workload) {
         for record in cluster.log(node_id).durable_records() {
             let bytes = entries.entry(record.index).or_insert_with(|| record.bytes.clone());
             if *bytes != record.bytes {
-                cluster.world.violate("LogsDiffer", format!("n{node_id} holds another entry at index {}", record.index));
+                cluster.world.violate(
+                    "LogsDiffer",
+                    format!("n{node_id} holds another entry at index {}", record.index),
+                );
             }
         }
     }

@@ -38,7 +38,8 @@ pub async fn inject_faults(cluster: Cluster, until: Duration) {
     let mut copies = BTreeMap::new();
     while elapsed() < until && !cluster.world.is_violated() {
         sleep(cluster.world.micros(RngStream::Schedule, schedule.pause)).await;
-        let kind = cluster.world.draw(RngStream::Schedule, |rng| schedule.kinds.choose(rng).copied());
+        let kind =
+            cluster.world.draw(RngStream::Schedule, |rng| schedule.kinds.choose(rng).copied());
         let Some(kind) = kind else { return };
         inject(&cluster, kind, &copies);
         if schedule.kinds.contains(&FaultKind::RevertDisk) {
@@ -59,7 +60,10 @@ fn inject(cluster: &Cluster, kind: FaultKind, copies: &BTreeMap<u64, DiskCopy>) 
         FaultKind::CrashFollower => crash(cluster, &[follower]),
         FaultKind::CrashTwo => crash(cluster, &[leader, follower]),
         FaultKind::CrashAll => crash(cluster, &members),
-        FaultKind::Isolate => cut(cluster, towards(&members, anyone).union(&from(&members, anyone)).copied().collect()),
+        FaultKind::Isolate => cut(
+            cluster,
+            towards(&members, anyone).union(&from(&members, anyone)).copied().collect(),
+        ),
         FaultKind::Deafen => {
             let hears = cluster.world.chance(RngStream::Schedule, 500_000);
             cut(cluster, if hears { from(&members, leader) } else { towards(&members, leader) });
@@ -68,7 +72,9 @@ fn inject(cluster: &Cluster, kind: FaultKind, copies: &BTreeMap<u64, DiskCopy>) 
         FaultKind::Snapshot => {
             if let Some((node, _)) = cluster.node(anyone) {
                 cluster.world.count("snapshots asked for");
-                SimRuntime::spawn(async move { drop(node.trigger_snapshot(OPERATOR_TIMEOUT).await) });
+                SimRuntime::spawn(
+                    async move { drop(node.trigger_snapshot(OPERATOR_TIMEOUT).await) },
+                );
             }
         }
         FaultKind::TransferLeader => {
@@ -83,26 +89,34 @@ fn inject(cluster: &Cluster, kind: FaultKind, copies: &BTreeMap<u64, DiskCopy>) 
             }
         }
         FaultKind::LowDisks => {
-            let low = cluster
-                .world
-                .draw(RngStream::Schedule, |rng| members.iter().copied().filter(|_| rng.random_bool(0.6)).collect());
+            let low = cluster.world.draw(RngStream::Schedule, |rng| {
+                members.iter().copied().filter(|_| rng.random_bool(0.6)).collect()
+            });
             make_disks_low(cluster, low);
         }
         FaultKind::LoseTail | FaultKind::RevertDisk => {
             let is_two = cluster.world.chance(RngStream::Schedule, 300_000);
             for node_id in [anyone, follower].into_iter().take(1 + usize::from(is_two)) {
-                lose_data(cluster, node_id, copies.get(&node_id).filter(|_| kind == FaultKind::RevertDisk));
+                lose_data(
+                    cluster,
+                    node_id,
+                    copies.get(&node_id).filter(|_| kind == FaultKind::RevertDisk),
+                );
             }
         }
         FaultKind::CorruptLedger => {
             // With two at once, three nodes would wait for an operator.
-            if cluster.repairs_itself(anyone) && members.iter().all(|node_id| cluster.log(*node_id).is_repaired()) {
+            if cluster.repairs_itself(anyone)
+                && members.iter().all(|node_id| cluster.log(*node_id).is_repaired())
+            {
                 crash(cluster, &[anyone]);
                 cluster.corrupt(anyone);
             }
         }
         FaultKind::JumpClock => {
-            let offset_ms = cluster.world.draw(RngStream::Schedule, |rng| rng.random_range(-CLOCK_JUMP_MS..=CLOCK_JUMP_MS));
+            let offset_ms = cluster
+                .world
+                .draw(RngStream::Schedule, |rng| rng.random_range(-CLOCK_JUMP_MS..=CLOCK_JUMP_MS));
             cluster.world.count("clock jumps");
             cluster.set_clock(cluster.swarm.schedule.wrong_clock, offset_ms);
         }
@@ -156,8 +170,12 @@ fn crash(cluster: &Cluster, nodes: &[u64]) {
         } else {
             cluster.crash(node_id);
         }
-        let at_once = cluster.world.chance(RngStream::Schedule, cluster.swarm.schedule.restart_at_once_chance);
-        let down = cluster.world.micros(RngStream::Schedule, if at_once { DOWN_AT_ONCE } else { DOWN_FOR_A_WHILE });
+        let at_once = cluster
+            .world
+            .chance(RngStream::Schedule, cluster.swarm.schedule.restart_at_once_chance);
+        let down = cluster
+            .world
+            .micros(RngStream::Schedule, if at_once { DOWN_AT_ONCE } else { DOWN_FOR_A_WHILE });
         let cluster = cluster.clone();
         SimRuntime::spawn(async move {
             sleep(down).await;

@@ -27,11 +27,15 @@ const SEEDS: u64 = 40;
 
 /// The variable has no `STAMPEDE_` prefix, because the nodes of other tests refuse unknown ones.
 fn seed_count() -> u64 {
-    std::env::var("SIMULATION_SEEDS").map_or(SEEDS, |count| count.parse().expect("SIMULATION_SEEDS is a number"))
+    std::env::var("SIMULATION_SEEDS")
+        .map_or(SEEDS, |count| count.parse().expect("SIMULATION_SEEDS is a number"))
 }
 
 fn reproduction(seed: u64) -> String {
-    format!("STAMPEDE_SIM_SEED={seed} make test TEST=\"--test simulation one_seed -- --ignored --nocapture\"")
+    format!(
+        "STAMPEDE_SIM_SEED={seed} make test TEST=\"--test simulation one_seed -- --ignored \
+         --nocapture\""
+    )
 }
 
 /// Lines of a failed run's trace that are printed.
@@ -39,8 +43,11 @@ const TAIL_LINES: usize = 60;
 
 fn explain(report: &Report) -> String {
     let tail = &report.trace_tail[report.trace_tail.len().saturating_sub(TAIL_LINES)..];
-    let violations: Vec<_> =
-        report.violations.iter().map(|violation| format!("{}: {}", violation.name, violation.detail)).collect();
+    let violations: Vec<_> = report
+        .violations
+        .iter()
+        .map(|violation| format!("{}: {}", violation.name, violation.detail))
+        .collect();
     format!(
         "{}\nseed {}: {}\nreproduce with: {}",
         tail.join("\n"),
@@ -79,15 +86,18 @@ fn tally(reports: &[Report]) -> String {
     }
     let virtual_time: Duration = reports.iter().map(|report| report.virtual_time).sum();
     let acknowledged: usize = reports.iter().map(|report| report.acknowledged).sum();
-    format!("{} seeds, {virtual_time:?} of virtual time, {acknowledged} ids acknowledged, {counts:#?}", reports.len())
+    format!(
+        "{} seeds, {virtual_time:?} of virtual time, {acknowledged} ids acknowledged, {counts:#?}",
+        reports.len()
+    )
 }
 
 /// The violations that detect each planted bug within the simulation's reach.
 ///
 /// Bugs 1, 4, 7, 8 and 13 are in consensus, and 9 is in the domain. Bugs 2, 3, 10, 14 and 15 are in
-/// the RocksDB ledger and 5 and 6 in the RocksDB log, with copies in `ledger.rs` and `disk.rs`. Bugs
-/// 11 and 12 are in transport, which is not simulated; the drill finds them. Bug 16 is found by
-/// `a_leader_whose_disk_stalls_steps_down`, and those from 19 on by the tests in `disk/`.
+/// the RocksDB ledger and 5 and 6 in the RocksDB log, with copies in `ledger.rs` and `disk.rs`.
+/// Bugs 11 and 12 are in transport, which is not simulated; the drill finds them. Bug 16 is found
+/// by `a_leader_whose_disk_stalls_steps_down`, and those from 19 on by the tests in `disk/`.
 fn found_by(bug: u8) -> Option<&'static [&'static str]> {
     Some(match bug {
         1 => &["OutOfOrder", "AcknowledgedLost", "AnswerChanged", "DuplicateSerial"],
@@ -110,13 +120,19 @@ fn found_by(bug: u8) -> Option<&'static [&'static str]> {
 #[test]
 #[ignore = "`make simulated-bugs` runs it with each planted bug"]
 fn the_planted_bug_is_found_by_name() {
-    let bug = planted::chosen().expect("the build has planted bugs, and STAMPEDE_PLANTED_BUG selects one");
+    let bug = planted::chosen()
+        .expect("the build has planted bugs, and STAMPEDE_PLANTED_BUG selects one");
     let names = found_by(bug).expect("the bug is within the simulation's reach");
     let found: Vec<_> = run_all(0..SEEDS)
         .into_iter()
-        .filter_map(|report| report.violations.first().map(|violation| (report.seed, violation.name)))
+        .filter_map(|report| {
+            report.violations.first().map(|violation| (report.seed, violation.name))
+        })
         .collect();
-    assert!(found.iter().any(|(_, name)| names.contains(name)), "{names:?} were not found, only {found:?}");
+    assert!(
+        found.iter().any(|(_, name)| names.contains(name)),
+        "{names:?} were not found, only {found:?}"
+    );
     println!("planted bug {bug} was found: {found:?}");
 }
 
@@ -167,21 +183,29 @@ fn random_schedules_hold() {
     let reports = run_all(0..seed_count());
     println!("{}", tally(&reports));
     let failed: Vec<_> = reports.iter().filter(|report| !report.violations.is_empty()).collect();
-    let seeds: Vec<_> = failed.iter().map(|report| (report.seed, report.violations[0].name)).collect();
+    let seeds: Vec<_> =
+        failed.iter().map(|report| (report.seed, report.violations[0].name)).collect();
     assert!(failed.is_empty(), "{}\nall that failed: {seeds:?}", explain(failed[0]));
     for what in COVERED {
         let count: u64 = reports.iter().filter_map(|report| report.counts.get(what)).sum();
         assert!(count > 0, "there were no {what}");
     }
     let acknowledged: usize = reports.iter().map(|report| report.acknowledged).sum();
-    assert!(acknowledged >= ACKNOWLEDGED_MIN * reports.len(), "{acknowledged} ids were acknowledged");
+    assert!(
+        acknowledged >= ACKNOWLEDGED_MIN * reports.len(),
+        "{acknowledged} ids were acknowledged"
+    );
 }
 
 #[test]
 fn regression_seeds_hold() {
     for (seed, showed) in REGRESSIONS {
         let report = run_seed(*seed);
-        assert!(report.violations.is_empty(), "{}\nthis seed guards against: {showed}", explain(&report));
+        assert!(
+            report.violations.is_empty(),
+            "{}\nthis seed guards against: {showed}",
+            explain(&report)
+        );
     }
 }
 
@@ -227,7 +251,8 @@ fn first_violations(plan: impl Fn(&World) -> Swarm) -> Vec<Violation> {
 #[test]
 fn leader_restore_makes_replicas_diverge() {
     let without = Some(Safeguard::NoLeaderRestore);
-    let restored = first_violations(|world| Swarm { without, ..Swarm::fast_leader_restarts(world) });
+    let restored =
+        first_violations(|world| Swarm { without, ..Swarm::fast_leader_restarts(world) });
     let is_divergence = |violation: &Violation| violation.name == "CommittedEntriesDiffer";
     assert!(restored.iter().any(is_divergence), "found only {restored:?}");
     let plain = first_violations(Swarm::fast_leader_restarts);
@@ -243,8 +268,10 @@ fn disks_that_lie_about_syncs_are_detected() {
         swarm
     });
     // A node that fails to start would show a flaw in the simulated fault, not a detection.
-    let is_find =
-        |violation: &Violation| ["AcknowledgedLost", "CommittedEntriesDiffer", "TwoLeadersInOneTerm"].contains(&violation.name);
+    let is_find = |violation: &Violation| {
+        ["AcknowledgedLost", "CommittedEntriesDiffer", "TwoLeadersInOneTerm"]
+            .contains(&violation.name)
+    };
     assert!(found.iter().any(is_find), "found only {found:?}");
     assert!(!found.iter().any(|violation| violation.name == "StartFailed"), "{found:?}");
 }

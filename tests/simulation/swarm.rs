@@ -103,7 +103,8 @@ pub enum FaultKind {
 }
 
 /// The product's default, but for the limit, which only the operations layer enforces.
-pub const REPAIRS: RepairPolicy = RepairPolicy { automatic: true, max_per_day: u64::MAX, distrust_restarts: false };
+pub const REPAIRS: RepairPolicy =
+    RepairPolicy { automatic: true, max_per_day: u64::MAX, distrust_restarts: false };
 
 #[derive(Debug, Clone)]
 pub struct Swarm {
@@ -170,12 +171,17 @@ impl Swarm {
     fn with_honest_disks(world: &World) -> Self {
         let mut swarm = Self::drawn(world);
         // Drawn last, so that they do not shift the draws above for existing seeds.
-        swarm.schedule.wrong_clock = world.draw(RngStream::Swarm, |rng| *NODES.choose(rng).expect("a cluster has nodes"));
-        swarm.replaces = world.draw(RngStream::Swarm, |rng| rng.random_bool(0.4).then(|| NODES.choose(rng).copied()).flatten());
+        swarm.schedule.wrong_clock =
+            world.draw(RngStream::Swarm, |rng| *NODES.choose(rng).expect("a cluster has nodes"));
+        swarm.replaces = world.draw(RngStream::Swarm, |rng| {
+            rng.random_bool(0.4).then(|| NODES.choose(rng).copied()).flatten()
+        });
         if world.draw(RngStream::Swarm, |rng| rng.random_bool(0.3)) {
             swarm.schedule.kinds.push(FaultKind::LowDisks);
         }
-        let bytes = |range| world.draw(RngStream::Swarm, |rng| rng.random_range::<u64, std::ops::Range<u64>>(range));
+        let bytes = |range| {
+            world.draw(RngStream::Swarm, |rng| rng.random_range::<u64, std::ops::Range<u64>>(range))
+        };
         swarm.log_budget = LogBudget {
             snapshot_after_bytes: bytes(2_000..100_000),
             kept_bytes: bytes(0..10_000),
@@ -192,7 +198,11 @@ impl Swarm {
                 stall_chance: if on(rng, 0.4) { rng.random_range(500..20_000) } else { 0 },
                 stall: (20_000, 400_000),
                 torn_chance: if on(rng, 0.6) { rng.random_range(100_000..1_000_000) } else { 0 },
-                ledger_flush_chance: if on(rng, 0.5) { rng.random_range(1_000..200_000) } else { 0 },
+                ledger_flush_chance: if on(rng, 0.5) {
+                    rng.random_range(1_000..200_000)
+                } else {
+                    0
+                },
                 lies: false,
                 fails: false,
             };
@@ -254,7 +264,8 @@ impl Swarm {
     /// follower times out.
     pub fn fast_leader_restarts(world: &World) -> Self {
         let mut swarm = Self::with_honest_disks(world);
-        swarm.disk = DiskFaults { sync: (2_000, 12_000), stall_chance: 0, torn_chance: 0, ..swarm.disk };
+        swarm.disk =
+            DiskFaults { sync: (2_000, 12_000), stall_chance: 0, torn_chance: 0, ..swarm.disk };
         swarm.network = swarm.network.calm();
         swarm.schedule = Schedule {
             kinds: vec![FaultKind::CrashLeader],

@@ -7,7 +7,8 @@ use stampede::domain::{FeatureLevel, LedgerTime, Outcome};
 use stampede::storage::audit::{AuditBody, Chain, Replay, ReplayError};
 use stampede::storage::codec::{decode_audit_record, encode_audit_record};
 use stampede::storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger, StorageError, keys,
+    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger,
+    StorageError, keys,
 };
 
 use crate::support::{Twin, assert_sound, entries, open_ledger, position};
@@ -52,13 +53,22 @@ async fn every_entry_has_one_record_and_replay_rebuilds_ledger() {
         let twin = Twin::of(&entries(seed, 150));
         assert_eq!((replay.meta(), replay.ledger()), (&ledger.meta(), &twin.ledger));
         assert_eq!(replay.violations(), []);
-        let audited: Vec<_> =
-            records.iter().flat_map(|record| decode_audit_record(record).unwrap().body.commands().to_vec()).collect();
+        let audited: Vec<_> = records
+            .iter()
+            .flat_map(|record| decode_audit_record(record).unwrap().body.commands().to_vec())
+            .collect();
         for command in &audited {
-            let count = if let Outcome::OrdersExpired { count } = command.reply.outcome { count as usize } else { 0 };
+            let count = if let Outcome::OrdersExpired { count } = command.reply.outcome {
+                count as usize
+            } else {
+                0
+            };
             assert_eq!(command.expired.len(), count, "{command:?}");
         }
-        assert!(audited.iter().any(|command| !command.expired.is_empty()), "the entries let orders expire");
+        assert!(
+            audited.iter().any(|command| !command.expired.is_empty()),
+            "the entries let orders expire"
+        );
     }
 }
 
@@ -132,8 +142,14 @@ async fn gap_in_page_is_corruption() {
     });
     let view = open_ledger(dir.path()).unwrap().view();
     let error_text = |result: Result<Vec<Vec<u8>>, StorageError>| result.unwrap_err().to_string();
-    assert_eq!(error_text(view.audit_page(0)), "audit trail is corrupt: the record of log index 40 is missing");
-    assert_eq!(error_text(view.audit_page(59)), "audit trail is corrupt: the record of log index 59 is missing");
+    assert_eq!(
+        error_text(view.audit_page(0)),
+        "audit trail is corrupt: the record of log index 40 is missing"
+    );
+    assert_eq!(
+        error_text(view.audit_page(59)),
+        "audit trail is corrupt: the record of log index 59 is missing"
+    );
     assert!(view.audit_page(60).unwrap().is_empty());
 }
 
@@ -144,7 +160,9 @@ async fn replay_reports_forged_outcome_with_position() {
     let mut replay = Replay::default();
     records[..5].iter().for_each(|record| drop(replay.feed(record).unwrap()));
     let mut forged = decode_audit_record(&records[5]).unwrap();
-    let AuditBody::Commands { commands, .. } = &mut forged.body else { panic!("entry 5 has commands") };
+    let AuditBody::Commands { commands, .. } = &mut forged.body else {
+        panic!("entry 5 has commands")
+    };
     let last = commands.last_mut().unwrap();
     last.reply.outcome = Outcome::OrdersExpired { count: 99 };
     let offset = last.reply.place.offset;
@@ -174,7 +192,14 @@ async fn replay_follows_the_level_and_stops_at_one_that_it_lacks() {
     let mut replay = Replay::default();
     for (index, record) in records[..29].iter().enumerate() {
         replay.feed(record).unwrap();
-        assert_eq!(replay.meta().cluster.level, FeatureLevel(u32::from(index >= 10)), "entry {index}");
+        assert_eq!(
+            replay.meta().cluster.level,
+            FeatureLevel(u32::from(index >= 10)),
+            "entry {index}"
+        );
     }
-    assert_eq!(replay.feed(&records[29]), Err(ReplayError::LevelUnsupported { index: 29, level: beyond }));
+    assert_eq!(
+        replay.feed(&records[29]),
+        Err(ReplayError::LevelUnsupported { index: 29, level: beyond })
+    );
 }

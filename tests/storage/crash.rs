@@ -8,8 +8,8 @@ use std::time::Duration;
 use stampede::proto::storage::{MemberNode, Membership, VoterSet};
 use stampede::storage::crash_point::{POINTS, VARIABLE};
 use stampede::storage::{
-    CommittedEntry, DataDir, EntryBody, LedgerMeta, LedgerStore, LogState, LogStore, LogWrite, MemoryBudget, RocksLedger,
-    RocksLog,
+    CommittedEntry, DataDir, EntryBody, LedgerMeta, LedgerStore, LogState, LogStore, LogWrite,
+    MemoryBudget, RocksLedger, RocksLog,
 };
 use tokio_stream::StreamExt;
 
@@ -36,21 +36,28 @@ fn open_stores(dir: &Path) -> (RocksLog, RocksLedger) {
 #[tokio::test]
 #[ignore = "the child process of `crash_at`"]
 async fn child() {
-    let [point, dir] = [VARIABLE, DIR_VARIABLE].map(|name| std::env::var(name).expect("`crash_at` sets it"));
+    let [point, dir] =
+        [VARIABLE, DIR_VARIABLE].map(|name| std::env::var(name).expect("`crash_at` sets it"));
     let dir = PathBuf::from(dir);
     let (log, ledger) = open_stores(&dir);
     match point.split('.').next().unwrap() {
         "data_dir" => DataDir::open(&dir, 1).unwrap().set_cluster("c-1", "rush").unwrap(),
         "log" if point.starts_with("log.append") => write(&log, append(5..8)).unwrap(),
-        "log" if point.starts_with("log.truncate") => write(&log, LogWrite::Truncate { from_index: 3 }).unwrap(),
+        "log" if point.starts_with("log.truncate") => {
+            write(&log, LogWrite::Truncate { from_index: 3 }).unwrap()
+        }
         "log" => write(&log, LogWrite::Purge { through: position(2) }).unwrap(),
-        "ledger" if point == "ledger.apply.joint" => drop(ledger.apply(vec![joint()]).await.unwrap()),
+        "ledger" if point == "ledger.apply.joint" => {
+            drop(ledger.apply(vec![joint()]).await.unwrap())
+        }
         // This entry changes no token, so it stays in the write buffer.
         "ledger" if point == "ledger.apply.before_answer" => {
             drop(ledger.apply(entries(1, AFTER as u64)[BEFORE..=BEFORE].to_vec()).await)
         }
         "ledger" => drop(ledger.apply(entries(1, AFTER as u64)[BEFORE..].to_vec()).await.unwrap()),
-        "snapshot" if point.starts_with("snapshot.build") => drop(ledger.build_snapshot().await.unwrap()),
+        "snapshot" if point.starts_with("snapshot.build") => {
+            drop(ledger.build_snapshot().await.unwrap())
+        }
         "snapshot" if point.starts_with("snapshot.remove") => outdate_a_snapshot(&ledger).await,
         "snapshot" => install(&dir, &ledger).await,
         _ => {}
@@ -61,7 +68,10 @@ async fn child() {
 fn joint() -> CommittedEntry {
     let voter_sets = [vec![1, 2, 3], vec![1, 2, 4]].map(|node_ids| VoterSet { node_ids }).to_vec();
     let nodes = (1..=4).map(|node_id| MemberNode { node_id, ..MemberNode::default() }).collect();
-    CommittedEntry { position: position(BEFORE as u64), body: EntryBody::Membership(Membership { voter_sets, nodes }) }
+    CommittedEntry {
+        position: position(BEFORE as u64),
+        body: EntryBody::Membership(Membership { voter_sets, nodes }),
+    }
 }
 
 async fn is_joint_still(dir: &Path) {
@@ -112,7 +122,10 @@ async fn prepare(dir: &Path, point: &str) {
 
 fn crash_at(point: &str, dir: &Path) -> Output {
     let mut child = Command::new(std::env::current_exe().unwrap());
-    child.args(["crash::child", "--exact", "--ignored", "--nocapture"]).env(VARIABLE, point).env(DIR_VARIABLE, dir);
+    child
+        .args(["crash::child", "--exact", "--ignored", "--nocapture"])
+        .env(VARIABLE, point)
+        .env(DIR_VARIABLE, dir);
     child.output().unwrap()
 }
 
@@ -127,7 +140,9 @@ async fn every_crash_point_recovers() {
         assert_eq!(output.status.code(), None, "{point}: the child must die by a signal\n{shown}");
         match point {
             "data_dir.create.after_log" => first_start_goes_on(dir, &["LOCK", "log"]).await,
-            "ledger.create.before_current" => first_start_goes_on(dir, &["LOCK", "ledger", "log"]).await,
+            "ledger.create.before_current" => {
+                first_start_goes_on(dir, &["LOCK", "ledger", "log"]).await
+            }
             "data_dir.create.before_identity" => {
                 first_start_goes_on(dir, &["LOCK", "NODE.tmp", "ledger", "log", "snapshots"]).await;
             }
@@ -142,19 +157,23 @@ async fn every_crash_point_recovers() {
             "log.truncate.before_done" => log_holds(dir, 0..3).await,
             "log.purge.before_write" => log_holds(dir, 0..5).await,
             "log.purge.before_done" => log_holds(dir, 3..5).await,
-            "ledger.apply.before_write" | "ledger.apply.before_answer" | "ledger.flush.before_ingest" => {
-                ledger_holds(dir, BEFORE, &[]).await
-            }
+            "ledger.apply.before_write"
+            | "ledger.apply.before_answer"
+            | "ledger.flush.before_ingest" => ledger_holds(dir, BEFORE, &[]).await,
             "ledger.apply.joint" => is_joint_still(dir).await,
             "ledger.flush.after_ingest" => ledger_holds(dir, AFTER, &[]).await,
-            "snapshot.build.before_manifest" | "snapshot.build.before_rename" => ledger_holds(dir, BEFORE, &[]).await,
+            "snapshot.build.before_manifest" | "snapshot.build.before_rename" => {
+                ledger_holds(dir, BEFORE, &[]).await
+            }
             "snapshot.build.after_rename" => ledger_holds(dir, BEFORE, &[BEFORE]).await,
             "snapshot.remove.after_rename" => {
                 assert!(names(dir, "snapshots").contains(&"removing-0".to_owned()));
                 ledger_holds(dir, BEFORE + 2, &[BEFORE + 1, BEFORE + 2]).await;
             }
             "snapshot.receive.before_finish" => ledger_holds(dir, BEFORE, &[]).await,
-            "snapshot.install.after_verify" | "snapshot.install.before_switch" => ledger_holds(dir, BEFORE, &[BEFORE]).await,
+            "snapshot.install.after_verify" | "snapshot.install.before_switch" => {
+                ledger_holds(dir, BEFORE, &[BEFORE]).await
+            }
             "snapshot.install.after_switch" => {
                 ledger_holds(dir, AFTER, &[BEFORE]).await;
                 let again = tempfile::tempdir().unwrap();
@@ -170,7 +189,8 @@ async fn every_crash_point_recovers() {
 
 fn names(dir: &Path, of: &str) -> Vec<String> {
     let entries = std::fs::read_dir(dir.join(of)).unwrap();
-    let mut names: Vec<_> = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    let mut names: Vec<_> =
+        entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
     names.sort();
     names
 }
@@ -179,13 +199,22 @@ fn names(dir: &Path, of: &str) -> Vec<String> {
 async fn first_start_goes_on(dir: &Path, left: &[&str]) {
     assert_eq!(names(dir, ""), left);
     let (log, ledger) = open_stores(dir);
-    assert_eq!((log.state().await.unwrap(), ledger.meta()), (LogState::default(), LedgerMeta::default()));
-    assert_eq!((names(dir, "ledger"), names(dir, "snapshots")), (vec!["1".to_owned(), "CURRENT".to_owned()], Vec::new()));
+    assert_eq!(
+        (log.state().await.unwrap(), ledger.meta()),
+        (LogState::default(), LedgerMeta::default())
+    );
+    assert_eq!(
+        (names(dir, "ledger"), names(dir, "snapshots")),
+        (vec!["1".to_owned(), "CURRENT".to_owned()], Vec::new())
+    );
     write(&log, append(0..5)).unwrap();
     ledger.apply(entries(1, 5)).await.unwrap();
     drop((log, ledger));
     let (log, ledger) = open_stores(dir);
-    assert_eq!((log.state().await.unwrap().last, ledger.meta().applied), (Some(position(4)), Some(position(4))));
+    assert_eq!(
+        (log.state().await.unwrap().last, ledger.meta().applied),
+        (Some(position(4)), Some(position(4)))
+    );
 }
 
 /// The directory opens whether or not it was bound, and a retry binds it permanently.
@@ -200,7 +229,8 @@ fn cluster_is(dir: &Path, cluster_id: &str) {
 
 async fn log_holds(dir: &Path, records: std::ops::Range<u64>) {
     let (log, _) = open_stores(dir);
-    let found: Vec<u64> = log.read(0..100).await.unwrap().iter().map(|record| record.index).collect();
+    let found: Vec<u64> =
+        log.read(0..100).await.unwrap().iter().map(|record| record.index).collect();
     assert_eq!(found, records.clone().collect::<Vec<_>>());
     let state = log.state().await.unwrap();
     assert_eq!(

@@ -76,13 +76,18 @@ async fn format_rises_only_with_a_pledge_and_never_falls() {
     let (log, ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
     assert_eq!((format(), ledger.pledged_level()), (4, FeatureLevel::BASE));
     let beyond = FeatureLevel(FeatureLevel::LATEST.0 + 1);
-    assert!(refusal(ledger.pledge_level(beyond).await).contains("but this program supports only level"));
+    assert!(
+        refusal(ledger.pledge_level(beyond).await).contains("but this program supports only level")
+    );
     assert_eq!(format(), 4);
     ledger.pledge_level(FeatureLevel::ONE).await.unwrap();
     ledger.pledge_level(FeatureLevel::BASE).await.unwrap();
     data.set_cluster("c-1", "rush").unwrap();
     drop((log, ledger, data));
-    let (_, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
+    let (_, ledger) = DataDir::open(dir.path(), 1)
+        .unwrap()
+        .open_stores_with_memory(MemoryBudget::default())
+        .unwrap();
     assert_eq!((format(), ledger.pledged_level()), (5, FeatureLevel::ONE));
 }
 
@@ -106,16 +111,23 @@ async fn ledger_behind_purged_log_is_rejected() {
     ledger.apply(entries(1, 5)).await.unwrap();
     write(&log, LogWrite::Purge { through: position(4) }).unwrap();
     drop((log, ledger));
-    let (log, ledger) = data.open_stores_with_memory(MemoryBudget::default()).expect("at the purged index nothing is missing");
+    let (log, ledger) = data
+        .open_stores_with_memory(MemoryBudget::default())
+        .expect("at the purged index nothing is missing");
     write(&log, LogWrite::Purge { through: position(7) }).unwrap();
     drop((log, ledger));
     let refused = refusal(data.open_stores_with_memory(MemoryBudget::default()));
-    assert_eq!(refused, "the ledger has applied index 4, but the log is purged through index 7: entries are missing");
+    assert_eq!(
+        refused,
+        "the ledger has applied index 4, but the log is purged through index 7: entries are \
+         missing"
+    );
 }
 
 /// A node that has voted, applied and made a snapshot, and was stopped.
 async fn stopped_node(path: &Path) {
-    let (log, ledger) = DataDir::open(path, 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
+    let (log, ledger) =
+        DataDir::open(path, 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
     write(&log, append(0..10)).unwrap();
     write(&log, LogWrite::SaveVote(Vote { term: 3, node_id: 2, committed: false })).unwrap();
     ledger.apply(entries(1, 8)).await.unwrap();
@@ -147,16 +159,36 @@ type Loss = (&'static str, fn(&Path), &'static str);
 const LOSSES: [Loss; 9] = [
     ("the log is emptied", |dir| clear(&dir.join("log")), "no log/CURRENT"),
     ("the log is gone", |dir| fs::remove_dir_all(dir.join("log")).unwrap(), "no log/CURRENT"),
-    ("the log's CURRENT is gone", |dir| fs::remove_file(dir.join("log/CURRENT")).unwrap(), "no log/CURRENT"),
+    (
+        "the log's CURRENT is gone",
+        |dir| fs::remove_file(dir.join("log/CURRENT")).unwrap(),
+        "no log/CURRENT",
+    ),
     (
         "the log's only write-ahead log is gone",
-        |dir| files_with(&dir.join("log"), "log").iter().for_each(|file| fs::remove_file(file).unwrap()),
+        |dir| {
+            files_with(&dir.join("log"), "log")
+                .iter()
+                .for_each(|file| fs::remove_file(file).unwrap())
+        },
         "no write-ahead log in log/",
     ),
     ("the ledger is emptied", |dir| clear(&dir.join("ledger")), "no ledger/CURRENT"),
-    ("the ledger's CURRENT is gone", |dir| fs::remove_file(dir.join("ledger/CURRENT")).unwrap(), "no ledger/CURRENT"),
-    ("the generation in use is emptied", |dir| clear(&dir.join("ledger/1")), "1/CURRENT is missing"),
-    ("NODE is gone", |dir| fs::remove_file(dir.join("NODE")).unwrap(), "it has a non-empty log but no NODE file"),
+    (
+        "the ledger's CURRENT is gone",
+        |dir| fs::remove_file(dir.join("ledger/CURRENT")).unwrap(),
+        "no ledger/CURRENT",
+    ),
+    (
+        "the generation in use is emptied",
+        |dir| clear(&dir.join("ledger/1")),
+        "1/CURRENT is missing",
+    ),
+    (
+        "NODE is gone",
+        |dir| fs::remove_file(dir.join("NODE")).unwrap(),
+        "it has a non-empty log but no NODE file",
+    ),
     (
         "NODE and the log are gone",
         |dir| {
@@ -182,9 +214,14 @@ async fn missing_part_is_corruption_and_nothing_is_removed() {
                 .and_then(|data| data.open_stores_with_memory(MemoryBudget::default()))
                 .err()
                 .expect(loss);
-            assert!(matches!(error, StorageError::Corrupt { .. }) && error.to_string().contains(named), "{loss}: {error}");
+            assert!(
+                matches!(error, StorageError::Corrupt { .. }) && error.to_string().contains(named),
+                "{loss}: {error}"
+            );
         }
-        let tables = |tree: &[String]| tree.iter().filter(|path| path.ends_with(".sst")).cloned().collect::<Vec<_>>();
+        let tables = |tree: &[String]| {
+            tree.iter().filter(|path| path.ends_with(".sst")).cloned().collect::<Vec<_>>()
+        };
         assert!(tables(&left.0).iter().all(|table| tree(&ledger).contains(table)), "{loss}");
         assert_eq!(tree(&snapshots), left.1, "{loss}");
     }
@@ -214,8 +251,14 @@ async fn missing_snapshots_are_rebuilt() {
     let dir = tempfile::tempdir().unwrap();
     stopped_node(dir.path()).await;
     fs::remove_dir_all(dir.path().join("snapshots")).unwrap();
-    let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
-    assert_eq!((log.state().await.unwrap().last, ledger.current_snapshot().is_none()), (Some(position(9)), true));
+    let (log, ledger) = DataDir::open(dir.path(), 1)
+        .unwrap()
+        .open_stores_with_memory(MemoryBudget::default())
+        .unwrap();
+    assert_eq!(
+        (log.state().await.unwrap().last, ledger.current_snapshot().is_none()),
+        (Some(position(9)), true)
+    );
     assert_sound(&ledger);
     ledger.build_snapshot().await.unwrap();
 }

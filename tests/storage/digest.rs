@@ -18,7 +18,9 @@ fn add_unknown_fields(dir: &Path) {
     let db = open_database(dir);
     let mut meta = decode_meta(&db.get(keys::META).unwrap().unwrap()).unwrap();
     let records = db.iterator(IteratorMode::Start).map(Result::unwrap);
-    for (key, old) in records.filter(|(key, _)| (Table::Totals as u8..=Table::Policies as u8).contains(&key[0])) {
+    for (key, old) in
+        records.filter(|(key, _)| (Table::Totals as u8..=Table::Policies as u8).contains(&key[0]))
+    {
         let new = [&old, &UNKNOWN_FIELD[..]].concat();
         meta.digest.replace(&key, Some(&old), &new);
         db.put(key, new).unwrap();
@@ -56,5 +58,9 @@ async fn digest_stays_true_when_records_with_unknown_fields_change() {
         assert_sound(ledger);
     }
     assert_eq!(reopened.meta(), installed.meta());
-    assert_eq!(reopened.meta().audit_head, Twin::of(&all).meta.audit_head, "the unknown field changes no outcome");
+    assert_eq!(
+        reopened.meta().audit_head,
+        Twin::of(&all).meta.audit_head,
+        "the unknown field changes no outcome"
+    );
 }

@@ -3,10 +3,13 @@
 use std::ops::ControlFlow;
 
 use stampede::domain::{Change, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger};
-use stampede::storage::{ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger};
+use stampede::storage::{
+    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger,
+};
 
 use crate::support::{
-    Dice, Twin, assert_sound, entries, entry, open_ledger, open_series, place_order, position, random_command,
+    Dice, Twin, assert_sound, entries, entry, open_ledger, open_series, place_order, position,
+    random_command,
 };
 
 /// The ids at both ends of the key range, and two neighbours.
@@ -31,10 +34,18 @@ fn contents(ledger: &RocksLedger) -> MemoryLedger {
 
 /// Entries 0 to 4, which open the same series in every ledger.
 fn opening() -> Vec<CommittedEntry> {
-    let raise = CommandBatch::of_cluster(LedgerTime(1), ClusterCommand::RaiseLevel { level: FeatureLevel::ONE });
-    let open = drills().into_iter().flat_map(|drill| [0, 1].map(|series| open_series(series).in_drill(Some(drill))));
+    let raise = CommandBatch::of_cluster(
+        LedgerTime(1),
+        ClusterCommand::RaiseLevel { level: FeatureLevel::ONE },
+    );
+    let open = drills()
+        .into_iter()
+        .flat_map(|drill| [0, 1].map(|series| open_series(series).in_drill(Some(drill))));
     let mut all = entries(0, 3);
-    all.extend([CommittedEntry { position: position(3), body: EntryBody::Commands(raise) }, entry(4, 1, open.collect())]);
+    all.extend([
+        CommittedEntry { position: position(3), body: EntryBody::Commands(raise) },
+        entry(4, 1, open.collect()),
+    ]);
     all
 }
 
@@ -46,17 +57,29 @@ async fn disk_and_memory_agree_on_every_ledger_across_restarts() {
     let mut dice = Dice::new(3);
     let mut group = opening();
     for log_index in 5..=400 {
-        let mut command = || random_command(&mut dice).in_drill(drills().get(dice.below(4) as usize).copied());
-        group.push(entry(log_index, 1_000_000 + log_index * 60, (0..10).map(|_| command()).collect()));
+        let mut command =
+            || random_command(&mut dice).in_drill(drills().get(dice.below(4) as usize).copied());
+        group.push(entry(
+            log_index,
+            1_000_000 + log_index * 60,
+            (0..10).map(|_| command()).collect(),
+        ));
         if log_index % 4 > 0 {
             continue;
         }
         let expected = twin.apply(&group);
-        assert_eq!(ledger.apply(std::mem::take(&mut group)).await.unwrap(), expected, "up to entry {log_index}");
+        assert_eq!(
+            ledger.apply(std::mem::take(&mut group)).await.unwrap(),
+            expected,
+            "up to entry {log_index}"
+        );
         if log_index % 100 == 0 {
             drop(ledger);
             ledger = open_ledger(dir.path()).unwrap();
-            assert_eq!((ledger.meta(), contents(&ledger)), (twin.meta.clone(), twin.ledger.clone()));
+            assert_eq!(
+                (ledger.meta(), contents(&ledger)),
+                (twin.meta.clone(), twin.ledger.clone())
+            );
             assert_sound(&ledger);
         }
     }
@@ -64,7 +87,10 @@ async fn disk_and_memory_agree_on_every_ledger_across_restarts() {
         let view = ledger.view().of_ledger(Some(drill));
         assert!(view.totals().unwrap().orders_issued > 5, "{:?}", view.totals());
         assert_eq!(view.refunds_due(None, 999).ok(), expected.refunds_due(None, 999).ok());
-        assert_eq!(view.expiring(LedgerTime(u64::MAX), 999).ok(), expected.expiring(LedgerTime(u64::MAX), 999).ok());
+        assert_eq!(
+            view.expiring(LedgerTime(u64::MAX), 999).ok(),
+            expected.expiring(LedgerTime(u64::MAX), 999).ok()
+        );
     }
 }
 
@@ -75,7 +101,10 @@ async fn only_drills_with_overdue_orders_are_named_for_expiry() {
     let [first, _, last] = drills();
     let place = |drill, order| place_order(order).in_drill(Some(drill));
     let mut all = opening();
-    all.extend([entry(5, 1_000_000, vec![place(last, 1), place(last, 2)]), entry(6, 9_000_000, vec![place(first, 1)])]);
+    all.extend([
+        entry(5, 1_000_000, vec![place(last, 1), place(last, 2)]),
+        entry(6, 9_000_000, vec![place(first, 1)]),
+    ]);
     ledger.apply(all).await.unwrap();
     assert_eq!(ledger.drills_with_expired(LedgerTime(1_000_000)).await.unwrap(), []);
     assert_eq!(ledger.drills_with_expired(LedgerTime(9_000_000)).await.unwrap(), [last]);

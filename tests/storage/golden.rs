@@ -10,22 +10,26 @@ use std::fmt::Write;
 
 use prost::Message;
 use stampede::domain::{
-    AccountId, Command, Issue, LedgerTime, Order, OrderState, Outcome, Payment, PaymentCounts, PaymentOutcome, Place, Policy,
-    PolicyTerms, Quantity, Refund, RefundReason, Refusal, Reply, Rupiah, SerialRange, Series, Settlement, SettlementReference,
-    StampNumber, Stamping, Totals,
+    AccountId, Command, Issue, LedgerTime, Order, OrderState, Outcome, Payment, PaymentCounts,
+    PaymentOutcome, Place, Policy, PolicyTerms, Quantity, Refund, RefundReason, Refusal, Reply,
+    Rupiah, SerialRange, Series, Settlement, SettlementReference, StampNumber, Stamping, Totals,
 };
-use stampede::proto::storage::{AppliedMembership, MemberNode, Membership, SnapshotFile, SnapshotManifest, Vote, VoterSet};
+use stampede::proto::storage::{
+    AppliedMembership, MemberNode, Membership, SnapshotFile, SnapshotManifest, Vote, VoterSet,
+};
 use stampede::storage::audit::{AuditBody, AuditRecord, AuditedCommand};
 use stampede::storage::cluster::{AdmittedNode, ClusterOutcome, ClusterRefusal, Token};
 use stampede::storage::{
-    AuditHash, ClusterCommand, ClusterState, CommandBatch, DataDir, EntryBody, LedgerMeta, StateDigest, StorageError, codec,
-    keys,
+    AuditHash, ClusterCommand, ClusterState, CommandBatch, DataDir, EntryBody, LedgerMeta,
+    StateDigest, StorageError, codec, keys,
 };
 
-use self::level_one::{raise_level, raised_meta, restore, restored_totals, rotated_totals, rotation, series_with_gap};
+use self::level_one::{
+    raise_level, raised_meta, restore, restored_totals, rotated_totals, rotation, series_with_gap,
+};
 use crate::support::{
-    document, open_series, order_id, payment_name, place_order, position, record_payment, series_code, set_policy,
-    settle_refund, stamp_document,
+    document, open_series, order_id, payment_name, place_order, position, record_payment,
+    series_code, set_policy, settle_refund, stamp_document,
 };
 
 fn place(log_index: u64) -> Place {
@@ -68,7 +72,8 @@ fn order(state: OrderState) -> Order {
 fn orders() -> Vec<(&'static str, Order)> {
     let place = place(11);
     let at = LedgerTime(1_725_000_000_500);
-    let issue = || Issue { first: StampNumber::new(1_040).unwrap(), paid_by: payment_name(5), place, at };
+    let issue =
+        || Issue { first: StampNumber::new(1_040).unwrap(), paid_by: payment_name(5), place, at };
     vec![
         ("order awaiting", order(OrderState::AwaitingPayment)),
         ("order issued", order(OrderState::Issued { issue: issue(), stamped: 0 })),
@@ -80,8 +85,11 @@ fn orders() -> Vec<(&'static str, Order)> {
 }
 
 fn payments() -> Vec<(&'static str, Payment)> {
-    let range =
-        SerialRange { series: series_code(1), first: StampNumber::new(1_040).unwrap(), quantity: Quantity::new(2).unwrap() };
+    let range = SerialRange {
+        series: series_code(1),
+        first: StampNumber::new(1_040).unwrap(),
+        quantity: Quantity::new(2).unwrap(),
+    };
     let outcomes = [
         ("payment applied", PaymentOutcome::Applied(range)),
         ("payment order unknown", PaymentOutcome::OrderUnknown),
@@ -197,11 +205,15 @@ fn membership() -> Membership {
         peer_address: format!("127.0.0.1:77{node_id}1"),
         client_address: format!("127.0.0.1:77{node_id}0"),
     };
-    Membership { voter_sets: vec![VoterSet { node_ids: vec![1, 2] }], nodes: vec![node(1), node(2)] }
+    Membership {
+        voter_sets: vec![VoterSet { node_ids: vec![1, 2] }],
+        nodes: vec![node(1), node(2)],
+    }
 }
 
 fn meta() -> LedgerMeta {
-    let membership = AppliedMembership { position: Some(position(2)), membership: Some(membership()) };
+    let membership =
+        AppliedMembership { position: Some(position(2)), membership: Some(membership()) };
     LedgerMeta {
         applied: Some(position(12)),
         membership: Some(membership),
@@ -213,10 +225,19 @@ fn meta() -> LedgerMeta {
 
 /// The state of a changed cluster: one unused token, one used, and one whose node is a member.
 fn changed_meta() -> LedgerMeta {
-    let token = |admitted| Token { secret: [3; 32], expires_at: LedgerTime(1_725_000_900_000), admitted };
-    let admitted = |node_id, was_member| Some(AdmittedNode { joiner: [4; 16], node_id, was_member });
-    let tokens = [([1; 16], token(None)), ([2; 16], token(admitted(7, false))), ([5; 16], token(admitted(6, true)))];
-    LedgerMeta { cluster: ClusterState { next_node_id: 8, tokens: tokens.into(), ..ClusterState::default() }, ..meta() }
+    let token =
+        |admitted| Token { secret: [3; 32], expires_at: LedgerTime(1_725_000_900_000), admitted };
+    let admitted =
+        |node_id, was_member| Some(AdmittedNode { joiner: [4; 16], node_id, was_member });
+    let tokens = [
+        ([1; 16], token(None)),
+        ([2; 16], token(admitted(7, false))),
+        ([5; 16], token(admitted(6, true))),
+    ];
+    LedgerMeta {
+        cluster: ClusterState { next_node_id: 8, tokens: tokens.into(), ..ClusterState::default() },
+        ..meta()
+    }
 }
 
 fn cluster_batches() -> [(&'static str, CommandBatch); 2] {
@@ -224,7 +245,10 @@ fn cluster_batches() -> [(&'static str, CommandBatch); 2] {
     let at = LedgerTime(1_725_000_000_000);
     let of = |command| CommandBatch::of_cluster(at, command);
     [
-        ("token", of(ClusterCommand::IssueToken { token, secret: [3; 32], valid_for_ms: 3_600_000 })),
+        (
+            "token",
+            of(ClusterCommand::IssueToken { token, secret: [3; 32], valid_for_ms: 3_600_000 }),
+        ),
         ("node", of(ClusterCommand::AdmitNode { token, joiner: [4; 16] })),
     ]
 }
@@ -265,13 +289,21 @@ fn bodies() -> Vec<(&'static str, EntryBody)> {
 }
 
 fn audit_record(body: AuditBody) -> AuditRecord {
-    AuditRecord { position: position(12), previous: AuditHash([8; 32]), ledger_time: LedgerTime(1_725_000_000_500), body }
+    AuditRecord {
+        position: position(12),
+        previous: AuditHash([8; 32]),
+        ledger_time: LedgerTime(1_725_000_000_500),
+        body,
+    }
 }
 
 /// One command with each outcome that a command can have.
 fn audit_bodies() -> Vec<(&'static str, AuditBody)> {
-    let range =
-        SerialRange { series: series_code(1), first: StampNumber::new(1_040).unwrap(), quantity: Quantity::new(2).unwrap() };
+    let range = SerialRange {
+        series: series_code(1),
+        first: StampNumber::new(1_040).unwrap(),
+        quantity: Quantity::new(2).unwrap(),
+    };
     let expires_at = LedgerTime(1_725_000_900_000);
     let outcomes = [
         Outcome::SeriesOpened,
@@ -280,17 +312,29 @@ fn audit_bodies() -> Vec<(&'static str, AuditBody)> {
         Outcome::PaymentRecorded(PaymentOutcome::NoStock),
         Outcome::OrderCancelled,
         Outcome::OrderVoided { refund: Rupiah::from_idr(15_000) },
-        Outcome::DocumentStamped { series: series_code(1), number: StampNumber::new(1_040).unwrap() },
+        Outcome::DocumentStamped {
+            series: series_code(1),
+            number: StampNumber::new(1_040).unwrap(),
+        },
         Outcome::RefundSettled,
         Outcome::PolicySet,
         Outcome::OrdersExpired { count: 1 },
         Outcome::Refused(Refusal::OrderIdReused { field: "quantity" }),
     ];
-    let batch = CommandBatch::new(LedgerTime(1_725_000_000_000), vec![place_order(1); outcomes.len()]);
+    let batch =
+        CommandBatch::new(LedgerTime(1_725_000_000_000), vec![place_order(1); outcomes.len()]);
     let commands = outcomes.into_iter().map(|outcome| AuditedCommand {
         command: place_order(1),
-        expired: if matches!(outcome, Outcome::OrdersExpired { .. }) { vec![order_id(7)] } else { Vec::new() },
-        reply: Reply { place: place(11), replayed: matches!(outcome, Outcome::OrderCancelled), outcome },
+        expired: if matches!(outcome, Outcome::OrdersExpired { .. }) {
+            vec![order_id(7)]
+        } else {
+            Vec::new()
+        },
+        reply: Reply {
+            place: place(11),
+            replayed: matches!(outcome, Outcome::OrderCancelled),
+            outcome,
+        },
     });
     let commands = AuditBody::Commands { batch, commands: commands.collect(), cluster: None };
     let mut all = vec![
@@ -300,8 +344,13 @@ fn audit_bodies() -> Vec<(&'static str, AuditBody)> {
     ];
     let [(_, issue), (_, admit)] = cluster_batches();
     all.extend(cluster_outcomes().into_iter().map(|outcome| {
-        let batch = if matches!(outcome, ClusterOutcome::TokenIssued { .. }) { &issue } else { &admit };
-        let body = AuditBody::Commands { batch: batch.clone(), commands: Vec::new(), cluster: Some(outcome) };
+        let batch =
+            if matches!(outcome, ClusterOutcome::TokenIssued { .. }) { &issue } else { &admit };
+        let body = AuditBody::Commands {
+            batch: batch.clone(),
+            commands: Vec::new(),
+            cluster: Some(outcome),
+        };
         ("audit cluster command", body)
     }));
     all
@@ -339,8 +388,16 @@ fn all_encodings() -> Vec<(&'static str, Vec<u8>)> {
     all.extend(refunds().iter().map(|(name, refund)| (*name, codec::encode_refund(refund))));
     all.extend(orders().iter().map(|(name, order)| (*name, codec::encode_order(order))));
     all.extend(payments().iter().map(|(name, payment)| (*name, codec::encode_payment(payment))));
-    all.extend(bodies().iter().map(|(name, body)| (*name, codec::encode_entry(&position(12), body).to_vec())));
-    all.extend(audit_bodies().into_iter().map(|(name, body)| (name, codec::encode_audit_record(&audit_record(body)))));
+    all.extend(
+        bodies()
+            .iter()
+            .map(|(name, body)| (*name, codec::encode_entry(&position(12), body).to_vec())),
+    );
+    all.extend(
+        audit_bodies()
+            .into_iter()
+            .map(|(name, body)| (name, codec::encode_audit_record(&audit_record(body)))),
+    );
     let mut digest = StateDigest::default();
     digest.add(&keys::series(series_code(1)), &codec::encode_series(&series()));
     all.push(("digest of the series alone", digest.to_bytes().to_vec()));
@@ -358,7 +415,11 @@ fn files() -> Vec<(&'static str, Vec<u8>)> {
     let dir = tempfile::tempdir().unwrap();
     let data = DataDir::open(dir.path(), 7).unwrap();
     data.set_cluster("0191c8e0-0000-7000-8000-000000000001", "rush").unwrap();
-    let file = |name: &str, fill: u8| SnapshotFile { name: name.to_owned(), size_bytes: 300, blake3: vec![fill; 32].into() };
+    let file = |name: &str, fill: u8| SnapshotFile {
+        name: name.to_owned(),
+        size_bytes: 300,
+        blake3: vec![fill; 32].into(),
+    };
     let manifest = SnapshotManifest {
         format_version: 4,
         meta: Some(codec::meta_to_proto(&meta())),
@@ -397,7 +458,11 @@ fn encodings_round_trip() {
         assert_eq!(codec::decode_order(&codec::encode_order(&order)).unwrap(), order, "{name}");
     }
     for (name, payment) in payments() {
-        assert_eq!(codec::decode_payment(&codec::encode_payment(&payment)).unwrap(), payment, "{name}");
+        assert_eq!(
+            codec::decode_payment(&codec::encode_payment(&payment)).unwrap(),
+            payment,
+            "{name}"
+        );
     }
     for (name, refund) in refunds() {
         assert_eq!(codec::decode_refund(&codec::encode_refund(&refund)).unwrap(), refund, "{name}");
@@ -409,10 +474,18 @@ fn encodings_round_trip() {
         assert_eq!(entry.position, position(12));
         assert_eq!(format!("{:?}", entry.body), format!("{body:?}"), "{name}");
     }
-    let of_level_1 = [("audit raise level", raise_level()), ("audit restore", restore()), ("audit key rotation", rotation())];
+    let of_level_1 = [
+        ("audit raise level", raise_level()),
+        ("audit restore", restore()),
+        ("audit key rotation", rotation()),
+    ];
     for (name, body) in audit_bodies().into_iter().chain(of_level_1) {
         let record = audit_record(body);
-        assert_eq!(codec::decode_audit_record(&codec::encode_audit_record(&record)).unwrap(), record, "{name}");
+        assert_eq!(
+            codec::decode_audit_record(&codec::encode_audit_record(&record)).unwrap(),
+            record,
+            "{name}"
+        );
     }
 }
 
@@ -422,7 +495,8 @@ fn invalid_bytes_are_corruption() {
         Err(StorageError::Corrupt { what, cause }) => format!("{what}: {cause}"),
         other => panic!("must be damage: {other:?}"),
     };
-    let order = |bytes: &[u8]| damaged(codec::decode_order(bytes).map(|order| format!("{order:?}")));
+    let order =
+        |bytes: &[u8]| damaged(codec::decode_order(bytes).map(|order| format!("{order:?}")));
     assert_eq!(order(&[]), "order record: state is missing");
     let mut short_id = codec::encode_order(&orders()[0].1);
     // The id's length, and one byte of it.
@@ -431,7 +505,8 @@ fn invalid_bytes_are_corruption() {
     assert_eq!(order(&short_id), "order record: order_id must have 16 bytes, has 15");
     assert!(order(&[0xff]).starts_with("order record: "));
     let oversold = Series { issued: 499, reserved: 2, ..series() };
-    let series = codec::decode_series(&codec::encode_series(&oversold)).map(|series| format!("{series:?}"));
+    let series =
+        codec::decode_series(&codec::encode_series(&oversold)).map(|series| format!("{series:?}"));
     assert_eq!(damaged(series), "series record: 499 issued, 3 voided and 2 reserved of 500 stamps");
     let entry = codec::decode_entry(&[]).map(|entry| format!("{entry:?}"));
     assert_eq!(damaged(entry), "log entry: position is missing");

@@ -7,7 +7,9 @@ use std::path::PathBuf;
 
 use stampede::storage::{CommittedEntry, LedgerStore, keys};
 
-use crate::support::{Twin, assert_sound, entries, entry, files_with, open_database, open_ledger, place_order};
+use crate::support::{
+    Twin, assert_sound, entries, entry, files_with, open_database, open_ledger, place_order,
+};
 
 const BLOCK_BYTES: usize = 32 * 1024;
 /// Entries that a snapshot has flushed to the tables, and entries in all.
@@ -31,7 +33,8 @@ impl Closed {
         let db = open_database(dir.path());
         let mut twin = Twin::default();
         let mut entries = entries(1, 3);
-        entries.extend((3..ALL as u64).map(|index| entry(index, 1_000_000, vec![place_order(index)])));
+        entries
+            .extend((3..ALL as u64).map(|index| entry(index, 1_000_000, vec![place_order(index)])));
         let wal = || files_with(&dir.path().join("ledger/1"), "log").pop().unwrap();
         let mut records = Vec::new();
         for (index, entry) in entries.iter().enumerate() {
@@ -54,8 +57,12 @@ impl Closed {
 
     /// Checks that RocksDB alone would recover the last entry without the entry `lost`.
     fn assert_rocksdb_skips(&self, lost: usize) {
-        let db =
-            rocksdb::DB::open_for_read_only(&rocksdb::Options::default(), self.dir.path().join("ledger/1"), false).unwrap();
+        let db = rocksdb::DB::open_for_read_only(
+            &rocksdb::Options::default(),
+            self.dir.path().join("ledger/1"),
+            false,
+        )
+        .unwrap();
         let has = |index: usize| db.get(keys::audit(index as u64)).unwrap().is_some();
         assert!(has(ALL - 1) && !has(lost));
     }

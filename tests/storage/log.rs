@@ -58,7 +58,11 @@ async fn acknowledged_writes_survive_restart() {
     );
     assert_eq!(read(&log, 3..6).await, [3, 4, 5]);
     assert_eq!(log.read(4..5).await.unwrap()[0].bytes, record(4, 1).bytes);
-    assert_eq!(read(&log, 8..20).await, [8, 9], "records that are not written yet may be missing at the end");
+    assert_eq!(
+        read(&log, 8..20).await,
+        [8, 9],
+        "records that are not written yet may be missing at the end"
+    );
 }
 
 #[tokio::test]
@@ -68,10 +72,16 @@ async fn writes_are_acknowledged_in_order() {
     let (done, order) = std::sync::mpsc::channel();
     for index in 0..200 {
         let done = done.clone();
-        log.write(append(index..index + 1), Box::new(move |result| done.send((index, result)).unwrap()));
+        log.write(
+            append(index..index + 1),
+            Box::new(move |result| done.send((index, result)).unwrap()),
+        );
     }
     drop((done, log));
-    assert_eq!(order.iter().collect::<Vec<_>>(), (0..200).map(|index| (index, Ok(()))).collect::<Vec<_>>());
+    assert_eq!(
+        order.iter().collect::<Vec<_>>(),
+        (0..200).map(|index| (index, Ok(()))).collect::<Vec<_>>()
+    );
 }
 
 #[tokio::test]
@@ -107,12 +117,17 @@ async fn purge_removes_records_and_updates_state() {
 async fn purge_frees_whole_files_of_large_entries_and_rewrites_none() {
     let dir = tempfile::tempdir().unwrap();
     let large = |index| {
-        let entry = crate::support::entry(index, 1, (0..50).map(crate::support::place_order).collect());
-        stampede::storage::LogRecord { index, bytes: stampede::storage::codec::encode_entry(&entry.position, &entry.body) }
+        let entry =
+            crate::support::entry(index, 1, (0..50).map(crate::support::place_order).collect());
+        stampede::storage::LogRecord {
+            index,
+            bytes: stampede::storage::codec::encode_entry(&entry.position, &entry.body),
+        }
     };
     // Each open flushes what the one before wrote.
     for indexes in [0..10, 10..20] {
-        write(&RocksLog::open(dir.path()).unwrap(), LogWrite::Append(indexes.map(large).collect())).unwrap();
+        write(&RocksLog::open(dir.path()).unwrap(), LogWrite::Append(indexes.map(large).collect()))
+            .unwrap();
     }
     let log = RocksLog::open(dir.path()).unwrap();
     let [_, newer] = files_with(dir.path(), "blob").try_into().unwrap();
@@ -133,8 +148,13 @@ async fn purge_reclaims_disk_space_without_further_writes() {
     write(&log, LogWrite::Purge { through: position(1_997) }).unwrap();
     let purged = std::time::Instant::now();
     // A table may be deleted after it is listed.
-    let tables_bytes =
-        || files_with(dir.path(), "sst").iter().flat_map(|table| table.metadata()).map(|it| it.len()).sum::<u64>();
+    let tables_bytes = || {
+        files_with(dir.path(), "sst")
+            .iter()
+            .flat_map(|table| table.metadata())
+            .map(|it| it.len())
+            .sum::<u64>()
+    };
     while tables_bytes() > full_bytes / 4 {
         assert!(purged.elapsed().as_secs() < 30, "the table stays");
         std::thread::yield_now();
@@ -159,7 +179,9 @@ async fn failed_write_fails_all_later_writes() {
 async fn missing_record_is_corruption() {
     let dir = tempfile::tempdir().unwrap();
     write(&open(dir.path()), append(0..5)).unwrap();
-    let remove = |index| rocksdb::DB::open_default(dir.path()).unwrap().delete(keys::log_entry(index)).unwrap();
+    let remove = |index| {
+        rocksdb::DB::open_default(dir.path()).unwrap().delete(keys::log_entry(index)).unwrap()
+    };
     remove(2);
     let log = open(dir.path());
     let error = log.read(0..5).await.unwrap_err().to_string();
@@ -175,7 +197,10 @@ async fn missing_record_is_corruption() {
 async fn record_under_wrong_index_is_corruption() {
     let dir = tempfile::tempdir().unwrap();
     write(&open(dir.path()), append(0..5)).unwrap();
-    rocksdb::DB::open_default(dir.path()).unwrap().put(keys::log_entry(2), record(3, 1).bytes).unwrap();
+    rocksdb::DB::open_default(dir.path())
+        .unwrap()
+        .put(keys::log_entry(2), record(3, 1).bytes)
+        .unwrap();
     let error = open(dir.path()).read(0..5).await.unwrap_err().to_string();
     assert_eq!(error, "log record 2 is corrupt: it contains index 3");
 }
@@ -209,7 +234,8 @@ async fn corrupt_table_fails_on_read() {
     assert_damaged(log.read(0..2_000).await);
 }
 
-/// A failed seek finds nothing, and the next seek clears its error: the log would seem to begin where it should.
+/// A failed seek finds nothing, and the next seek clears its error: the log would seem to begin
+/// where it should.
 #[tokio::test]
 async fn corrupt_first_record_fails_open() {
     let dir = tempfile::tempdir().unwrap();
@@ -237,7 +263,8 @@ fn closed_write_ahead_log(dir: &Path) -> PathBuf {
     durably.set_sync(true);
     for hundred in 0.. {
         let mut batch = rocksdb::WriteBatch::default();
-        (hundred * 100..(hundred + 1) * 100).for_each(|index| batch.put(keys::log_entry(index), record(index, 1).bytes));
+        (hundred * 100..(hundred + 1) * 100)
+            .for_each(|index| batch.put(keys::log_entry(index), record(index, 1).bytes));
         db.write_opt(batch, &durably).unwrap();
         if files_with(dir, "log").len() > 2 {
             break;
@@ -291,11 +318,17 @@ fn queued_writes_share_one_sync_before_acknowledgement() {
     for index in 3..203 {
         let done = done.clone();
         let syncs = syncs.clone();
-        log.write(append(index..index + 1), Box::new(move |result| done.send((result, syncs.get())).unwrap()));
+        log.write(
+            append(index..index + 1),
+            Box::new(move |result| done.send((result, syncs.get())).unwrap()),
+        );
     }
     release.send(()).unwrap();
     drop((done, log));
     let reported: Vec<_> = order.iter().collect();
     assert_eq!(reported.len(), 200);
-    assert!(reported.iter().all(|seen| *seen == (Ok(()), before + 2)), "one sync for the first and one for the others");
+    assert!(
+        reported.iter().all(|seen| *seen == (Ok(()), before + 2)),
+        "one sync for the first and one for the others"
+    );
 }

@@ -11,7 +11,9 @@ use serde_json::{Value, json};
 use stampede::proto::storage::LogEntry;
 use stampede::proto::storage::log_entry::Payload;
 use stampede::storage::log::{LAST_WRITE, LogRepair};
-use stampede::storage::{DataDir, LogPosition, LogRecord, LogState, LogWrite, RocksLog, StorageError, Vote};
+use stampede::storage::{
+    DataDir, LogPosition, LogRecord, LogState, LogWrite, RocksLog, StorageError, Vote,
+};
 
 use crate::support::{append, files_with, flip, position, write};
 
@@ -71,8 +73,12 @@ impl Stopped {
     /// Returns the exit code, the JSON output and the messages.
     fn repair(&self, flags: &[&str]) -> (Option<i32>, Value, String) {
         let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
-        let output =
-            command.args(["repair", "log", "-o", "json", "--data-dir"]).arg(self.dir.path()).args(flags).output().unwrap();
+        let output = command
+            .args(["repair", "log", "-o", "json", "--data-dir"])
+            .arg(self.dir.path())
+            .args(flags)
+            .output()
+            .unwrap();
         let shown = serde_json::from_slice(&output.stdout).unwrap_or_default();
         (output.status.code(), shown, String::from_utf8_lossy(&output.stderr).into_owned())
     }
@@ -85,7 +91,10 @@ impl Stopped {
 
     fn assert_needs_repair(&self) {
         let error = self.open().unwrap_err();
-        assert!(matches!(&error, StorageError::Corrupt { what, .. } if what == LAST_WRITE), "{error}");
+        assert!(
+            matches!(&error, StorageError::Corrupt { what, .. } if what == LAST_WRITE),
+            "{error}"
+        );
         let command = format!("`stampede repair log --data-dir {}`", self.dir.path().display());
         assert!(error.to_string().contains(&command), "{error}");
     }
@@ -105,7 +114,13 @@ impl Stopped {
 }
 
 pub(crate) fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
-    let of = |path: PathBuf| if path.is_dir() { contents(&path) } else { [(path.clone(), fs::read(path).unwrap())].into() };
+    let of = |path: PathBuf| {
+        if path.is_dir() {
+            contents(&path)
+        } else {
+            [(path.clone(), fs::read(path).unwrap())].into()
+        }
+    };
     fs::read_dir(dir).unwrap().flat_map(|entry| of(entry.unwrap().path())).collect()
 }
 
@@ -118,13 +133,22 @@ fn last_write_with_a_zeroed_page_stops_the_log_until_it_is_cut() {
     let sample = Stopped::with_long_last_write();
     let start = sample.starts[2];
     let end = sample.len();
-    for lost in [start..PAGE, PAGE..2 * PAGE, BLOCK..BLOCK + PAGE, 2 * BLOCK..end, (end - 1) / PAGE * PAGE..end] {
+    for lost in [
+        start..PAGE,
+        PAGE..2 * PAGE,
+        BLOCK..BLOCK + PAGE,
+        2 * BLOCK..end,
+        (end - 1) / PAGE * PAGE..end,
+    ] {
         let node = Stopped::with_long_last_write();
         node.zero(lost);
         node.assert_needs_repair();
         let damaged = fs::read(&node.wal).unwrap();
         let shown = node.cut();
-        assert_eq!((&shown["outcome"], &shown["offset"], &shown["bytes"]), (&json!("cut"), &json!(start), &json!(end - start)));
+        assert_eq!(
+            (&shown["outcome"], &shown["offset"], &shown["bytes"]),
+            (&json!("cut"), &json!(start), &json!(end - start))
+        );
         assert_eq!((&shown["kept_last_index"], &shown["kept_vote_term"]), (&json!(9), &json!(3)));
         let copy = fs::read(shown["copy"].as_str().unwrap()).unwrap();
         assert!([fs::read(&node.wal).unwrap(), copy].concat() == damaged, "every byte is kept");
@@ -136,7 +160,8 @@ fn last_write_with_a_zeroed_page_stops_the_log_until_it_is_cut() {
 /// An entry whose record has about `bytes`.
 fn padded(index: u64, bytes: usize) -> LogWrite {
     let payload = Some(Payload::Commands(vec![0x5a; bytes].into()));
-    let bytes = LogEntry { position: Some(LogPosition { term: 1, index }), payload }.encode_to_vec().into();
+    let bytes =
+        LogEntry { position: Some(LogPosition { term: 1, index }), payload }.encode_to_vec().into();
     LogWrite::Append(vec![LogRecord { index, bytes }])
 }
 
@@ -155,7 +180,11 @@ fn any_page_of_an_unsynced_write_can_be_lost() {
             assert_eq!(node.starts[1..], [start; 2]);
             node.zero(start.max(page * PAGE)..node.len().min((page + 1) * PAGE));
             LogRepair::examine(node.dir.path()).and_then(|repair| repair.cut()).unwrap();
-            assert_eq!(node.open().unwrap().last.unwrap().index, 0, "page {page} of a write from {start}");
+            assert_eq!(
+                node.open().unwrap().last.unwrap().index,
+                0,
+                "page {page} of a write from {start}"
+            );
         }
     }
 }
@@ -169,7 +198,9 @@ fn no_flipped_bit_drops_a_write_silently() {
             bytes.clone_from(&intact);
             bytes[at] ^= 1 << bit;
         });
-        let Err(StorageError::Corrupt { what, .. }) = node.open() else { panic!("bit {bit} of byte {at} is not noticed") };
+        let Err(StorageError::Corrupt { what, .. }) = node.open() else {
+            panic!("bit {bit} of byte {at} is not noticed")
+        };
         assert_eq!(what == LAST_WRITE, at >= node.starts[2], "bit {bit} of byte {at}");
     }
 }
@@ -180,8 +211,13 @@ fn zeroed_write_before_intact_ones_is_not_skipped() {
     node.zero(node.starts[2]..node.starts[3]);
     let mut options = rocksdb::Options::default();
     options.set_wal_recovery_mode(rocksdb::DBRecoveryMode::TolerateCorruptedTailRecords);
-    let alone = rocksdb::DB::open_for_read_only(&options, node.dir.path().join("log"), false).unwrap();
-    assert_eq!(alone.iterator(rocksdb::IteratorMode::Start).count(), 2, "RocksDB alone drops three writes");
+    let alone =
+        rocksdb::DB::open_for_read_only(&options, node.dir.path().join("log"), false).unwrap();
+    assert_eq!(
+        alone.iterator(rocksdb::IteratorMode::Start).count(),
+        2,
+        "RocksDB alone drops three writes"
+    );
     node.assert_beyond_repair();
 }
 
@@ -246,8 +282,14 @@ fn nothing_changes_without_confirmation_or_while_the_node_runs() {
     node.zero(PAGE..2 * PAGE);
     let before = contents(node.dir.path());
     let (code, shown, messages) = node.repair(&[]);
-    assert_eq!((code, &shown["outcome"], &shown["offset"]), (Some(0), &json!("dry_run"), &json!(node.starts[2])));
-    assert!(messages.contains("--confirm \"rush\"") && messages.contains("acknowledged"), "{messages}");
+    assert_eq!(
+        (code, &shown["outcome"], &shown["offset"]),
+        (Some(0), &json!("dry_run"), &json!(node.starts[2]))
+    );
+    assert!(
+        messages.contains("--confirm \"rush\"") && messages.contains("acknowledged"),
+        "{messages}"
+    );
     assert!(contents(node.dir.path()) == before, "a dry run changes nothing");
 
     node.assert_repair_refused(&["--confirm", "other"], "belongs to cluster \"rush\"");

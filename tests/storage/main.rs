@@ -1,7 +1,12 @@
 //! Storage tests on real files. They share one binary, because linking RocksDB is slow.
 
 // A failed unwrap is a failed test.
-#![allow(clippy::unwrap_used, clippy::cast_possible_truncation, clippy::cast_sign_loss, unreachable_pub)]
+#![allow(
+    clippy::unwrap_used,
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    unreachable_pub
+)]
 
 mod audit;
 mod crash;

@@ -39,7 +39,10 @@ async fn transfer(
 }
 
 pub(crate) fn names(dir: &Path) -> Vec<String> {
-    let mut names: Vec<_> = fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    let mut names: Vec<_> = fs::read_dir(dir)
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+        .collect();
     names.sort();
     names
 }
@@ -147,7 +150,11 @@ async fn sender_detects_corrupt_files() {
         let snapshot_dir = dir.path().join("snapshots").join(snapshot.name());
         damage(&files_with(&snapshot_dir, "sst")[0]);
         let chunks: Vec<_> = snapshot.chunks().collect().await;
-        assert!(matches!(chunks.last(), Some(Err(StorageError::Corrupt { .. }))), "{:?}", chunks.last());
+        assert!(
+            matches!(chunks.last(), Some(Err(StorageError::Corrupt { .. }))),
+            "{:?}",
+            chunks.last()
+        );
     }
 }
 
@@ -165,7 +172,9 @@ async fn sender_detects_lost_record_before_last_chunk() {
     let files = || names(&dir.path().join("snapshots").join(snapshot.name()));
     let before = files();
     let chunks: Vec<_> = snapshot.chunks().collect().await;
-    assert!(matches!(chunks.last(), Some(Err(StorageError::Corrupt { cause, .. })) if cause.contains("the records hash to")));
+    assert!(
+        matches!(chunks.last(), Some(Err(StorageError::Corrupt { cause, .. })) if cause.contains("the records hash to"))
+    );
     let sent_bytes: u64 = chunks.iter().flatten().map(|chunk| chunk.len() as u64).sum();
     assert!(sent_bytes < snapshot.manifest().files.iter().map(|file| file.size_bytes).sum::<u64>());
     assert_eq!(files(), before, "verifying the digest writes nothing");
@@ -218,7 +227,10 @@ async fn two_newest_snapshots_and_those_in_use_are_kept() {
     let (_, oldest) = ledger.build_snapshot().await.unwrap();
     let mut metas: Vec<LedgerMeta> = Vec::new();
     for count in 11..14 {
-        ledger.apply(entries(5, count)[usize::try_from(count).unwrap() - 1..].to_vec()).await.unwrap();
+        ledger
+            .apply(entries(5, count)[usize::try_from(count).unwrap() - 1..].to_vec())
+            .await
+            .unwrap();
         metas.push(ledger.build_snapshot().await.unwrap().0);
     }
     wait_until(|| names(&dir.path().join("snapshots")) == ["11-1", "12-1", "9-1"]).await;
@@ -256,7 +268,10 @@ async fn install_keeps_old_generation_for_readers() {
     let (target_dir, target) = ledger_with(20).await;
     let before = target.view();
     for count in [100, 110] {
-        source.apply(entries(5, count).split_off(source.meta().applied.unwrap().index as usize + 1)).await.unwrap();
+        source
+            .apply(entries(5, count).split_off(source.meta().applied.unwrap().index as usize + 1))
+            .await
+            .unwrap();
         let (_, snapshot) = source.build_snapshot().await.unwrap();
         let received = transfer(&snapshot, &target, |_, chunk| chunk).await.unwrap();
         target.install_snapshot(received).await.unwrap();
@@ -272,9 +287,11 @@ async fn install_keeps_old_generation_for_readers() {
 async fn snapshot_in_unsupported_format_is_rejected() {
     let (dir, ledger) = ledger_with(30).await;
     let (_, snapshot) = ledger.build_snapshot().await.unwrap();
-    let newer = SnapshotManifest { format_version: FORMAT_VERSION + 1, ..snapshot.manifest().clone() };
-    let expected =
-        StorageError::Unusable("the snapshot has format 7, but this program supports only formats 3 to 6".to_owned());
+    let newer =
+        SnapshotManifest { format_version: FORMAT_VERSION + 1, ..snapshot.manifest().clone() };
+    let expected = StorageError::Unusable(
+        "the snapshot has format 7, but this program supports only formats 3 to 6".to_owned(),
+    );
     assert_eq!(ledger.receive_snapshot(newer.clone()).err(), Some(expected.clone()), "from a peer");
     drop(ledger);
     let manifest = dir.path().join("snapshots").join(snapshot.name()).join("stampede-manifest");

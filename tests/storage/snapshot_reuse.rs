@@ -5,7 +5,9 @@ use std::path::Path;
 use std::time::Instant;
 
 use stampede::limits;
-use stampede::storage::{LedgerStore, MemoryBudget, RocksLedger, RocksSnapshot, SnapshotReceiver, StorageError};
+use stampede::storage::{
+    LedgerStore, MemoryBudget, RocksLedger, RocksSnapshot, SnapshotReceiver, StorageError,
+};
 use tokio_stream::StreamExt;
 
 use crate::snapshot::{ledger_with, names, wait_until};
@@ -19,7 +21,13 @@ async fn next_snapshot(ledger: &RocksLedger) -> RocksSnapshot {
 }
 
 fn tables(snapshot: &RocksSnapshot) -> Vec<String> {
-    snapshot.manifest().files.iter().map(|file| file.name.clone()).filter(|name| name.ends_with(".sst")).collect()
+    snapshot
+        .manifest()
+        .files
+        .iter()
+        .map(|file| file.name.clone())
+        .filter(|name| name.ends_with(".sst"))
+        .collect()
 }
 
 fn missing(receiver: &SnapshotReceiver) -> Vec<String> {
@@ -40,13 +48,21 @@ async fn send(snapshot: &RocksSnapshot, files: &[String], receiver: &mut Snapsho
 
 /// Sends the tables, and breaks off before the other files.
 async fn interrupt(snapshot: &RocksSnapshot, target: &RocksLedger) {
-    send(snapshot, &tables(snapshot), &mut target.resume_snapshot(snapshot.manifest().clone()).await.unwrap()).await;
+    send(
+        snapshot,
+        &tables(snapshot),
+        &mut target.resume_snapshot(snapshot.manifest().clone()).await.unwrap(),
+    )
+    .await;
 }
 
 async fn install(snapshot: &RocksSnapshot, target: &RocksLedger) {
     let mut receiver = target.resume_snapshot(snapshot.manifest().clone()).await.unwrap();
     send(snapshot, &missing(&receiver), &mut receiver).await;
-    assert_eq!(target.install_snapshot(receiver.finish().await.unwrap()).await.unwrap(), *snapshot.meta());
+    assert_eq!(
+        target.install_snapshot(receiver.finish().await.unwrap()).await.unwrap(),
+        *snapshot.meta()
+    );
     assert_sound(target);
 }
 
@@ -75,7 +91,11 @@ async fn build_does_not_read_an_unchanged_table_and_the_scrub_does() {
     assert!(second.manifest().files.contains(table), "it keeps the hash of the intact table");
     assert_eq!(scrub(begun), Ok(()), "the next pass is not due");
     let error = scrub(begun + limits::SCRUB_PASS_INTERVAL).unwrap_err();
-    let expected = format!("{} of snapshot {} is corrupt: it differs from the manifest", table.name, second.name());
+    let expected = format!(
+        "{} of snapshot {} is corrupt: it differs from the manifest",
+        table.name,
+        second.name()
+    );
     assert_eq!(error.to_string(), expected);
 }
 
@@ -88,9 +108,12 @@ async fn build_hashes_another_table_of_the_same_name() {
     assert_eq!(ours[0], theirs[0]);
     drop((ledger, other));
     // As after a crash between the switch to an installed snapshot and its adoption.
-    let mixed =
-        RocksLedger::open_with_memory(&other_dir.path().join("ledger"), &dir.path().join("snapshots"), MemoryBudget::default())
-            .unwrap();
+    let mixed = RocksLedger::open_with_memory(
+        &other_dir.path().join("ledger"),
+        &dir.path().join("snapshots"),
+        MemoryBudget::default(),
+    )
+    .unwrap();
     assert_eq!(next_snapshot(&mixed).await.verify(), Ok(()));
 }
 
@@ -106,11 +129,13 @@ async fn newer_snapshot_needs_only_its_new_tables() {
         } else {
             interrupt(&first, &target).await
         }
-        let (shared, new): (Vec<_>, Vec<_>) = tables(&second).into_iter().partition(|name| tables(&first).contains(name));
+        let (shared, new): (Vec<_>, Vec<_>) =
+            tables(&second).into_iter().partition(|name| tables(&first).contains(name));
         assert!(!shared.is_empty());
         assert_eq!(missing_tables(&second, &target).await, new);
         install(&second, &target).await;
-        wait_until(|| names(&dir.path().join("snapshots")).len() == 1 + usize::from(is_installed)).await;
+        wait_until(|| names(&dir.path().join("snapshots")).len() == 1 + usize::from(is_installed))
+            .await;
     }
 }
 
@@ -154,7 +179,10 @@ async fn wrong_digest_is_found_before_the_install_and_nothing_is_reused() {
     manifest.meta.as_mut().unwrap().digest = vec![7; 32].into();
     let mut receiver = target.resume_snapshot(manifest).await.unwrap();
     send(&snapshot, &missing(&receiver), &mut receiver).await;
-    assert!(matches!(target.verify_received(receiver.finish().await.unwrap()).await, Err(StorageError::Corrupt { .. })));
+    assert!(matches!(
+        target.verify_received(receiver.finish().await.unwrap()).await,
+        Err(StorageError::Corrupt { .. })
+    ));
     assert_eq!(missing_tables(&snapshot, &target).await, tables(&snapshot));
 }
 
@@ -163,7 +191,9 @@ async fn snapshot_larger_than_the_disk_is_refused_before_its_first_byte() {
     let (_dir, ledger) = ledger_with(20).await;
     let mut manifest = next_snapshot(&ledger).await.manifest().clone();
     manifest.files[0].size_bytes = u64::MAX;
-    for receiver in [ledger.receive_snapshot(manifest.clone()), ledger.resume_snapshot(manifest).await] {
+    for receiver in
+        [ledger.receive_snapshot(manifest.clone()), ledger.resume_snapshot(manifest).await]
+    {
         let error = receiver.err().unwrap().to_string();
         assert!(error.contains("of disk space") && error.contains("enlarge the disk"), "{error}");
     }

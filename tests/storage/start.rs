@@ -35,16 +35,29 @@ pub(crate) async fn assert_starts_behind_a_snapshot(dir: &Path, through: LogPosi
     let data = Arc::new(DataDir::open(dir, 1).unwrap());
     let (log, ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
     let peers = GrpcPeers::new(ClusterIdentity::new(data, [1, 2, 3]), DialOverrides::default());
-    let node: ClusterNode =
-        Node::start_within(LogBudget::default(), settings(), log, ledger.clone(), peers, Arc::new(stampede::clock::unix_ms))
-            .await
-            .unwrap();
+    let node: ClusterNode = Node::start_within(
+        LogBudget::default(),
+        settings(),
+        log,
+        ledger.clone(),
+        peers,
+        Arc::new(stampede::clock::unix_ms),
+    )
+    .await
+    .unwrap();
     let mut changes = node.status_changes();
     while node.status().purged.is_none() {
-        assert!(tokio::time::timeout(TIMEOUT, changes.changed()).await.expect("the log begins behind the ledger"));
+        assert!(
+            tokio::time::timeout(TIMEOUT, changes.changed())
+                .await
+                .expect("the log begins behind the ledger")
+        );
     }
     let status = node.status();
-    assert_eq!((status.purged, status.snapshot, status.applied), (Some(through), Some(through), Some(through)));
+    assert_eq!(
+        (status.purged, status.snapshot, status.applied),
+        (Some(through), Some(through), Some(through))
+    );
     assert_eq!(ledger.current_snapshot().unwrap().0, ledger.meta());
     node.shutdown().await;
 }
@@ -52,7 +65,10 @@ pub(crate) async fn assert_starts_behind_a_snapshot(dir: &Path, through: LogPosi
 #[tokio::test]
 async fn log_behind_ledger_restarts_after_new_snapshot() {
     let dir = tempfile::tempdir().unwrap();
-    let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
+    let (log, ledger) = DataDir::open(dir.path(), 1)
+        .unwrap()
+        .open_stores_with_memory(MemoryBudget::default())
+        .unwrap();
     write(&log, append(0..10)).unwrap();
     ledger.apply(entries(1, 6)).await.unwrap();
     ledger.build_snapshot().await.unwrap();
@@ -64,7 +80,10 @@ async fn log_behind_ledger_restarts_after_new_snapshot() {
 #[tokio::test]
 async fn log_purged_past_newest_snapshot_gets_new_snapshot() {
     let dir = tempfile::tempdir().unwrap();
-    let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
+    let (log, ledger) = DataDir::open(dir.path(), 1)
+        .unwrap()
+        .open_stores_with_memory(MemoryBudget::default())
+        .unwrap();
     ledger.apply(entries(1, 6)).await.unwrap();
     ledger.build_snapshot().await.unwrap();
     ledger.apply(entries(1, 20)[6..].to_vec()).await.unwrap();

@@ -29,7 +29,12 @@ fn open_series() -> proto::OpenSeries {
 }
 
 fn place_order() -> proto::PlaceOrder {
-    proto::PlaceOrder { order_id: order_id(), account_id: "ani".into(), series_code: "A24".into(), quantity: 2 }
+    proto::PlaceOrder {
+        order_id: order_id(),
+        account_id: "ani".into(),
+        series_code: "A24".into(),
+        quantity: 2,
+    }
 }
 
 fn record_payment() -> proto::RecordPayment {
@@ -43,8 +48,15 @@ fn record_payment() -> proto::RecordPayment {
 }
 
 fn series() -> proto::SeriesRecord {
-    let proto::OpenSeries { series_code, first_number, capacity, face_value_idr, payment_window_ms, key_check, .. } =
-        open_series();
+    let proto::OpenSeries {
+        series_code,
+        first_number,
+        capacity,
+        face_value_idr,
+        payment_window_ms,
+        key_check,
+        ..
+    } = open_series();
     proto::SeriesRecord {
         series_code,
         first_number,
@@ -77,7 +89,14 @@ fn order() -> proto::OrderRecord {
 fn issued(first_number: u64) -> Option<State> {
     let gateway = "midtrans".into();
     let payment_id = "p1".into();
-    Some(State::Issued(proto::Issued { first_number, gateway, payment_id, place: place(), at_ms: 0, stamped: 0 }))
+    Some(State::Issued(proto::Issued {
+        first_number,
+        gateway,
+        payment_id,
+        place: place(),
+        at_ms: 0,
+        stamped: 0,
+    }))
 }
 
 fn issued_and_stamped(stamped: u32) -> Option<State> {
@@ -86,7 +105,9 @@ fn issued_and_stamped(stamped: u32) -> Option<State> {
 }
 
 fn voided(stamped: u32, place: Option<proto::Place>) -> Option<State> {
-    let Some(State::Issued(issued)) = issued_and_stamped(stamped) else { unreachable!("made above") };
+    let Some(State::Issued(issued)) = issued_and_stamped(stamped) else {
+        unreachable!("made above")
+    };
     Some(State::Voided(proto::Voided { issued: Some(issued), place, at_ms: 0 }))
 }
 
@@ -179,7 +200,8 @@ fn in_batch(commands: usize) -> Option<String> {
         drill_id: 0,
         command: Some(Kind::CancelOrder(proto::CancelOrder { order_id: order_id() })),
     };
-    let batch = proto::CommandBatch { proposed_at_ms: 1, commands: vec![cancel; commands], cluster: None };
+    let batch =
+        proto::CommandBatch { proposed_at_ms: 1, commands: vec![cancel; commands], cluster: None };
     refusal(batch, |_| {}, |message| CommandBatch::decode(message.encode_to_vec().into()))
 }
 
@@ -191,17 +213,24 @@ fn in_order(change: fn(&mut proto::OrderRecord)) -> Option<String> {
     refusal(order(), change, |message| codec::decode_order(&message.encode_to_vec()))
 }
 
-fn in_payment(payment: proto::PaymentRecord, change: fn(&mut proto::PaymentRecord)) -> Option<String> {
+fn in_payment(
+    payment: proto::PaymentRecord,
+    change: fn(&mut proto::PaymentRecord),
+) -> Option<String> {
     refusal(payment, change, |message| codec::decode_payment(&message.encode_to_vec()))
 }
 
 fn in_stamp_document(change: fn(&mut proto::StampDocument)) -> Option<String> {
-    let command_ = proto::StampDocument { order_id: order_id(), document_sha256: vec![7; 32].into() };
+    let command_ =
+        proto::StampDocument { order_id: order_id(), document_sha256: vec![7; 32].into() };
     refusal(command_, change, |message| command(Kind::StampDocument(message.clone())))
 }
 
 fn in_stamp_from_account(change: fn(&mut proto::StampFromAccount)) -> Option<String> {
-    let stamp = proto::StampFromAccount { account_id: "portal-1".into(), document_sha256: vec![7; 32].into() };
+    let stamp = proto::StampFromAccount {
+        account_id: "portal-1".into(),
+        document_sha256: vec![7; 32].into(),
+    };
     refusal(stamp, change, |message| command(Kind::StampFromAccount(message.clone())))
 }
 
@@ -227,12 +256,20 @@ fn in_stamping(change: fn(&mut proto::StampingRecord)) -> Option<String> {
 
 fn in_policy(change: fn(&mut proto::PolicyRecord)) -> Option<String> {
     let proto::SetPolicy { version, void_refund_percent, void_window_ms } = set_policy();
-    let record = proto::PolicyRecord { version, void_refund_percent, void_window_ms, set: place(), set_at_ms: 0 };
+    let record = proto::PolicyRecord {
+        version,
+        void_refund_percent,
+        void_window_ms,
+        set: place(),
+        set_at_ms: 0,
+    };
     refusal(record, change, |message| codec::decode_policy(&message.encode_to_vec()))
 }
 
 fn in_totals(change: fn(&mut proto::TotalsRecord)) -> Option<String> {
-    refusal(proto::TotalsRecord::default(), change, |message| codec::decode_totals(&message.encode_to_vec()))
+    refusal(proto::TotalsRecord::default(), change, |message| {
+        codec::decode_totals(&message.encode_to_vec())
+    })
 }
 
 fn in_meta(change: fn(&mut proto::LedgerMeta)) -> Option<String> {
@@ -252,7 +289,8 @@ fn in_audit(change: impl FnOnce(&mut proto::AuditRecord)) -> Option<String> {
         drill_id: 0,
         command: Some(proto::command::Command::ExpireOrders(proto::ExpireOrders { limit: 9 })),
     };
-    let batch = proto::CommandBatch { proposed_at_ms: 4, commands: vec![expire], cluster: None }.encode_to_vec();
+    let batch = proto::CommandBatch { proposed_at_ms: 4, commands: vec![expire], cluster: None }
+        .encode_to_vec();
     let expired = vec![proto::Expired { offset: 0, order_ids: vec![vec![7; 16].into()] }];
     let record = proto::AuditRecord {
         position: Some(proto::LogPosition { term: 1, index: 12 }),
@@ -392,7 +430,15 @@ fn invalid_record_is_corruption() {
 #[test]
 fn extreme_valid_values_are_accepted() {
     let rows = [
-        ("as they are", [in_open_series(|_| {}), in_place_order(|_| {}), in_record_payment(|_| {}), in_series(|_| {})]),
+        (
+            "as they are",
+            [
+                in_open_series(|_| {}),
+                in_place_order(|_| {}),
+                in_record_payment(|_| {}),
+                in_series(|_| {}),
+            ],
+        ),
         (
             "texts",
             [
@@ -420,7 +466,15 @@ fn extreme_valid_values_are_accepted() {
                 in_record_payment(|c| c.amount_idr = 1_000_000_000_000),
             ],
         ),
-        ("counts", [in_place_order(|c| c.quantity = 10_000), in_expire_orders(1), in_expire_orders(1_000), in_batch(1_000)]),
+        (
+            "counts",
+            [
+                in_place_order(|c| c.quantity = 10_000),
+                in_expire_orders(1),
+                in_expire_orders(1_000),
+                in_batch(1_000),
+            ],
+        ),
         (
             "records",
             [
@@ -444,9 +498,19 @@ fn extreme_valid_values_are_accepted() {
             "policies and documents",
             [
                 in_set_policy(|c| {
-                    *c = proto::SetPolicy { version: u32::MAX, void_refund_percent: 100, void_window_ms: 31_622_400_000 }
+                    *c = proto::SetPolicy {
+                        version: u32::MAX,
+                        void_refund_percent: 100,
+                        void_window_ms: 31_622_400_000,
+                    }
                 }),
-                in_set_policy(|c| *c = proto::SetPolicy { version: 1, void_refund_percent: 1, void_window_ms: 1_000 }),
+                in_set_policy(|c| {
+                    *c = proto::SetPolicy {
+                        version: 1,
+                        void_refund_percent: 1,
+                        void_window_ms: 1_000,
+                    }
+                }),
                 in_settle_refund(|c| c.reference = "r".repeat(64)),
                 in_stamping(|r| r.number = (1 << 45) - 1),
             ],

@@ -6,12 +6,14 @@ use std::path::{Path, PathBuf};
 
 use stampede::domain::series::SeriesTerms;
 use stampede::domain::{
-    AccountId, Change, Command, DocumentDigest, Gateway, LedgerTime, LedgerView, MemoryLedger, OrderId, Overlay, PaymentId,
-    PaymentName, PolicyTerms, Quantity, RefundReason, Reply, Rupiah, SeriesCode, SettlementReference, StampNumber,
+    AccountId, Change, Command, DocumentDigest, Gateway, LedgerTime, LedgerView, MemoryLedger,
+    OrderId, Overlay, PaymentId, PaymentName, PolicyTerms, Quantity, RefundReason, Reply, Rupiah,
+    SeriesCode, SettlementReference, StampNumber,
 };
 use stampede::storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, DueTotal, EntryBody, LedgerMeta, LedgerStore, LogPosition, LogRecord,
-    LogStore, LogWrite, Membership, MemoryBudget, RocksLedger, RocksLog, StateDigest, StorageError, apply_entry, codec, keys,
+    ClusterCommand, CommandBatch, CommittedEntry, DueTotal, EntryBody, LedgerMeta, LedgerStore,
+    LogPosition, LogRecord, LogStore, LogWrite, Membership, MemoryBudget, RocksLedger, RocksLog,
+    StateDigest, StorageError, apply_entry, codec, keys,
 };
 
 /// Small and seeded: the entries of a seed are the same on every machine.
@@ -23,7 +25,8 @@ impl Dice {
     }
 
     pub(crate) fn below(&mut self, limit: u64) -> u64 {
-        self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+        self.0 =
+            self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         (self.0 >> 33) % limit
     }
 }
@@ -53,7 +56,9 @@ pub(crate) fn quantity_of(order: u64) -> u32 {
 
 pub(crate) fn open_series(number: u64) -> Command {
     let first_number = StampNumber::new(1_000 * number).unwrap();
-    Command::OpenSeries(SeriesTerms::new(series_code(number), first_number, 150, 10_000, 3_000, [7; 8]).unwrap())
+    Command::OpenSeries(
+        SeriesTerms::new(series_code(number), first_number, 150, 10_000, 3_000, [7; 8]).unwrap(),
+    )
 }
 
 pub(crate) fn place_order(order: u64) -> Command {
@@ -66,7 +71,11 @@ pub(crate) fn place_order(order: u64) -> Command {
 }
 
 pub(crate) fn record_payment(payment: u64, order: u64, amount_idr: u64) -> Command {
-    Command::RecordPayment { payment: payment_name(payment), order: order_id(order), amount: Rupiah::from_idr(amount_idr) }
+    Command::RecordPayment {
+        payment: payment_name(payment),
+        order: order_id(order),
+        amount: Rupiah::from_idr(amount_idr),
+    }
 }
 
 pub(crate) fn document(number: u64) -> DocumentDigest {
@@ -79,7 +88,11 @@ pub(crate) fn stamp_document(order: u64, number: u64) -> Command {
 
 pub(crate) fn settle_refund(payment: u64, amount_idr: u64) -> Command {
     let reference = SettlementReference::new("transfer-1").unwrap();
-    Command::SettleRefund { payment: payment_name(payment), amount: Rupiah::from_idr(amount_idr), reference }
+    Command::SettleRefund {
+        payment: payment_name(payment),
+        amount: Rupiah::from_idr(amount_idr),
+        reference,
+    }
 }
 
 pub(crate) fn set_policy(version: u32) -> Command {
@@ -97,7 +110,10 @@ pub(crate) fn entries(seed: u64, count: u64) -> Vec<CommittedEntry> {
     let mut dice = Dice::new(seed);
     let mut now = 1_000_000;
     let mut all = vec![
-        CommittedEntry { position: position(0), body: EntryBody::Membership(Membership::default()) },
+        CommittedEntry {
+            position: position(0),
+            body: EntryBody::Membership(Membership::default()),
+        },
         CommittedEntry { position: position(1), body: EntryBody::Blank },
         entry(2, now, vec![open_series(0), open_series(1)]),
     ];
@@ -129,11 +145,17 @@ pub(crate) fn random_command(dice: &mut Dice) -> Command {
     let right = u64::from(quantity_of(order)) * 10_000;
     match dice.below(15) {
         0..4 => place_order(order),
-        4..8 => record_payment(dice.below(160), order, if dice.below(8) == 0 { right + 1 } else { right }),
+        4..8 => record_payment(
+            dice.below(160),
+            order,
+            if dice.below(8) == 0 { right + 1 } else { right },
+        ),
         8 => Command::CancelOrder { order: order_id(order) },
         9 => Command::VoidOrder { order: order_id(order) },
         10..12 => stamp_document(order, dice.below(9)),
-        12 => settle_refund(dice.below(160), if dice.below(3) == 0 { right / 4 * 3 } else { right }),
+        12 => {
+            settle_refund(dice.below(160), if dice.below(3) == 0 { right / 4 * 3 } else { right })
+        }
         13 => set_policy(u32::try_from(1 + dice.below(3)).unwrap()),
         _ => Command::ExpireOrders { limit: 5 },
     }
@@ -168,7 +190,11 @@ impl Twin {
     pub(crate) fn apply_as_released(&mut self, db: &rocksdb::DB, entry: &CommittedEntry) {
         let Ok(applied) = apply_entry(&mut Overlay::new(&self.ledger), &mut self.meta, entry);
         let mut batch = rocksdb::WriteBatch::default();
-        applied.records.iter().chain([&applied.audit]).for_each(|record| batch.put(&record.key, &record.value));
+        applied
+            .records
+            .iter()
+            .chain([&applied.audit])
+            .for_each(|record| batch.put(&record.key, &record.value));
         for edit in &applied.edits {
             match &edit.after {
                 Change::Order(it) => {
@@ -178,11 +204,18 @@ impl Twin {
                         batch.delete(keys::expiry(it.expires_at, it.id));
                     }
                     if let Some(issue) = it.issue() {
-                        batch.put(keys::holder(it.series, issue.first), keys::holder_value(it.id, it.quantity.get()));
+                        batch.put(
+                            keys::holder(it.series, issue.first),
+                            keys::holder_value(it.id, it.quantity.get()),
+                        );
                     }
                 }
-                Change::Stamping(it) => batch.put(keys::document(it.series, it.number), it.document.as_bytes()),
-                Change::Refund(it) if it.settled.is_none() => batch.put(keys::refund_due(it.due), keys::refund(&it.payment)),
+                Change::Stamping(it) => {
+                    batch.put(keys::document(it.series, it.number), it.document.as_bytes())
+                }
+                Change::Refund(it) if it.settled.is_none() => {
+                    batch.put(keys::refund_due(it.due), keys::refund(&it.payment))
+                }
                 Change::Refund(it) => batch.delete(keys::refund_due(it.due)),
                 _ => {}
             }
@@ -201,19 +234,28 @@ pub(crate) fn open_database(dir: &Path) -> rocksdb::DB {
 }
 
 pub(crate) fn open_ledger(dir: &Path) -> Result<RocksLedger, StorageError> {
-    RocksLedger::open_with_memory(&dir.join("ledger"), &dir.join("snapshots"), MemoryBudget::default())
+    RocksLedger::open_with_memory(
+        &dir.join("ledger"),
+        &dir.join("snapshots"),
+        MemoryBudget::default(),
+    )
 }
 
 /// Checks the totals of refunds due against the refund records.
 pub(crate) fn assert_refunds_due_counted(ledger: &RocksLedger) {
     let view = ledger.view();
-    let mut expected: BTreeMap<RefundReason, DueTotal> = RefundReason::ALL.map(|reason| (reason, DueTotal::default())).into();
+    let mut expected: BTreeMap<RefundReason, DueTotal> =
+        RefundReason::ALL.map(|reason| (reason, DueTotal::default())).into();
     for refund in view.refunds_due(None, usize::MAX).unwrap() {
         let due = expected.get_mut(&refund.reason).unwrap();
         due.refunds += 1;
         due.amount_idr += u128::from(refund.amount.as_idr());
     }
-    assert!(view.refunds_due_by_reason().by_reason().eq(expected), "{:?}", view.refunds_due_by_reason());
+    assert!(
+        view.refunds_due_by_reason().by_reason().eq(expected),
+        "{:?}",
+        view.refunds_due_by_reason()
+    );
 }
 
 /// Checks the ledger's metadata and indexes against its records.

@@ -6,7 +6,8 @@ use std::path::Path;
 
 use stampede::domain::invariants::violations;
 use stampede::domain::{
-    Change, DrillId, FeatureLevel, Gateway, LedgerTime, MemoryLedger, OrderState, Overlay, Rupiah, StampNumber,
+    Change, DrillId, FeatureLevel, Gateway, LedgerTime, MemoryLedger, OrderState, Overlay, Rupiah,
+    StampNumber,
 };
 use stampede::limits::VERIFY_PAGE_BYTES;
 use stampede::storage::audit::ReplayError;
@@ -16,7 +17,9 @@ use stampede::storage::offline::{Replayed, Verifier, VerifyError, violations_on_
 use stampede::storage::{AuditHash, CommittedEntry, StorageError, apply_entry, keys};
 
 use crate::audit::{in_the_database, raise_level};
-use crate::support::{Dice, Twin, entries, entry, open_ledger, order_id, payment_name, random_command, series_code};
+use crate::support::{
+    Dice, Twin, entries, entry, open_ledger, order_id, payment_name, random_command, series_code,
+};
 
 fn records(entries: &[CommittedEntry]) -> Vec<Vec<u8>> {
     let mut twin = Twin::default();
@@ -29,7 +32,10 @@ fn records(entries: &[CommittedEntry]) -> Vec<Vec<u8>> {
 }
 
 fn check(verifier: &mut Verifier, records: &[Vec<u8>]) -> Result<Replayed, VerifyError> {
-    records.iter().skip(verifier.first_needed() as usize).try_for_each(|record| verifier.feed(record).map(drop))?;
+    records
+        .iter()
+        .skip(verifier.first_needed() as usize)
+        .try_for_each(|record| verifier.feed(record).map(drop))?;
     verifier.check()
 }
 
@@ -68,10 +74,13 @@ fn replay_over_several_pages_matches_memory_and_names_the_forged_entry() {
     let dir = tempfile::tempdir().unwrap();
     let mut dice = Dice::new(1);
     let mut all = entries(1, 100);
-    all.extend((100..140).map(|index| entry(index, 2_000_000, (0..600).map(|_| random_command(&mut dice)).collect())));
+    all.extend((100..140).map(|index| {
+        entry(index, 2_000_000, (0..600).map(|_| random_command(&mut dice)).collect())
+    }));
     let all = records(&all);
     assert!(all.concat().len() > 2 * VERIFY_PAGE_BYTES);
-    let on_disk = |records: &[Vec<u8>]| check(&mut Verifier::temporary(dir.path()).unwrap(), records);
+    let on_disk =
+        |records: &[Vec<u8>]| check(&mut Verifier::temporary(dir.path()).unwrap(), records);
     assert_eq!(on_disk(&all).unwrap(), check(&mut Verifier::in_memory(), &all).unwrap());
     for at in [50, 139] {
         assert_eq!(on_disk(&forged(&all, at)), Err(forgery_at(at as u64)));
@@ -101,7 +110,10 @@ fn state_folder_resumes_its_own_history_and_no_other() {
         assert_eq!(run(dir.path(), &other), Err(VerifyError::OtherHistory { index: 29 }));
     }
     assert_eq!(run(dir.path(), &all[..29]), Err(VerifyError::EndsEarly { index: 29 }));
-    assert_eq!(Verifier::resume(dir.path()).unwrap().feed(&all[30]), Err(VerifyError::OtherHistory { index: 29 }));
+    assert_eq!(
+        Verifier::resume(dir.path()).unwrap().feed(&all[30]),
+        Err(VerifyError::OtherHistory { index: 29 })
+    );
     assert_eq!(run(dir.path(), &all[..30]), Ok(Some(29)));
     // This run is interrupted: it is neither accepted nor rejected.
     check(&mut Verifier::resume(dir.path()).unwrap(), &all[..60]).unwrap();
@@ -116,7 +128,10 @@ fn failed_run_is_not_remembered_but_the_verified_head_is() {
     for _ in 0..2 {
         assert_eq!(run(dir.path(), &forged(&all, 40)), Err(forgery_at(40)));
     }
-    assert_eq!(run(dir.path(), &records(&entries(3, 90))), Err(VerifyError::OtherHistory { index: 29 }));
+    assert_eq!(
+        run(dir.path(), &records(&entries(3, 90))),
+        Err(VerifyError::OtherHistory { index: 29 })
+    );
     assert_eq!(run(dir.path(), &all[..60]), Ok(None));
     // The forgery does not pass after a run that ended before it could be rejected either.
     let mut verifier = Verifier::resume(dir.path()).unwrap();
@@ -130,14 +145,21 @@ fn foreign_busy_or_damaged_folder_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     let all = records(&entries(2, 30));
     fs::create_dir(dir.path().join("discarded")).unwrap();
-    assert!(matches!(Verifier::resume(dir.path()), Err(VerifyError::Local(StorageError::Unusable(_)))));
-    assert!(dir.path().read_dir().unwrap().map(|entry| entry.unwrap().file_name()).eq(["discarded"]));
+    assert!(matches!(
+        Verifier::resume(dir.path()),
+        Err(VerifyError::Local(StorageError::Unusable(_)))
+    ));
+    assert!(
+        dir.path().read_dir().unwrap().map(|entry| entry.unwrap().file_name()).eq(["discarded"])
+    );
     let state = dir.path().join("state");
     let busy = Verifier::resume(&state).unwrap();
     assert!(matches!(Verifier::resume(&state), Err(VerifyError::Local(StorageError::Unusable(_)))));
     drop(busy);
     run(&state, &all).unwrap();
-    in_the_database(&state.join("replay"), |database| database.delete(keys::series(series_code(0))).unwrap());
+    in_the_database(&state.join("replay"), |database| {
+        database.delete(keys::series(series_code(0))).unwrap()
+    });
     assert!(matches!(run(&state, &all), Err(VerifyError::Local(StorageError::Corrupt { .. }))));
 }
 
@@ -145,7 +167,9 @@ fn foreign_busy_or_damaged_folder_is_refused() {
 fn damage(dice: &mut Dice, mut record: Change) -> Option<Change> {
     let number = StampNumber::new(dice.below(4)).unwrap();
     match (&mut record, dice.below(12)) {
-        (Change::Order(_) | Change::Payment(_) | Change::Refund(_) | Change::Policy(_), 0) => return None,
+        (Change::Order(_) | Change::Payment(_) | Change::Refund(_) | Change::Policy(_), 0) => {
+            return None;
+        }
         (Change::Order(order), 1..4) => {
             if let OrderState::Issued { issue, .. } = &mut order.state {
                 issue.first = number;
@@ -153,7 +177,9 @@ fn damage(dice: &mut Dice, mut record: Change) -> Option<Change> {
             }
         }
         (Change::Payment(payment), 1) => payment.order = order_id(dice.below(9)),
-        (Change::Payment(payment), 2..4) => payment.aliases = vec![payment_name(dice.below(9) * 50).payment_id],
+        (Change::Payment(payment), 2..4) => {
+            payment.aliases = vec![payment_name(dice.below(9) * 50).payment_id]
+        }
         (Change::Refund(refund), 1) => refund.amount = Rupiah::from_idr(1),
         // This name sorts after `midtrans`, but its key sorts before.
         (Change::Refund(refund), 2) => refund.payment.gateway = Gateway::new("midtrans-2").unwrap(),
@@ -171,13 +197,18 @@ fn damaged_ledger_has_the_same_violations_on_disk_as_in_memory() {
         let mut dice = Dice::new(seed);
         let intact = Twin::of(&entries(seed, 200)).ledger.into_changes().into_iter();
         let in_ledger = |record| DrillId::new(seed % 2).into_iter().fold(record, Change::in_drill);
-        let damaged: Vec<_> = intact.filter_map(|record| damage(&mut dice, record)).map(in_ledger).collect();
+        let damaged: Vec<_> =
+            intact.filter_map(|record| damage(&mut dice, record)).map(in_ledger).collect();
         drop(open_ledger(dir.path()).unwrap());
         in_the_database(dir.path(), |database| {
-            damaged.iter().map(EncodedRecord::of).for_each(|record| database.put(record.key, record.value).unwrap());
+            damaged
+                .iter()
+                .map(EncodedRecord::of)
+                .for_each(|record| database.put(record.key, record.value).unwrap());
             database.flush().unwrap();
         });
-        let mut on_disk = violations_on_disk(&open_ledger(dir.path()).unwrap().scan(), dir.path()).unwrap();
+        let mut on_disk =
+            violations_on_disk(&open_ledger(dir.path()).unwrap().scan(), dir.path()).unwrap();
         let mut in_memory = violations(&MemoryLedger::from_iter(damaged));
         on_disk.sort_by_cached_key(ToString::to_string);
         in_memory.sort_by_cached_key(ToString::to_string);

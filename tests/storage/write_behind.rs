@@ -6,20 +6,30 @@ use std::path::Path;
 use prost::Message;
 use stampede::domain::{Change, MemoryLedger, Overlay};
 use stampede::proto::storage::{AuditRecord, OrderRecord, PaymentRecord};
-use stampede::storage::{CommittedEntry, LedgerMeta, LedgerStore, MemoryBudget, RocksLedger, apply_entry, codec};
+use stampede::storage::{
+    CommittedEntry, LedgerMeta, LedgerStore, MemoryBudget, RocksLedger, apply_entry, codec,
+};
 
 use crate::ledger::{assert_same_answers, contents};
-use crate::support::{Dice, Twin, assert_sound, entries, entry, files_with, open_ledger, random_command};
+use crate::support::{
+    Dice, Twin, assert_sound, entries, entry, files_with, open_ledger, random_command,
+};
 
 /// Its write buffer fills after a few entries.
 pub(crate) fn open_small(dir: &Path) -> RocksLedger {
-    RocksLedger::open_with_memory(&dir.join("ledger"), &dir.join("snapshots"), MemoryBudget(96 * 1024)).unwrap()
+    RocksLedger::open_with_memory(
+        &dir.join("ledger"),
+        &dir.join("snapshots"),
+        MemoryBudget(96 * 1024),
+    )
+    .unwrap()
 }
 
 /// Entries of one command, many of which the caller's thread applies.
 fn single_commands(seed: u64) -> Vec<CommittedEntry> {
     let mut dice = Dice::new(seed);
-    let commands = (3..600).map(|index| entry(index, 1_000_000 + 30 * index, vec![random_command(&mut dice)]));
+    let commands =
+        (3..600).map(|index| entry(index, 1_000_000 + 30 * index, vec![random_command(&mut dice)]));
     entries(seed, 3).into_iter().chain(commands).collect()
 }
 
@@ -34,7 +44,10 @@ async fn views_keep_their_state_across_background_flushes() {
             assert_eq!(ledger.apply(entry.to_vec()).await.unwrap(), twin.apply(entry));
             views.push(ledger.view());
         }
-        assert!(files_with(&dir.path().join("ledger/1"), "sst").len() > 10, "full buffers were flushed");
+        assert!(
+            files_with(&dir.path().join("ledger/1"), "sst").len() > 10,
+            "full buffers were flushed"
+        );
         assert_eq!((ledger.recent_digests(), contents(&ledger)), (twin.digests, twin.ledger));
         assert_sound(&ledger);
         for (index, view) in views.iter().enumerate().skip(40).step_by(53) {
@@ -99,10 +112,14 @@ fn records_are_written_as_the_generated_messages_write_them() {
         for (edit, record) in applied.edits.into_iter().zip(applied.records) {
             let bytes = &record.value;
             let read = match edit.after {
-                Change::Order(_) => (Change::Order(codec::decode_order(bytes).unwrap()), rewritten::<OrderRecord>(bytes)),
-                Change::Payment(_) => {
-                    (Change::Payment(codec::decode_payment(bytes).unwrap()), rewritten::<PaymentRecord>(bytes))
-                }
+                Change::Order(_) => (
+                    Change::Order(codec::decode_order(bytes).unwrap()),
+                    rewritten::<OrderRecord>(bytes),
+                ),
+                Change::Payment(_) => (
+                    Change::Payment(codec::decode_payment(bytes).unwrap()),
+                    rewritten::<PaymentRecord>(bytes),
+                ),
                 _ => continue,
             };
             assert_eq!(read, (edit.after, record.value));

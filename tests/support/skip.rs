@@ -16,14 +16,22 @@ const LIST_VARIABLE: &str = "SKIPPED_TESTS_FILE";
 /// With `CI=true`, where every test must run.
 #[track_caller]
 pub(crate) fn skip(reason: &str) {
-    assert!(std::env::var_os("CI").is_none_or(|ci| ci != "true"), "CI=true, but this machine lacks {reason}");
+    assert!(
+        std::env::var_os("CI").is_none_or(|ci| ci != "true"),
+        "CI=true, but this machine lacks {reason}"
+    );
     eprintln!("skipped: this machine lacks {reason}");
     if let Some(path) = std::env::var_os(LIST_VARIABLE) {
         let thread = std::thread::current();
         let test = thread.name().unwrap_or("an unnamed thread");
-        let line = format!("{} {test}: needs {}\n", env!("CARGO_CRATE_NAME"), reason.replace('\n', " "));
+        let line =
+            format!("{} {test}: needs {}\n", env!("CARGO_CRATE_NAME"), reason.replace('\n', " "));
         // One appending write, so that the lines of concurrent tests do not interleave.
-        let written = File::options().create(true).append(true).open(path).and_then(|mut list| list.write_all(line.as_bytes()));
+        let written = File::options()
+            .create(true)
+            .append(true)
+            .open(path)
+            .and_then(|mut list| list.write_all(line.as_bytes()));
         written.expect("the list of skipped tests is writable");
     }
 }

@@ -26,7 +26,9 @@ impl Imports {
         let with = |name: &syn::Ident| [prefix, &[name.to_string()]].concat();
         let (name, path) = match tree {
             syn::UseTree::Path(step) => return self.add(&with(&step.ident), &step.tree, is_public),
-            syn::UseTree::Group(group) => return group.items.iter().for_each(|tree| self.add(prefix, tree, is_public)),
+            syn::UseTree::Group(group) => {
+                return group.items.iter().for_each(|tree| self.add(prefix, tree, is_public));
+            }
             syn::UseTree::Glob(_) => return self.used.push(prefix.to_vec()),
             syn::UseTree::Name(leaf) => (leaf.ident.to_string(), with(&leaf.ident)),
             syn::UseTree::Rename(leaf) => (leaf.rename.to_string(), with(&leaf.ident)),
@@ -63,7 +65,8 @@ fn absolute(module: &[String], written: &[String]) -> Path {
 /// Whether the rule holds for this file's module: it is a folder, or lies in [`ACYCLIC_FILES`].
 fn must_be_acyclic(path: &str) -> bool {
     let (folder, name) = path.rsplit_once('/').unwrap();
-    let covers = |rule: &str| rule.strip_suffix("**").map_or(folder == rule, |tree| path.starts_with(tree));
+    let covers =
+        |rule: &str| rule.strip_suffix("**").map_or(folder == rule, |tree| path.starts_with(tree));
     name == "mod.rs" || ACYCLIC_FILES.into_iter().any(covers)
 }
 
@@ -71,7 +74,11 @@ fn must_be_acyclic(path: &str) -> bool {
 /// `files` maps paths below the crate's folder `source` to their text.
 fn cycles(source: &str, files: &BTreeMap<String, String>) -> Vec<String> {
     let module_of = |file: &str| -> Path {
-        file.trim_end_matches(".rs").split('/').filter(|name| !["mod", "lib"].contains(name)).map(str::to_owned).collect()
+        file.trim_end_matches(".rs")
+            .split('/')
+            .filter(|name| !["mod", "lib"].contains(name))
+            .map(str::to_owned)
+            .collect()
     };
     let modules: BTreeSet<Path> = files.keys().map(|file| module_of(file)).collect();
     let mut uses = Vec::new();
@@ -89,9 +96,9 @@ fn cycles(source: &str, files: &BTreeMap<String, String>) -> Vec<String> {
     let mut edges: BTreeMap<Path, BTreeSet<Path>> = BTreeMap::new();
     for (from, mut to) in uses {
         // A name that a parent module re-exports belongs to the module that defines it.
-        while let Some(origin) =
-            (1..=to.len()).find_map(|length| reexports.get(&to[..length]).filter(|_| !modules.contains(&to[..length])))
-            && *origin != to
+        while let Some(origin) = (1..=to.len()).find_map(|length| {
+            reexports.get(&to[..length]).filter(|_| !modules.contains(&to[..length]))
+        }) && *origin != to
         {
             to.clone_from(origin);
         }
@@ -102,7 +109,8 @@ fn cycles(source: &str, files: &BTreeMap<String, String>) -> Vec<String> {
 
     let checked = files.keys().filter(|file| must_be_acyclic(&format!("{source}/{file}")));
     let checked: Vec<Path> = checked.map(|file| module_of(file)).collect();
-    let pairs = checked.iter().flat_map(|a| checked.iter().filter(move |b| a < *b).map(move |b| (a, b)));
+    let pairs =
+        checked.iter().flat_map(|a| checked.iter().filter(move |b| a < *b).map(move |b| (a, b)));
     let cyclic = pairs.filter(|(a, b)| reaches(&edges, a, b) && reaches(&edges, b, a));
     cyclic.map(|(a, b)| format!("{} and {} import each other", a.join("/"), b.join("/"))).collect()
 }
@@ -111,7 +119,8 @@ fn reaches(edges: &BTreeMap<Path, BTreeSet<Path>>, from: &Path, to: &Path) -> bo
     let mut pending = vec![from];
     let mut visited = BTreeSet::new();
     while let Some(next) = pending.pop() {
-        pending.extend(edges.get(next).into_iter().flatten().filter(|target| visited.insert(*target)));
+        pending
+            .extend(edges.get(next).into_iter().flatten().filter(|target| visited.insert(*target)));
     }
     visited.contains(to)
 }
@@ -119,11 +128,18 @@ fn reaches(edges: &BTreeMap<Path, BTreeSet<Path>>, from: &Path, to: &Path) -> bo
 #[test]
 fn siblings_do_not_import_each_other() {
     // Tests may use anything, and the aliases of released paths point everywhere.
-    let is_exempt = |file: &str| file.split(['/', '.']).any(|name| ["tests", "fixtures", "aliases"].contains(&name));
+    let is_exempt = |file: &str| {
+        file.split(['/', '.']).any(|name| ["tests", "fixtures", "aliases"].contains(&name))
+    };
     for source in SOURCES {
         let files = files_under(&[source], "rs").into_iter().filter(|path| !is_exempt(path));
         let files = files.map(|path| (path[source.len() + 1..].to_owned(), read(&path))).collect();
-        assert_clean(&cycles(source, &files).iter().map(|cycle| format!("{source}: {cycle}")).collect::<Vec<_>>());
+        assert_clean(
+            &cycles(source, &files)
+                .iter()
+                .map(|cycle| format!("{source}: {cycle}"))
+                .collect::<Vec<_>>(),
+        );
     }
 }
 
@@ -147,7 +163,10 @@ fn cycle_through_a_file_and_a_reexport_is_found() {
 fn cycle_between_files_is_found_in_the_listed_folders() {
     let within = |folder: &str| {
         let files = [("a.rs", "use super::b::B;"), ("b.rs", "use super::a::A;")];
-        cycles("chaos/src", &files.map(|(name, text)| (format!("{folder}{name}"), text.to_owned())).into())
+        cycles(
+            "chaos/src",
+            &files.map(|(name, text)| (format!("{folder}{name}"), text.to_owned())).into(),
+        )
     };
     assert_eq!(within(""), ["a and b import each other"]);
     assert_eq!(within("history/"), ["history/a and history/b import each other"]);

@@ -7,11 +7,15 @@ use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 use super::source::{CODE, assert_clean, entries, files_under, read, root};
 
 /// Inline code that begins with one of these is a path from the repository's root.
-const TOP_FOLDERS: [&str; 8] = ["src/", "chaos/", "tests/", "benches/", "proto/", "docs/", "cluster-config/", ".ci/"];
+const TOP_FOLDERS: [&str; 8] =
+    ["src/", "chaos/", "tests/", "benches/", "proto/", "docs/", "cluster-config/", ".ci/"];
 const SUMMARY: &str = "docs/SUMMARY.md";
 
 fn pages() -> Vec<String> {
-    let top_level = entries(".").into_iter().filter(|path| path.ends_with(".md")).map(|path| path.replacen("./", "", 1));
+    let top_level = entries(".")
+        .into_iter()
+        .filter(|path| path.ends_with(".md"))
+        .map(|path| path.replacen("./", "", 1));
     top_level.chain(files_under(&["docs", "chaos", "cluster-config", "examples"], "md")).collect()
 }
 
@@ -24,7 +28,9 @@ fn anchors(markdown: &str) -> Vec<String> {
             Event::Start(Tag::Heading { .. }) => heading.clear(),
             Event::Text(text) | Event::Code(text) => heading.push_str(&text),
             Event::End(TagEnd::Heading(_)) => {
-                let kept = heading.to_lowercase().replace(|c: char| !c.is_alphanumeric() && !" -_".contains(c), "");
+                let kept = heading
+                    .to_lowercase()
+                    .replace(|c: char| !c.is_alphanumeric() && !" -_".contains(c), "");
                 anchors.push(kept.replace(' ', "-"));
             }
             _ => {}
@@ -34,22 +40,35 @@ fn anchors(markdown: &str) -> Vec<String> {
 }
 
 fn link_resolves(page: &str, link: &str) -> bool {
-    let (file, anchor) = link.split_once('#').map_or((link, None), |(file, anchor)| (file, Some(anchor)));
-    let target = if file.is_empty() { Path::new(page).to_owned() } else { Path::new(page).with_file_name(file) };
+    let (file, anchor) =
+        link.split_once('#').map_or((link, None), |(file, anchor)| (file, Some(anchor)));
+    let target = if file.is_empty() {
+        Path::new(page).to_owned()
+    } else {
+        Path::new(page).with_file_name(file)
+    };
     root().join(&target).exists()
-        && anchor.is_none_or(|anchor| anchors(&read(target.to_str().unwrap())).iter().any(|found| found == anchor))
+        && anchor.is_none_or(|anchor| {
+            anchors(&read(target.to_str().unwrap())).iter().any(|found| found == anchor)
+        })
 }
 
 /// Returns the links and cited paths in `markdown` that lead nowhere from `page`.
 fn broken(page: &str, markdown: &str) -> Vec<String> {
-    let is_path = |code: &str| TOP_FOLDERS.iter().any(|top| code.starts_with(top)) && !code.contains([' ', '*', '{', '<']);
-    let broken = Parser::new_ext(markdown, Options::ENABLE_TABLES).filter_map(|event| match event {
-        Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
-            (!dest_url.contains("://") && !link_resolves(page, &dest_url)).then_some(dest_url)
-        }
-        Event::Code(code) => (is_path(&code) && !root().join(&*code).exists() && !link_resolves(page, &code)).then_some(code),
-        _ => None,
-    });
+    let is_path = |code: &str| {
+        TOP_FOLDERS.iter().any(|top| code.starts_with(top)) && !code.contains([' ', '*', '{', '<'])
+    };
+    let broken =
+        Parser::new_ext(markdown, Options::ENABLE_TABLES).filter_map(|event| match event {
+            Event::Start(Tag::Link { dest_url, .. } | Tag::Image { dest_url, .. }) => {
+                (!dest_url.contains("://") && !link_resolves(page, &dest_url)).then_some(dest_url)
+            }
+            Event::Code(code) => {
+                (is_path(&code) && !root().join(&*code).exists() && !link_resolves(page, &code))
+                    .then_some(code)
+            }
+            _ => None,
+        });
     broken.map(|target| format!("{page}: {target} does not exist")).collect()
 }
 
@@ -61,16 +80,25 @@ fn links_and_paths_in_the_manual_exist() {
 #[test]
 fn broken_links_anchors_and_paths_are_found() {
     let page = "docs/reference/development.md";
-    assert_eq!(broken(page, "[a](../../README.md) [b](#profiles) `src/lib.rs` [c](https://example.org)"), [""; 0]);
-    assert_eq!(broken(page, "[a](README.md) [b](cli.md#profiles) ![c](no.png) `src/no.rs`").len(), 4);
+    assert_eq!(
+        broken(page, "[a](../../README.md) [b](#profiles) `src/lib.rs` [c](https://example.org)"),
+        [""; 0]
+    );
+    assert_eq!(
+        broken(page, "[a](README.md) [b](cli.md#profiles) ![c](no.png) `src/no.rs`").len(),
+        4
+    );
 }
 
 #[test]
 fn readme_lists_every_page() {
     let readme = read("README.md");
-    let missing =
-        files_under(&["docs"], "md").into_iter().filter(|page| page != SUMMARY && !readme.contains(&format!("({page})")));
-    assert_clean(&missing.map(|page| format!("README.md does not link {page}")).collect::<Vec<_>>());
+    let missing = files_under(&["docs"], "md")
+        .into_iter()
+        .filter(|page| page != SUMMARY && !readme.contains(&format!("({page})")));
+    assert_clean(
+        &missing.map(|page| format!("README.md does not link {page}")).collect::<Vec<_>>(),
+    );
 }
 
 /// mdBook leaves out a page that its summary does not list. `.ci/book` adds the runbooks, and the
@@ -79,26 +107,37 @@ fn readme_lists_every_page() {
 fn summary_lists_every_page() {
     let summary = read(SUMMARY);
     let is_listed = |page: &str| {
-        let link = page.strip_prefix("docs/").map_or_else(|| format!("(../{page})"), |inside| format!("({inside})"));
+        let link = page
+            .strip_prefix("docs/")
+            .map_or_else(|| format!("(../{page})"), |inside| format!("({inside})"));
         summary.contains(&link)
     };
-    let is_chapter = |page: &str| page != SUMMARY && !page.contains("/runbooks/") && !page.starts_with("chaos/");
+    let is_chapter =
+        |page: &str| page != SUMMARY && !page.contains("/runbooks/") && !page.starts_with("chaos/");
     let missing = pages().into_iter().filter(|page| is_chapter(page) && !is_listed(page));
-    assert_clean(&missing.map(|page| format!("{SUMMARY} does not list {page}")).collect::<Vec<_>>());
+    assert_clean(
+        &missing.map(|page| format!("{SUMMARY} does not list {page}")).collect::<Vec<_>>(),
+    );
 }
 
 #[test]
 fn pages_cited_in_code_and_configuration_exist() {
     let places = [&CODE[..], &["proto", "cluster-config"]].concat();
     let mut violations = Vec::new();
-    let files = ["rs", "proto", "toml", "yml"].into_iter().flat_map(|kind| files_under(&places, kind));
+    let files =
+        ["rs", "proto", "toml", "yml"].into_iter().flat_map(|kind| files_under(&places, kind));
     // The recording of a release is never edited, so it cites the pages of its time.
     for path in files.filter(|path| !path.contains("/released/")) {
         let text = read(&path);
-        let words = text.split(|c: char| !c.is_alphanumeric() && !"/-_.".contains(c)).map(|word| word.trim_end_matches('.'));
+        let words = text
+            .split(|c: char| !c.is_alphanumeric() && !"/-_.".contains(c))
+            .map(|word| word.trim_end_matches('.'));
         let cited = words.filter(|word| word.starts_with("docs/") && word.ends_with(".md"));
-        violations
-            .extend(cited.filter(|page| !root().join(page).exists()).map(|page| format!("{path}: {page} does not exist")));
+        violations.extend(
+            cited
+                .filter(|page| !root().join(page).exists())
+                .map(|page| format!("{path}: {page} does not exist")),
+        );
     }
     assert_clean(&violations);
 }

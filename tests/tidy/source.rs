@@ -18,8 +18,11 @@ pub fn root() -> PathBuf {
 
 /// Returns the entries of a folder as paths from the root, sorted, without build output.
 pub fn entries(folder: &str) -> Vec<String> {
-    let names = fs::read_dir(root().join(folder)).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap());
-    let mut paths: Vec<String> = names.filter(|name| name != "target").map(|name| format!("{folder}/{name}")).collect();
+    let names = fs::read_dir(root().join(folder))
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap());
+    let mut paths: Vec<String> =
+        names.filter(|name| name != "target").map(|name| format!("{folder}/{name}")).collect();
     paths.sort();
     paths
 }
@@ -38,7 +41,10 @@ pub fn walk(paths: &[&str]) -> Vec<String> {
 }
 
 pub fn files_under(paths: &[&str], extension: &str) -> Vec<String> {
-    walk(paths).into_iter().filter(|path| Path::new(path).extension().is_some_and(|found| found == extension)).collect()
+    walk(paths)
+        .into_iter()
+        .filter(|path| Path::new(path).extension().is_some_and(|found| found == extension))
+        .collect()
 }
 
 pub fn read(path: &str) -> String {
@@ -58,7 +64,10 @@ pub fn lines_of(node: &impl Spanned) -> RangeInclusive<usize> {
 pub fn without_tests(text: &str) -> String {
     let tests = test_modules(text);
     let is_test = |number: usize| tests.iter().any(|lines| lines.contains(&number));
-    (1..).zip(text.lines()).flat_map(|(number, line)| [if is_test(number) { "" } else { line }, "\n"]).collect()
+    (1..)
+        .zip(text.lines())
+        .flat_map(|(number, line)| [if is_test(number) { "" } else { line }, "\n"])
+        .collect()
 }
 
 /// Returns the line numbers of each `#[cfg(test)]` module.
@@ -67,7 +76,8 @@ pub fn test_modules(text: &str) -> Vec<RangeInclusive<usize>> {
     impl Visit<'_> for Modules {
         fn visit_item_mod(&mut self, module: &syn::ItemMod) {
             let is_cfg_test = |attribute: &syn::Attribute| {
-                attribute.path().is_ident("cfg") && attribute.parse_args::<syn::Ident>().is_ok_and(|name| name == "test")
+                attribute.path().is_ident("cfg")
+                    && attribute.parse_args::<syn::Ident>().is_ok_and(|name| name == "test")
             };
             if module.attrs.iter().any(is_cfg_test) {
                 self.0.push(lines_of(module))
@@ -87,6 +97,7 @@ pub fn assert_clean(violations: &[String]) {
 
 #[test]
 fn code_after_a_test_module_is_read() {
-    let text = "#[cfg(test)]\nmod fixtures;\nfn a() {}\n#[cfg(test)]\nmod tests {\n    fn t() {}\n}\nfn b() {}\n";
+    let text = "#[cfg(test)]\nmod fixtures;\nfn a() {}\n#[cfg(test)]\nmod tests {\n    fn t() \
+                {}\n}\nfn b() {}\n";
     assert_eq!(without_tests(text), "\n\nfn a() {}\n\n\n\n\nfn b() {}\n");
 }

@@ -39,7 +39,8 @@ const BANNED_IN_NAMES: [(&[&str], &str); 11] = [
     (&["felt"], "impact"),
 ];
 /// A header opens with a noun, not with one of these.
-const BANNED_OPENINGS: [&str; 8] = ["What", "Who", "Whom", "How", "Whether", "Of", "Which", "Where"];
+const BANNED_OPENINGS: [&str; 8] =
+    ["What", "Who", "Whom", "How", "Whether", "Of", "Which", "Where"];
 const COMMENT_COLUMNS_MAX: usize = 100;
 /// Layers in which the column limit holds for every comment, not only for headers.
 const WRAPPED_LAYERS: [&str; 3] = ["src/consensus", "src/storage", "src/transport"];
@@ -49,8 +50,10 @@ const WRAPPED_LAYERS: [&str; 3] = ["src/consensus", "src/storage", "src/transpor
 fn banned_phrases(text: &str) -> Vec<(usize, &'static str, &'static str)> {
     let text = text.to_lowercase();
     let is_separator = |c: char| !c.is_alphanumeric() && !"_.,;:".contains(c);
-    let words: Vec<(usize, &str)> =
-        (1..).zip(text.lines()).flat_map(|(number, line)| line.split(is_separator).map(move |word| (number, word))).collect();
+    let words: Vec<(usize, &str)> = (1..)
+        .zip(text.lines())
+        .flat_map(|(number, line)| line.split(is_separator).map(move |word| (number, word)))
+        .collect();
     let words: Vec<_> = words.into_iter().filter(|(_, word)| !word.is_empty()).collect();
     let mut found = Vec::new();
     for (phrases, instead) in BANNED {
@@ -61,7 +64,12 @@ fn banned_phrases(text: &str) -> Vec<(usize, &'static str, &'static str)> {
                 window.iter().zip(leading).all(|((_, word), wanted)| word == wanted)
                     && window[leading.len()].1.trim_end_matches(['.', ',', ';', ':']) == *last
             };
-            found.extend(words.windows(wanted.len()).filter(matches).map(|window| (window[0].0, *phrase, instead)));
+            found.extend(
+                words
+                    .windows(wanted.len())
+                    .filter(matches)
+                    .map(|window| (window[0].0, *phrase, instead)),
+            );
         }
     }
     found
@@ -69,12 +77,21 @@ fn banned_phrases(text: &str) -> Vec<(usize, &'static str, &'static str)> {
 
 #[test]
 fn text_uses_standard_terms() {
-    let places = [&CODE[..], &["proto", "docs", "cluster-config", "README.md", "CONTRIBUTING.md", "Cargo.toml"]].concat();
-    let files = ["rs", "proto", "md", "toml", "yml", "json", "js"].into_iter().flat_map(|kind| files_under(&places, kind));
+    let places = [
+        &CODE[..],
+        &["proto", "docs", "cluster-config", "README.md", "CONTRIBUTING.md", "Cargo.toml"],
+    ]
+    .concat();
+    let files = ["rs", "proto", "md", "toml", "yml", "json", "js"]
+        .into_iter()
+        .flat_map(|kind| files_under(&places, kind));
     let mut violations = Vec::new();
-    for path in files.filter(|path| path != "tests/tidy/wording.rs" && !path.contains("/released/")) {
+    for path in files.filter(|path| path != "tests/tidy/wording.rs" && !path.contains("/released/"))
+    {
         let found = banned_phrases(&read(&path)).into_iter();
-        violations.extend(found.map(|(line, phrase, instead)| format!("{path}:{line}: \"{phrase}\": write \"{instead}\"")));
+        violations.extend(found.map(|(line, phrase, instead)| {
+            format!("{path}:{line}: \"{phrase}\": write \"{instead}\"")
+        }));
     }
     assert_clean(&violations);
 }
@@ -82,7 +99,10 @@ fn text_uses_standard_terms() {
 #[test]
 fn banned_phrases_are_found_across_lines_but_not_inside_names() {
     assert_eq!(banned_phrases("/// It is Turned\n/// away."), [(1, "turned away", "shed, reject")]);
-    assert_eq!(banned_phrases("stampede_webhook_turned_away_total, recommended for every node"), []);
+    assert_eq!(
+        banned_phrases("stampede_webhook_turned_away_total, recommended for every node"),
+        []
+    );
 }
 
 /// The names that a file declares, each with whether it may be public. Uses are left out, so the
@@ -150,7 +170,8 @@ impl Visit<'_> for Declarations {
 
     /// Reads the arguments of macros such as `assert!`, whose closures declare variables.
     fn visit_macro(&mut self, call: &syn::Macro) {
-        let arguments = call.parse_body_with(Punctuated::<syn::Expr, syn::Token![,]>::parse_terminated);
+        let arguments =
+            call.parse_body_with(Punctuated::<syn::Expr, syn::Token![,]>::parse_terminated);
         arguments.iter().flatten().for_each(|argument| self.visit_expr(argument));
     }
 }
@@ -177,15 +198,19 @@ fn banned_names(code: &str, released: &BTreeSet<&str>) -> Vec<(usize, String, &'
     let banned = |(ident, is_public): (syn::Ident, bool)| {
         let name = ident.to_string();
         let words = words_of(&name);
-        let (_, instead) = BANNED_IN_NAMES.iter().find(|(banned, _)| words.iter().any(|word| banned.contains(&&**word)))?;
-        (!is_public || !released.contains(&*name)).then(|| (ident.span().start().line, name, *instead))
+        let (_, instead) = BANNED_IN_NAMES
+            .iter()
+            .find(|(banned, _)| words.iter().any(|word| banned.contains(&&**word)))?;
+        (!is_public || !released.contains(&*name))
+            .then(|| (ident.span().start().line, name, *instead))
     };
     declarations.0.into_iter().filter_map(banned).collect()
 }
 
 #[test]
 fn names_use_standard_terms() {
-    let (guards, files): (Vec<_>, Vec<_>) = files_under(&CODE, "rs").into_iter().partition(|path| path.contains("/released/"));
+    let (guards, files): (Vec<_>, Vec<_>) =
+        files_under(&CODE, "rs").into_iter().partition(|path| path.contains("/released/"));
     let mut violations = Vec::new();
     for is_chaos in [false, true] {
         let is_in_crate = |path: &&String| path.starts_with("chaos/") == is_chaos;
@@ -193,7 +218,9 @@ fn names_use_standard_terms() {
         let released = released.split(|c: char| !c.is_alphanumeric() && c != '_').collect();
         for path in files.iter().filter(is_in_crate).filter(|path| !path.contains("src/aliases")) {
             let found = banned_names(&read(path), &released).into_iter();
-            violations.extend(found.map(|(line, name, instead)| format!("{path}:{line}: `{name}`: use one of: {instead}")));
+            violations.extend(found.map(|(line, name, instead)| {
+                format!("{path}:{line}: `{name}`: use one of: {instead}")
+            }));
         }
     }
     assert_clean(&violations);
@@ -205,7 +232,10 @@ fn banned_words_are_found_in_declared_names_unless_they_are_released() {
         pub struct HTTPDoor { pub told: u8, pub lots: u8, slot: u8 }
         const LOT_MAX: u8 = 1;
         fn plot(told: u8) { assert!(all.any(|was_hurt| was_hurt.figures)) }";
-    let found: Vec<_> = banned_names(code, &BTreeSet::from(["told"])).into_iter().map(|(_, name, _)| name).collect();
+    let found: Vec<_> = banned_names(code, &BTreeSet::from(["told"]))
+        .into_iter()
+        .map(|(_, name, _)| name)
+        .collect();
     assert_eq!(found, ["HTTPDoor", "lots", "LOT_MAX", "told", "was_hurt"]);
 }
 
@@ -228,11 +258,17 @@ fn every_module_header_opens_with_a_noun() {
 fn comments_are_wrapped() {
     let mut violations = Vec::new();
     for path in files_under(&SOURCES, "rs") {
-        let marker = if WRAPPED_LAYERS.iter().any(|layer| path.starts_with(layer)) { "//" } else { "//!" };
+        let marker =
+            if WRAPPED_LAYERS.iter().any(|layer| path.starts_with(layer)) { "//" } else { "//!" };
         for (number, line) in (1..).zip(read(&path).lines()) {
             let is_table_row = line.ends_with('|');
-            if line.trim_start().starts_with(marker) && !is_table_row && line.chars().count() > COMMENT_COLUMNS_MAX {
-                violations.push(format!("{path}:{number}: wrap the comment at {COMMENT_COLUMNS_MAX} columns"));
+            if line.trim_start().starts_with(marker)
+                && !is_table_row
+                && line.chars().count() > COMMENT_COLUMNS_MAX
+            {
+                violations.push(format!(
+                    "{path}:{number}: wrap the comment at {COMMENT_COLUMNS_MAX} columns"
+                ));
             }
         }
     }
@@ -254,8 +290,12 @@ fn nothing_is_unfinished() {
     let mut violations = Vec::new();
     for path in files_under(&CODE, "rs") {
         for (number, line) in (1..).zip(read(&path).lines()) {
-            violations
-                .extend(banned.iter().filter(|word| line.contains(**word)).map(|word| format!("{path}:{number}: `{word}`")));
+            violations.extend(
+                banned
+                    .iter()
+                    .filter(|word| line.contains(**word))
+                    .map(|word| format!("{path}:{number}: `{word}`")),
+            );
         }
     }
     assert_clean(&violations);

@@ -25,13 +25,24 @@ use crate::support::{TEST_TIMEOUT, channel, info, series, start_with_series};
 
 fn order(series: &str, number: u32) -> v1::PlaceOrderRequest {
     let order_id = format!("0192f0c1-2345-7abc-8def-{number:012}");
-    v1::PlaceOrderRequest { order_id, account_id: "portal-1".into(), series_code: series.into(), quantity: 1 }
+    v1::PlaceOrderRequest {
+        order_id,
+        account_id: "portal-1".into(),
+        series_code: series.into(),
+        quantity: 1,
+    }
 }
 
 fn payment(number: u32) -> v1::RecordPaymentRequest {
     let payment_id = format!("p-{number}");
     let order_id = order("AAA", number).order_id;
-    v1::RecordPaymentRequest { gateway: "midtrans".into(), payment_id, order_id, amount_idr: 10_000, ..Default::default() }
+    v1::RecordPaymentRequest {
+        gateway: "midtrans".into(),
+        payment_id,
+        order_id,
+        amount_idr: 10_000,
+        ..Default::default()
+    }
 }
 
 fn command(command: Command) -> v1::Command {
@@ -71,16 +82,27 @@ fn flood(client: &IssuanceServiceClient<Channel>) -> JoinSet<()> {
 async fn pipelined_stream_keeps_its_order_under_a_flood() {
     const ORDERS: u32 = 100;
     let mut node = start_with_series().await;
-    node.admin.open_series(OpenSeriesRequest { capacity: limits::SERIES_CAPACITY_MAX, ..series("FXD") }).await.unwrap();
+    node.admin
+        .open_series(OpenSeriesRequest { capacity: limits::SERIES_CAPACITY_MAX, ..series("FXD") })
+        .await
+        .unwrap();
     let mut flood = flood(&node.client);
-    let batch = |number: u32, of: Command| v1::SubmitBatchRequest { batch_id: number.into(), commands: vec![command(of)] };
+    let batch = |number: u32, of: Command| v1::SubmitBatchRequest {
+        batch_id: number.into(),
+        commands: vec![command(of)],
+    };
     let batches = (0..ORDERS).flat_map(|number| {
         [
             batch(2 * number, Command::PlaceOrder(order("AAA", number))),
             batch(2 * number + 1, Command::RecordPayment(payment(number))),
         ]
     });
-    let mut answers = node.client.submit_stream(tokio_stream::iter(batches.collect::<Vec<_>>())).await.unwrap().into_inner();
+    let mut answers = node
+        .client
+        .submit_stream(tokio_stream::iter(batches.collect::<Vec<_>>()))
+        .await
+        .unwrap()
+        .into_inner();
     let mut paid = 0;
     while let Some(answer) = answers.message().await.unwrap() {
         match &answer.results[0].result {
@@ -100,8 +122,11 @@ async fn pipelined_stream_keeps_its_order_under_a_flood() {
 /// Builds a call that sends `bytes` of its message and withholds the rest.
 fn withheld(method: &str, bytes: usize) -> http::Request<tonic::body::Body> {
     let length = u32::try_from(bytes + 1).unwrap().to_be_bytes();
-    let begun = hyper::body::Frame::data(Bytes::from([&[0][..], &length, &vec![0; bytes]].concat()));
-    let body = http_body_util::StreamBody::new(stream::iter([Ok::<_, Status>(begun)]).chain(stream::pending()));
+    let begun =
+        hyper::body::Frame::data(Bytes::from([&[0][..], &length, &vec![0; bytes]].concat()));
+    let body = http_body_util::StreamBody::new(
+        stream::iter([Ok::<_, Status>(begun)]).chain(stream::pending()),
+    );
     let service = if method == "CheckStamp" { "StampService" } else { "IssuanceService" };
     http::Request::post(format!("/stampede.v1.{service}/{method}"))
         .header("content-type", "application/grpc")
@@ -111,7 +136,13 @@ fn withheld(method: &str, bytes: usize) -> http::Request<tonic::body::Body> {
 }
 
 /// Keeps `calls` incomplete calls in flight on one connection.
-pub(crate) fn withhold(holding: &mut JoinSet<()>, connection: &Channel, method: &'static str, calls: usize, bytes: usize) {
+pub(crate) fn withhold(
+    holding: &mut JoinSet<()>,
+    connection: &Channel,
+    method: &'static str,
+    calls: usize,
+    bytes: usize,
+) {
     for _ in 0..calls {
         let mut connection = connection.clone();
         holding.spawn(async move {
@@ -131,11 +162,17 @@ async fn many_small_batches_block_neither_payments_nor_orders() {
     let mut holding = JoinSet::new();
     withhold(&mut holding, &busy, "SubmitBatch", 400, 1);
     let pay = async |number| {
-        let batch = v1::SubmitBatchRequest { batch_id: 1, commands: vec![command(Command::RecordPayment(payment(number)))] };
+        let batch = v1::SubmitBatchRequest {
+            batch_id: 1,
+            commands: vec![command(Command::RecordPayment(payment(number)))],
+        };
         IssuanceServiceClient::new(busy.clone()).submit_batch(batch).await.unwrap().into_inner()
     };
     for response in join_all((100..500).map(pay)).await {
-        assert!(matches!(response.results[0].result, Some(CommandResponse::RecordPayment(_))), "{response:?}");
+        assert!(
+            matches!(response.results[0].result, Some(CommandResponse::RecordPayment(_))),
+            "{response:?}"
+        );
     }
     node.client.place_order(order("AAA", 1)).await.unwrap();
     holding.shutdown().await;
@@ -146,16 +183,21 @@ async fn many_small_batches_block_neither_payments_nor_orders() {
 async fn incomplete_batches_are_limited_by_bytes_and_payments_continue() {
     let mut node = start_with_series().await;
     let (on_stream, batches) = tokio::sync::mpsc::channel(1);
-    let mut answers = node.client.submit_stream(ReceiverStream::new(batches)).await.unwrap().into_inner();
+    let mut answers =
+        node.client.submit_stream(ReceiverStream::new(batches)).await.unwrap().into_inner();
     let mut on_stream = async |of: Command| {
-        on_stream.send(v1::SubmitBatchRequest { batch_id: 1, commands: vec![command(of)] }).await.unwrap();
+        on_stream
+            .send(v1::SubmitBatchRequest { batch_id: 1, commands: vec![command(of)] })
+            .await
+            .unwrap();
         answers.message().await.unwrap().unwrap().results.remove(0).result.unwrap()
     };
     let mut holding = JoinSet::new();
     // A batch is charged for the commands that its bytes could hold, two bytes each. Small batches
     // therefore reach the limit without much having to arrive before the first of them times out.
     let each_bytes = 2 * limits::BATCH_COMMANDS_MAX;
-    let calls = limits::BATCHES_BYTES_HIGH.div_ceil(limits::BATCH_COMMANDS_MAX * limits::BATCH_COMMAND_BYTES);
+    let calls = limits::BATCHES_BYTES_HIGH
+        .div_ceil(limits::BATCH_COMMANDS_MAX * limits::BATCH_COMMAND_BYTES);
     let greedy = channel(&node.client_address).await;
     withhold(&mut holding, &greedy, "SubmitBatch", calls, each_bytes);
     // Invalid input, which is noticed only if the batch is admitted.
@@ -163,17 +205,23 @@ async fn incomplete_batches_are_limited_by_bytes_and_payments_continue() {
     let until = Instant::now() + TEST_TIMEOUT;
     let is_full = |answer: Result<(), Status>| {
         assert!(Instant::now() < until, "{answer:?}");
-        answer.is_err_and(|status| status.code() == Code::ResourceExhausted && info(&status).reason == "OVERLOADED")
+        answer.is_err_and(|status| {
+            status.code() == Code::ResourceExhausted && info(&status).reason == "OVERLOADED"
+        })
     };
     // The shed batches may contain payments.
     while !is_full(node.client.place_order(order("AAA", 1)).await.map(drop)) {}
     while !is_full(node.client.submit_batch(none()).await.map(drop)) {}
-    let is_overloaded = |answer| matches!(answer, CommandResponse::Error(error) if error.reason == "OVERLOADED");
+    let is_overloaded =
+        |answer| matches!(answer, CommandResponse::Error(error) if error.reason == "OVERLOADED");
     while !is_overloaded(on_stream(Command::PlaceOrder(order("AAA", 4))).await) {
         assert!(Instant::now() < until, "a new order on an open stream is admitted");
     }
     node.client.record_payment(payment(2)).await.unwrap();
-    assert!(matches!(on_stream(Command::RecordPayment(payment(5))).await, CommandResponse::RecordPayment(_)));
+    assert!(matches!(
+        on_stream(Command::RecordPayment(payment(5))).await,
+        CommandResponse::RecordPayment(_)
+    ));
 
     holding.shutdown().await;
     while is_full(node.client.submit_batch(none()).await.map(drop)) {}
@@ -185,7 +233,13 @@ async fn incomplete_batches_are_limited_by_bytes_and_payments_continue() {
 async fn shedding_orders_sheds_order_batches_but_not_payment_batches() {
     let mut node = start_with_series().await;
     let mut holding = JoinSet::new();
-    withhold(&mut holding, &channel(&node.client_address).await, "PlaceOrder", limits::NEW_ORDER_CALLS_MAX, 1);
+    withhold(
+        &mut holding,
+        &channel(&node.client_address).await,
+        "PlaceOrder",
+        limits::NEW_ORDER_CALLS_MAX,
+        1,
+    );
     let mut is_shed = async |of: [Command; 2]| match node
         .client
         .submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands: of.map(command).into() })
@@ -209,7 +263,8 @@ async fn shedding_orders_sheds_order_batches_but_not_payment_batches() {
 /// connection.
 async fn is_admitted(connection: &mut TcpStream) -> bool {
     connection.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
-    let first = timeout(TEST_TIMEOUT, connection.read(&mut [0; 1])).await.expect("one or the other");
+    let first =
+        timeout(TEST_TIMEOUT, connection.read(&mut [0; 1])).await.expect("one or the other");
     matches!(first, Ok(1))
 }
 

@@ -2,7 +2,8 @@
 
 use stampede::limits;
 use stampede::proto::admin::{
-    ListRefundsDueRequest, ListSeriesRequest, OpenSeriesRequest, Series, SetPolicyRequest, SettleRefundRequest, Totals,
+    ListRefundsDueRequest, ListSeriesRequest, OpenSeriesRequest, Series, SetPolicyRequest,
+    SettleRefundRequest, Totals,
 };
 use stampede::proto::v1;
 use tonic::{Code, Status};
@@ -13,7 +14,12 @@ use crate::support::{TestNode, effect, info, series, start_with_series};
 const ID: &str = "0192f0c1-2345-7abc-8def-0123456789ab";
 
 fn order() -> v1::PlaceOrderRequest {
-    v1::PlaceOrderRequest { order_id: ID.into(), account_id: "portal-1".into(), series_code: "AAA".into(), quantity: 1 }
+    v1::PlaceOrderRequest {
+        order_id: ID.into(),
+        account_id: "portal-1".into(),
+        series_code: "AAA".into(),
+        quantity: 1,
+    }
 }
 
 fn payment() -> v1::RecordPaymentRequest {
@@ -50,22 +56,33 @@ async fn send(node: &mut TestNode, call: Call) -> Result<(), Status> {
     match call {
         Call::Place(request) => node.client.place_order(request).await.map(drop),
         Call::Pay(request) => node.client.record_payment(request).await.map(drop),
-        Call::Cancel(id) => node.client.cancel_order(v1::CancelOrderRequest { order_id: id.into() }).await.map(drop),
+        Call::Cancel(id) => {
+            node.client.cancel_order(v1::CancelOrderRequest { order_id: id.into() }).await.map(drop)
+        }
         Call::Get(request) => node.client.get_order(request).await.map(drop),
         Call::GetPayment(request) => node.client.get_payment(request).await.map(drop),
         Call::Batch(size) => {
             let commands = (0..size).map(|_| command(order())).collect();
-            node.client.submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands }).await.map(drop)
+            node.client
+                .submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands })
+                .await
+                .map(drop)
         }
         Call::Open(request) => node.admin.open_series(request).await.map(drop),
-        Call::Void(id) => node.client.void_order(v1::VoidOrderRequest { order_id: id.into() }).await.map(drop),
+        Call::Void(id) => {
+            node.client.void_order(v1::VoidOrderRequest { order_id: id.into() }).await.map(drop)
+        }
         Call::Stamp(id, bytes) => {
-            let request =
-                v1::StampDocumentRequest { order_id: id.into(), document_sha256: vec![7; bytes], ..Default::default() };
+            let request = v1::StampDocumentRequest {
+                order_id: id.into(),
+                document_sha256: vec![7; bytes],
+                ..Default::default()
+            };
             node.client.stamp_document(request).await.map(drop)
         }
         Call::Verify(bytes) => {
-            let request = v1::VerifySerialRequest { document_sha256: vec![7; bytes], ..Default::default() };
+            let request =
+                v1::VerifySerialRequest { document_sha256: vec![7; bytes], ..Default::default() };
             node.client.verify_serial(request).await.map(drop)
         }
         Call::Settle(request) => node.admin.settle_refund(request).await.map(drop),
@@ -150,8 +167,15 @@ async fn bad_input_names_field_and_limit_and_changes_nothing() {
     for (call, field, limit) in rows() {
         let status = send(&mut node, call).await.expect_err(field);
         assert_eq!(status.code(), Code::InvalidArgument, "{field}: {status:?}");
-        assert!(status.message().contains(limit), "{field}: {:?} does not name {limit:?}", status.message());
-        assert_eq!((info(&status).reason.as_str(), effect(&status).as_str()), ("INVALID_FIELD", "none"));
+        assert!(
+            status.message().contains(limit),
+            "{field}: {:?} does not name {limit:?}",
+            status.message()
+        );
+        assert_eq!(
+            (info(&status).reason.as_str(), effect(&status).as_str()),
+            ("INVALID_FIELD", "none")
+        );
         let bad = status.get_details_bad_request().expect("a BadRequest").field_violations;
         assert_eq!(bad.iter().map(|bad| bad.field.as_str()).collect::<Vec<_>>(), [field]);
         assert_eq!(format!("{field} {}", bad[0].description), status.message());
@@ -170,7 +194,10 @@ async fn unknown_series_is_refused_and_only_advances_the_clock() {
     let status = node.client.place_order(unknown).await.unwrap_err();
     assert_eq!((status.code(), info(&status).reason.as_str()), (Code::NotFound, "SERIES_UNKNOWN"));
     assert_eq!(effect(&status), "none");
-    assert!(info(&status).metadata.contains_key("log_index"), "a refusal says where it was refused");
+    assert!(
+        info(&status).metadata.contains_key("log_index"),
+        "a refusal says where it was refused"
+    );
     assert_eq!(ledger_contents(&mut node).await, before);
     node.stop().await;
 }
@@ -188,17 +215,35 @@ async fn oversized_message_is_rejected_with_the_limit() {
     let before = node.status_when(|status| status.applied_index == status.last_log_index).await;
     let huge = || v1::PlaceOrderRequest { account_id: "a".repeat(5 * 1024 * 1024), ..order() };
     // The good command before it is not read either.
-    let batch = || v1::SubmitBatchRequest { batch_id: 1, commands: vec![command(order()), command(huge())] };
+    let batch = || v1::SubmitBatchRequest {
+        batch_id: 1,
+        commands: vec![command(order()), command(huge())],
+    };
     let status = node.client.submit_batch(batch()).await.unwrap_err();
-    assert_eq!((info(&status).reason.as_str(), effect(&status).as_str()), ("INVALID_FIELD", "none"), "{status:?}");
+    assert_eq!(
+        (info(&status).reason.as_str(), effect(&status).as_str()),
+        ("INVALID_FIELD", "none"),
+        "{status:?}"
+    );
     assert!(status.message().contains("4194304"), "{status:?}");
     let status = streamed(&mut node, batch()).await.unwrap_err();
-    assert!(status.code() == Code::OutOfRange && status.message().contains("4194304"), "{status:?}");
-    assert_eq!((info(&status).reason.as_str(), effect(&status).as_str()), ("MESSAGE_TOO_LARGE", "none"), "{status:?}");
+    assert!(
+        status.code() == Code::OutOfRange && status.message().contains("4194304"),
+        "{status:?}"
+    );
+    assert_eq!(
+        (info(&status).reason.as_str(), effect(&status).as_str()),
+        ("MESSAGE_TOO_LARGE", "none"),
+        "{status:?}"
+    );
     // A single command has a much lower limit.
     let large = v1::PlaceOrderRequest { account_id: "a".repeat(limits::CALL_BYTES_MAX), ..order() };
     let status = node.client.place_order(large).await.unwrap_err();
-    assert_eq!((info(&status).reason.as_str(), effect(&status).as_str()), ("INVALID_FIELD", "none"), "{status:?}");
+    assert_eq!(
+        (info(&status).reason.as_str(), effect(&status).as_str()),
+        ("INVALID_FIELD", "none"),
+        "{status:?}"
+    );
     assert!(status.message().contains("request must have at most 8192 bytes"), "{status:?}");
     let after = node.status_when(|_| true).await;
     assert_eq!((after.last_log_index, after.digest), (before.last_log_index, before.digest));
@@ -220,12 +265,17 @@ async fn invalid_command_does_not_fail_its_batch() {
     let answer = node.client.submit_batch(batch).await.unwrap().into_inner();
     assert_eq!(answer.batch_id, 9);
     let results: Vec<_> = answer.results.into_iter().map(|result| result.result.unwrap()).collect();
-    assert!(matches!(&results[0], v1::command_result::Result::PlaceOrder(placed) if placed.amount_idr == 10_000));
+    assert!(
+        matches!(&results[0], v1::command_result::Result::PlaceOrder(placed) if placed.amount_idr == 10_000)
+    );
     let fields: Vec<_> = results[1..]
         .iter()
         .map(|result| match result {
             v1::command_result::Result::Error(error) => {
-                assert_eq!((error.code, error.effect()), (Code::InvalidArgument as i32, v1::Effect::None));
+                assert_eq!(
+                    (error.code, error.effect()),
+                    (Code::InvalidArgument as i32, v1::Effect::None)
+                );
                 error.field.as_str()
             }
             other => panic!("{other:?}"),

@@ -4,15 +4,19 @@ use futures_util::{StreamExt as _, TryStreamExt as _};
 use serde_json::json;
 use stampede::proto::admin::drill_ledger_service_client::DrillLedgerServiceClient;
 use stampede::proto::admin::{
-    ExportLogRequest, GetStatusRequest, GetWebhookSecretRequest, ListOrdersRequest, ListRefundsDueRequest, OpenSeriesRequest,
-    TriggerSnapshotRequest, WatchLedgerRequest,
+    ExportLogRequest, GetStatusRequest, GetWebhookSecretRequest, ListOrdersRequest,
+    ListRefundsDueRequest, OpenSeriesRequest, TriggerSnapshotRequest, WatchLedgerRequest,
 };
-use stampede::proto::v1::{GetOrderRequest, PlaceOrderRequest, RecordPaymentRequest, SerialStatus, VerifySerialRequest};
+use stampede::proto::v1::{
+    GetOrderRequest, PlaceOrderRequest, RecordPaymentRequest, SerialStatus, VerifySerialRequest,
+};
 use stampede::transport::gateways::{Outcome, Source};
 use tokio::time::{sleep, timeout};
 use tonic::{Code, Request};
 
-use crate::gateways::{ORDER, midtrans, midtrans_notice, paid, place, recorded, send_to, status_and_outcome};
+use crate::gateways::{
+    ORDER, midtrans, midtrans_notice, paid, place, recorded, send_to, status_and_outcome,
+};
 use crate::support::{TEST_TIMEOUT, TOKEN, TestNode, channel, info, series, start_with_series};
 
 const REAL: &str = "";
@@ -27,13 +31,24 @@ fn of<T>(drill: &str, message: T) -> Request<T> {
 }
 
 fn order(account: &str) -> PlaceOrderRequest {
-    PlaceOrderRequest { order_id: ORDER.into(), account_id: account.into(), series_code: "AAA".into(), quantity: 2 }
+    PlaceOrderRequest {
+        order_id: ORDER.into(),
+        account_id: account.into(),
+        series_code: "AAA".into(),
+        quantity: 2,
+    }
 }
 
 fn payment(id: &str) -> RecordPaymentRequest {
     let gateway = "bank".into();
     let order_id = ORDER.into();
-    RecordPaymentRequest { gateway, payment_id: id.into(), order_id, amount_idr: 20_000, ..RecordPaymentRequest::default() }
+    RecordPaymentRequest {
+        gateway,
+        payment_id: id.into(),
+        order_id,
+        amount_idr: 20_000,
+        ..RecordPaymentRequest::default()
+    }
 }
 
 /// A node with one unpaid order in the real ledger, and one with the same id in the drill's.
@@ -47,7 +62,17 @@ async fn start() -> TestNode {
 
 async fn first_code(node: &mut TestNode, drill: &str) -> String {
     let request = GetOrderRequest { order_id: ORDER.into(), ..GetOrderRequest::default() };
-    node.client.get_order(of(drill, request)).await.unwrap().into_inner().order.unwrap().serials.unwrap().codes.remove(0)
+    node.client
+        .get_order(of(drill, request))
+        .await
+        .unwrap()
+        .into_inner()
+        .order
+        .unwrap()
+        .serials
+        .unwrap()
+        .codes
+        .remove(0)
 }
 
 async fn verify(node: &mut TestNode, drill: &str, code: &str) -> SerialStatus {
@@ -57,9 +82,28 @@ async fn verify(node: &mut TestNode, drill: &str, code: &str) -> SerialStatus {
 
 /// Money received, refunds due, and the accounts of all orders.
 async fn books(node: &mut TestNode, drill: &str) -> (i64, usize, Vec<String>) {
-    let totals = node.admin.get_status(of(drill, GetStatusRequest {})).await.unwrap().into_inner().totals.unwrap();
-    let due = node.admin.list_refunds_due(of(drill, ListRefundsDueRequest::default())).await.unwrap().into_inner().refunds;
-    let orders = node.admin.list_orders(of(drill, ListOrdersRequest::default())).await.unwrap().into_inner().orders;
+    let totals = node
+        .admin
+        .get_status(of(drill, GetStatusRequest {}))
+        .await
+        .unwrap()
+        .into_inner()
+        .totals
+        .unwrap();
+    let due = node
+        .admin
+        .list_refunds_due(of(drill, ListRefundsDueRequest::default()))
+        .await
+        .unwrap()
+        .into_inner()
+        .refunds;
+    let orders = node
+        .admin
+        .list_orders(of(drill, ListOrdersRequest::default()))
+        .await
+        .unwrap()
+        .into_inner()
+        .orders;
     (totals.received_idr, due.len(), orders.into_iter().map(|order| order.account_id).collect())
 }
 
@@ -80,12 +124,30 @@ async fn neither_ledger_shows_the_other() {
 
     // The real order and its payment, and the drill's order and two payments.
     for (drill, commands, other) in [(REAL, 3, "tester"), (DRILL, 4, "portal-1")] {
-        let events = node.admin.watch_ledger(of(drill, WatchLedgerRequest::default())).await.unwrap().into_inner();
-        let entries = events.try_filter_map(async |answer| Ok(answer.entry)).take(commands).try_collect::<Vec<_>>();
+        let events = node
+            .admin
+            .watch_ledger(of(drill, WatchLedgerRequest::default()))
+            .await
+            .unwrap()
+            .into_inner();
+        let entries = events
+            .try_filter_map(async |answer| Ok(answer.entry))
+            .take(commands)
+            .try_collect::<Vec<_>>();
         let shown = format!("{:?}", timeout(TEST_TIMEOUT, entries).await.unwrap().unwrap());
-        assert!(shown.contains("once") && shown.contains("twice") == (drill == DRILL) && !shown.contains(other), "{shown}");
+        assert!(
+            shown.contains("once")
+                && shown.contains("twice") == (drill == DRILL)
+                && !shown.contains(other),
+            "{shown}"
+        );
     }
-    let log = node.admin.export_log(of(DRILL, ExportLogRequest { from_index: 1 })).await.unwrap().into_inner();
+    let log = node
+        .admin
+        .export_log(of(DRILL, ExportLogRequest { from_index: 1 }))
+        .await
+        .unwrap()
+        .into_inner();
     let shown = format!("{:?}", log.try_collect::<Vec<_>>().await.unwrap());
     assert!(shown.contains("tester") && !shown.contains("portal-1"), "{shown}");
 }
@@ -108,12 +170,23 @@ async fn test_stamp_is_never_valid_and_a_drill_cannot_verify_a_real_one() {
 async fn webhook_secret_opens_only_its_own_drill() {
     let mut node = start().await;
     let mut service = DrillLedgerServiceClient::new(channel(&node.admin_address).await);
-    assert_eq!(service.get_webhook_secret(GetWebhookSecretRequest {}).await.unwrap_err().code(), Code::InvalidArgument);
-    let secret = service.get_webhook_secret(of(DRILL, GetWebhookSecretRequest {})).await.unwrap().into_inner().secret;
+    assert_eq!(
+        service.get_webhook_secret(GetWebhookSecretRequest {}).await.unwrap_err().code(),
+        Code::InvalidArgument
+    );
+    let secret = service
+        .get_webhook_secret(of(DRILL, GetWebhookSecretRequest {}))
+        .await
+        .unwrap()
+        .into_inner()
+        .secret;
     let notice = midtrans_notice(&secret, ORDER, "200", "20000.00", "settlement");
     let address = node.webhook_address.clone();
-    let post = async |route, token, body: &str| status_and_outcome(&send_to(&address, route, token, body.to_owned()).await);
-    let invoice = json!({"id": "inv-1", "external_id": ORDER, "status": "PAID", "amount": 20_000}).to_string();
+    let post = async |route, token, body: &str| {
+        status_and_outcome(&send_to(&address, route, token, body.to_owned()).await)
+    };
+    let invoice = json!({"id": "inv-1", "external_id": ORDER, "status": "PAID", "amount": 20_000})
+        .to_string();
 
     assert_eq!(midtrans(&node, notice.clone()).await.0, 401);
     assert_eq!(post("xendit", &secret, &invoice).await.0, 401);
@@ -129,10 +202,21 @@ async fn webhook_secret_opens_only_its_own_drill() {
 #[tokio::test]
 async fn unpaid_order_of_a_drill_expires() {
     let mut node = start_with_series().await;
-    node.admin.open_series(of(DRILL, OpenSeriesRequest { payment_window_ms: 1_000, ..series("AAA") })).await.unwrap();
+    node.admin
+        .open_series(of(DRILL, OpenSeriesRequest { payment_window_ms: 1_000, ..series("AAA") }))
+        .await
+        .unwrap();
     node.client.place_order(of(DRILL, order("tester"))).await.unwrap();
     let expired = async {
-        while node.admin.get_status(of(DRILL, GetStatusRequest {})).await.unwrap().into_inner().totals.unwrap().orders_expired
+        while node
+            .admin
+            .get_status(of(DRILL, GetStatusRequest {}))
+            .await
+            .unwrap()
+            .into_inner()
+            .totals
+            .unwrap()
+            .orders_expired
             == 0
         {
             sleep(std::time::Duration::from_millis(50)).await;
@@ -147,9 +231,17 @@ async fn unpaid_order_of_a_drill_expires() {
 async fn bad_id_or_another_method_is_refused() {
     let mut node = start_with_series().await;
     for id in ["0", "-1", "seven", " ", "18446744073709551616"] {
-        assert_eq!(node.client.place_order(of(id, order("tester"))).await.unwrap_err().code(), Code::InvalidArgument, "{id:?}");
+        assert_eq!(
+            node.client.place_order(of(id, order("tester"))).await.unwrap_err().code(),
+            Code::InvalidArgument,
+            "{id:?}"
+        );
     }
-    let refused = node.admin.trigger_snapshot(of(DRILL, TriggerSnapshotRequest::default())).await.unwrap_err();
+    let refused = node
+        .admin
+        .trigger_snapshot(of(DRILL, TriggerSnapshotRequest::default()))
+        .await
+        .unwrap_err();
     assert_eq!(info(&refused).reason, "NOT_PERMITTED");
     assert_eq!(books(&mut node, REAL).await, (0, 0, Vec::new()));
 }

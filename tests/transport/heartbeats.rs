@@ -18,8 +18,8 @@ const HEARTBEATS: usize = 300;
 async fn heartbeats_arrive_without_responses() {
     let leader = start_with_series().await;
     let follower = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let link =
-        GrpcPeers::new(leader.identity.clone(), DialOverrides::default()).link(2, &follower.local_addr().unwrap().to_string());
+    let link = GrpcPeers::new(leader.identity.clone(), DialOverrides::default())
+        .link(2, &follower.local_addr().unwrap().to_string());
     // A value whose encoding occurs nowhere else on the connection.
     let heartbeat = AppendRequest { unanswered_ms: u64::MAX, ..AppendRequest::default() };
     let mark = heartbeat.encode_to_vec();

@@ -6,11 +6,14 @@ use stampede::limits;
 use stampede::proto::admin::admin_service_client::AdminServiceClient;
 use stampede::proto::admin::ledger_event::Event;
 use stampede::proto::admin::{
-    ExportAuditRequest, OpenSeriesRequest, SettleRefundRequest, WatchLedgerRequest, WatchLedgerResponse,
+    ExportAuditRequest, OpenSeriesRequest, SettleRefundRequest, WatchLedgerRequest,
+    WatchLedgerResponse,
 };
 use stampede::proto::v1;
 use stampede::proto::v1::command::Command;
-use stampede::proto::v1::{PaymentOutcome, PlaceOrderRequest, RecordPaymentRequest, StampDocumentRequest, VoidOrderRequest};
+use stampede::proto::v1::{
+    PaymentOutcome, PlaceOrderRequest, RecordPaymentRequest, StampDocumentRequest, VoidOrderRequest,
+};
 use stampede::storage::audit::Replay;
 use tokio::time::timeout;
 use tonic::transport::Channel;
@@ -24,7 +27,12 @@ fn id(number: u32) -> String {
 
 /// Of two stamps.
 fn order(number: u32) -> PlaceOrderRequest {
-    PlaceOrderRequest { order_id: id(number), account_id: "portal-1".into(), series_code: "AAA".into(), quantity: 2 }
+    PlaceOrderRequest {
+        order_id: id(number),
+        account_id: "portal-1".into(),
+        series_code: "AAA".into(),
+        quantity: 2,
+    }
 }
 
 fn payment(name: &str, order: u32) -> RecordPaymentRequest {
@@ -37,12 +45,22 @@ fn payment(name: &str, order: u32) -> RecordPaymentRequest {
     }
 }
 
-async fn watch(node: &mut TestNode, from_index: u64) -> Result<Streaming<WatchLedgerResponse>, Status> {
+async fn watch(
+    node: &mut TestNode,
+    from_index: u64,
+) -> Result<Streaming<WatchLedgerResponse>, Status> {
     watch_after(node, from_index, Vec::new()).await
 }
 
-async fn watch_after(node: &mut TestNode, from_index: u64, after: Vec<u8>) -> Result<Streaming<WatchLedgerResponse>, Status> {
-    node.admin.watch_ledger(WatchLedgerRequest { from_index, after }).await.map(tonic::Response::into_inner)
+async fn watch_after(
+    node: &mut TestNode,
+    from_index: u64,
+    after: Vec<u8>,
+) -> Result<Streaming<WatchLedgerResponse>, Status> {
+    node.admin
+        .watch_ledger(WatchLedgerRequest { from_index, after })
+        .await
+        .map(tonic::Response::into_inner)
 }
 
 /// The next answer with events.
@@ -56,7 +74,9 @@ async fn next(events: &mut Streaming<WatchLedgerResponse>) -> WatchLedgerRespons
 }
 
 fn only_event(answer: &WatchLedgerResponse) -> Event {
-    let [event] = answer.entry.as_ref().unwrap().events.as_slice() else { panic!("one event: {answer:?}") };
+    let [event] = answer.entry.as_ref().unwrap().events.as_slice() else {
+        panic!("one event: {answer:?}")
+    };
     event.event.clone().unwrap()
 }
 
@@ -68,7 +88,9 @@ fn metadata(status: &Status, key: &str) -> Option<String> {
 async fn events_arrive_in_order_and_resume() {
     let mut node = start_with_series().await;
     let mut events = watch(&mut node, 0).await.unwrap();
-    assert!(matches!(only_event(&next(&mut events).await), Event::SeriesOpened(terms) if terms.series_code == "AAA"));
+    assert!(
+        matches!(only_event(&next(&mut events).await), Event::SeriesOpened(terms) if terms.series_code == "AAA")
+    );
 
     node.client.place_order(order(1)).await.unwrap();
     // Neither a replay nor a refusal is an event.
@@ -76,28 +98,53 @@ async fn events_arrive_in_order_and_resume() {
     node.client.void_order(VoidOrderRequest { order_id: id(1) }).await.unwrap_err();
     node.client.record_payment(payment("p1", 1)).await.unwrap();
     node.client.record_payment(payment("p2", 1)).await.unwrap();
-    let document = StampDocumentRequest { order_id: id(1), document_sha256: vec![7; 32], ..Default::default() };
+    let document = StampDocumentRequest {
+        order_id: id(1),
+        document_sha256: vec![7; 32],
+        ..Default::default()
+    };
     let stamped = node.client.stamp_document(document).await.unwrap().into_inner();
     let gateway = "midtrans".to_owned();
     let payment_id = "p2".to_owned();
-    let settle =
-        SettleRefundRequest { gateway, payment_id, amount_idr: payment("p2", 1).amount_idr, reference: "t1".to_owned() };
+    let settle = SettleRefundRequest {
+        gateway,
+        payment_id,
+        amount_idr: payment("p2", 1).amount_idr,
+        reference: "t1".to_owned(),
+    };
     node.admin.settle_refund(settle).await.unwrap();
 
     let placed = next(&mut events).await;
     assert!(matches!(only_event(&placed), Event::OrderPlaced(placed) if placed.order_id == id(1)));
     let paid = only_event(&next(&mut events).await);
     let Event::PaymentRecorded(paid) = paid else { panic!("paid: {paid:?}") };
-    assert_eq!((paid.outcome(), paid.serials.unwrap().first_number), (PaymentOutcome::Applied, stamped.number));
+    assert_eq!(
+        (paid.outcome(), paid.serials.unwrap().first_number),
+        (PaymentOutcome::Applied, stamped.number)
+    );
     let again = only_event(&next(&mut events).await);
-    assert!(matches!(again, Event::PaymentRecorded(again) if again.outcome() == PaymentOutcome::RefundDueAlreadyPaid));
-    assert!(matches!(only_event(&next(&mut events).await), Event::DocumentStamped(on) if on.number == stamped.number));
-    assert!(matches!(only_event(&next(&mut events).await), Event::RefundSettled(refund) if refund.reference == "t1"));
+    assert!(
+        matches!(again, Event::PaymentRecorded(again) if again.outcome() == PaymentOutcome::RefundDueAlreadyPaid)
+    );
+    assert!(
+        matches!(only_event(&next(&mut events).await), Event::DocumentStamped(on) if on.number == stamped.number)
+    );
+    assert!(
+        matches!(only_event(&next(&mut events).await), Event::RefundSettled(refund) if refund.reference == "t1")
+    );
 
-    let mut resumed = watch_after(&mut node, placed.next_index, placed.next_after.clone()).await.unwrap();
-    assert!(matches!(only_event(&next(&mut resumed).await), Event::PaymentRecorded(first) if first.payment == paid.payment));
-    let gone = watch_after(&mut node, placed.next_index, vec![7; 32]).await.map(|_| ()).unwrap_err();
-    assert_eq!((gone.code(), info(&gone).reason.as_str()), (Code::OutOfRange, "POSITION_GONE"), "of another history");
+    let mut resumed =
+        watch_after(&mut node, placed.next_index, placed.next_after.clone()).await.unwrap();
+    assert!(
+        matches!(only_event(&next(&mut resumed).await), Event::PaymentRecorded(first) if first.payment == paid.payment)
+    );
+    let gone =
+        watch_after(&mut node, placed.next_index, vec![7; 32]).await.map(|_| ()).unwrap_err();
+    assert_eq!(
+        (gone.code(), info(&gone).reason.as_str()),
+        (Code::OutOfRange, "POSITION_GONE"),
+        "of another history"
+    );
 }
 
 #[tokio::test]
@@ -110,11 +157,16 @@ async fn idle_watch_sends_progress_and_shutdown_reports_resume_index() {
     node.close_ports();
     let status = loop {
         match timeout(TEST_TIMEOUT, events.message()).await.unwrap() {
-            Ok(answer) => assert!(answer.is_some_and(|mark| mark.entry.is_none()), "the end is an error"),
+            Ok(answer) => {
+                assert!(answer.is_some_and(|mark| mark.entry.is_none()), "the end is an error")
+            }
             Err(status) => break status,
         }
     };
-    assert_eq!((status.code(), metadata(&status, "effect").as_deref()), (Code::Unavailable, Some("retry")));
+    assert_eq!(
+        (status.code(), metadata(&status, "effect").as_deref()),
+        (Code::Unavailable, Some("retry"))
+    );
     assert_eq!(metadata(&status, "next_index"), Some(mark.next_index.to_string()));
 }
 
@@ -124,9 +176,13 @@ const BATCHES: usize = 20;
 /// Places orders in batches of one log entry, each followed by an entry without events. Returns the
 /// order ids.
 async fn place_batches(node: &mut TestNode) -> Vec<String> {
-    let orders: Vec<String> =
-        (0..BATCHES * limits::BATCH_COMMANDS_MAX).map(|number| id(u32::try_from(number).unwrap())).collect();
-    node.admin.open_series(OpenSeriesRequest { capacity: orders.len() as u64, ..series("BBB") }).await.unwrap();
+    let orders: Vec<String> = (0..BATCHES * limits::BATCH_COMMANDS_MAX)
+        .map(|number| id(u32::try_from(number).unwrap()))
+        .collect();
+    node.admin
+        .open_series(OpenSeriesRequest { capacity: orders.len() as u64, ..series("BBB") })
+        .await
+        .unwrap();
     let account_id = "a".repeat(limits::ACCOUNT_ID_CHARS_MAX);
     for batch in orders.chunks(limits::BATCH_COMMANDS_MAX) {
         let place = |order_id: &String| PlaceOrderRequest {
@@ -135,10 +191,21 @@ async fn place_batches(node: &mut TestNode) -> Vec<String> {
             series_code: "BBB".to_owned(),
             quantity: 1,
         };
-        let commands = batch.iter().map(|order| v1::Command { command: Some(Command::PlaceOrder(place(order))) }).collect();
-        let answer = node.client.submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands }).await.unwrap().into_inner();
+        let commands = batch
+            .iter()
+            .map(|order| v1::Command { command: Some(Command::PlaceOrder(place(order))) })
+            .collect();
+        let answer = node
+            .client
+            .submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands })
+            .await
+            .unwrap()
+            .into_inner();
         for result in answer.results {
-            assert!(matches!(result.result, Some(v1::command_result::Result::PlaceOrder(_))), "{result:?}");
+            assert!(
+                matches!(result.result, Some(v1::command_result::Result::PlaceOrder(_))),
+                "{result:?}"
+            );
         }
         node.client.void_order(VoidOrderRequest { order_id: orders[0].clone() }).await.unwrap_err();
     }
@@ -157,7 +224,9 @@ fn placed(answer: &WatchLedgerResponse) -> impl Iterator<Item = String> {
 async fn stalled_watcher_blocks_nothing_and_resumes_without_a_gap() {
     let mut node = start_with_series().await;
     // Use HTTP/2's small default window, and take every watch permit.
-    let endpoint = Channel::from_shared(format!("http://{}", node.admin_address)).unwrap().initial_stream_window_size(65_535);
+    let endpoint = Channel::from_shared(format!("http://{}", node.admin_address))
+        .unwrap()
+        .initial_stream_window_size(65_535);
     let mut idler = AdminServiceClient::new(endpoint.connect().await.unwrap());
     let mut unread = Vec::new();
     for _ in 0..limits::WATCHES_MAX {
@@ -167,7 +236,8 @@ async fn stalled_watcher_blocks_nothing_and_resumes_without_a_gap() {
     let rejected = watch(&mut node, 0).await.map(|_| ()).unwrap_err();
     assert_eq!(info(&rejected).reason, "OVERLOADED", "every permit is taken");
     // A command that waited until a watcher was closed would miss its own deadline.
-    const _: () = assert!(limits::CALL_DEADLINE_DEFAULT.as_secs() < limits::STREAMING_READ_TIMEOUT.as_secs());
+    const _: () =
+        assert!(limits::CALL_DEADLINE_DEFAULT.as_secs() < limits::STREAMING_READ_TIMEOUT.as_secs());
     let orders = place_batches(&mut node).await;
 
     let end = node.status_when(|_| true).await.applied_index + 1;
@@ -175,7 +245,11 @@ async fn stalled_watcher_blocks_nothing_and_resumes_without_a_gap() {
     let mut in_their_place = Vec::new();
     while in_their_place.len() < limits::WATCHES_MAX {
         in_their_place.extend(watch(&mut node, end).await);
-        assert!(Instant::now() < until, "{} are still there", limits::WATCHES_MAX - in_their_place.len());
+        assert!(
+            Instant::now() < until,
+            "{} are still there",
+            limits::WATCHES_MAX - in_their_place.len()
+        );
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     drop(in_their_place);
@@ -188,7 +262,10 @@ async fn stalled_watcher_blocks_nothing_and_resumes_without_a_gap() {
         }
         seen.extend(placed(&last));
     };
-    assert_eq!((closed.code(), info(&closed).reason.as_str()), (Code::ResourceExhausted, "OVERLOADED"));
+    assert_eq!(
+        (closed.code(), info(&closed).reason.as_str()),
+        (Code::ResourceExhausted, "OVERLOADED")
+    );
     assert!(seen.len() < orders.len(), "it stopped before the end");
 
     // Resume at the index in the error, after the record that the last response named.
@@ -207,9 +284,17 @@ async fn position_beyond_the_log_is_rejected() {
     drop(watch(&mut node, next_index).await.unwrap());
     let ahead = next_index + 1;
     let watched = watch(&mut node, ahead).await.map(|_| ()).unwrap_err();
-    let exported = node.admin.export_audit(ExportAuditRequest { from_index: ahead }).await.map(|_| ()).unwrap_err();
+    let exported = node
+        .admin
+        .export_audit(ExportAuditRequest { from_index: ahead })
+        .await
+        .map(|_| ())
+        .unwrap_err();
     for status in [watched, exported] {
-        assert_eq!((status.code(), info(&status).reason.as_str()), (Code::OutOfRange, "POSITION_AHEAD"));
+        assert_eq!(
+            (status.code(), info(&status).reason.as_str()),
+            (Code::OutOfRange, "POSITION_AHEAD")
+        );
         assert_eq!(metadata(&status, "next_index"), Some(next_index.to_string()));
     }
 }
@@ -221,7 +306,8 @@ async fn export_replays_to_the_reported_state() {
         node.client.place_order(order(number)).await.unwrap();
         node.client.record_payment(payment(&format!("p{number}"), number)).await.unwrap();
     }
-    let mut records = node.admin.export_audit(ExportAuditRequest { from_index: 0 }).await.unwrap().into_inner();
+    let mut records =
+        node.admin.export_audit(ExportAuditRequest { from_index: 0 }).await.unwrap().into_inner();
     let mut replay = Replay::default();
     while let Some(answer) = records.message().await.unwrap() {
         assert_eq!(replay.feed(&answer.record).unwrap().position.index, answer.log_index);
@@ -229,6 +315,9 @@ async fn export_replays_to_the_reported_state() {
     let status = node.status_when(|_| true).await;
     let reported = (status.applied_index, status.digest, status.audit_head);
     let meta = replay.meta();
-    assert_eq!(reported, (meta.applied.unwrap().index, meta.digest.to_string(), meta.audit_head.to_string()));
+    assert_eq!(
+        reported,
+        (meta.applied.unwrap().index, meta.digest.to_string(), meta.audit_head.to_string())
+    );
     assert_eq!(replay.violations(), []);
 }

@@ -51,8 +51,14 @@ async fn node_of_another_cluster_is_refused() {
     let node = start_with_series().await;
     let ours = node.identity.data().identity().cluster_id;
     let status = pre_vote(&node, "another-cluster", "2", "1").await.unwrap_err();
-    assert_eq!((status.code(), info(&status).reason.as_str()), (Code::PermissionDenied, "OTHER_CLUSTER"));
-    assert!(status.message().contains("another-cluster") && status.message().contains(&ours), "{status:?}");
+    assert_eq!(
+        (status.code(), info(&status).reason.as_str()),
+        (Code::PermissionDenied, "OTHER_CLUSTER")
+    );
+    assert!(
+        status.message().contains("another-cluster") && status.message().contains(&ours),
+        "{status:?}"
+    );
     let status = join(&node, "another-cluster", "2").await.unwrap_err();
     assert_eq!(info(&status).reason, "OTHER_CLUSTER");
     let status = pre_vote(&node, &ours, "1", "1").await.unwrap_err();
@@ -67,8 +73,14 @@ async fn call_meant_for_another_node_is_refused() {
     let ours = node.identity.data().identity().cluster_id;
     pre_vote(&node, &ours, "2", "1").await.unwrap();
     let status = pre_vote(&node, &ours, "2", "3").await.unwrap_err();
-    assert_eq!((status.code(), info(&status).reason.as_str()), (Code::FailedPrecondition, "PEER_REFUSED"));
-    assert!(status.message().contains("node 2 called node 3 at the address of node 1"), "{status:?}");
+    assert_eq!(
+        (status.code(), info(&status).reason.as_str()),
+        (Code::FailedPrecondition, "PEER_REFUSED")
+    );
+    assert!(
+        status.message().contains("node 2 called node 3 at the address of node 1"),
+        "{status:?}"
+    );
     node.stop().await;
 }
 
@@ -76,8 +88,14 @@ async fn call_meant_for_another_node_is_refused() {
 async fn only_a_configured_member_can_join_a_node_to_a_cluster() {
     let node = start().await;
     let status = pre_vote(&node, "cluster-x", "2", "1").await.unwrap_err();
-    assert_eq!((status.code(), info(&status).reason.as_str()), (Code::FailedPrecondition, "PEER_REFUSED"));
-    assert!(status.message().contains("this node 1 belongs to no cluster: its disk was emptied"), "{status:?}");
+    assert_eq!(
+        (status.code(), info(&status).reason.as_str()),
+        (Code::FailedPrecondition, "PEER_REFUSED")
+    );
+    assert!(
+        status.message().contains("this node 1 belongs to no cluster: its disk was emptied"),
+        "{status:?}"
+    );
     assert_eq!(join(&node, "cluster-x", "9").await.unwrap_err().code(), Code::PermissionDenied);
     assert_eq!(node.identity.data().identity().cluster_id, "");
     join(&node, "cluster-x", "2").await.unwrap();
@@ -96,7 +114,10 @@ async fn identify_reports_cluster_to_configured_members() {
     assert_eq!(info(&identify(&node, "2", "3").await.unwrap_err()).reason, "PEER_REFUSED");
     join(&node, "cluster-x", "2").await.unwrap();
     let response = identify(&node, "3", "1").await.unwrap();
-    assert_eq!((response.cluster_id.as_str(), response.cluster_name.as_str(), response.made), ("cluster-x", "other", false));
+    assert_eq!(
+        (response.cluster_id.as_str(), response.cluster_name.as_str(), response.made),
+        ("cluster-x", "other", false)
+    );
     node.admin.init(InitRequest { cluster_name: "other".to_owned() }).await.unwrap();
     node.status_when(|status| status.role() == NodeRole::Leader).await;
     assert!(identify(&node, "2", "1").await.unwrap().made);
@@ -112,10 +133,16 @@ async fn failure_to_save_identity_stops_the_node() {
     let joined = join(&node, "cluster-x", "2").await.unwrap_err();
     let made = node.admin.init(InitRequest { cluster_name: "test".to_owned() }).await.unwrap_err();
     for status in [joined, made] {
-        assert_eq!((info(&status).reason.as_str(), effect(&status).as_str()), ("STORAGE_FAILED", "unknown"));
+        assert_eq!(
+            (info(&status).reason.as_str(), effect(&status).as_str()),
+            ("STORAGE_FAILED", "unknown")
+        );
     }
     let errors = node.take_storage_errors();
-    assert!(matches!(errors.as_slice(), [StorageError::Io { .. }, StorageError::Io { .. }]), "{errors:?}");
+    assert!(
+        matches!(errors.as_slice(), [StorageError::Io { .. }, StorageError::Io { .. }]),
+        "{errors:?}"
+    );
     node.stop().await;
 }
 
@@ -123,11 +150,20 @@ async fn failure_to_save_identity_stops_the_node() {
 async fn init_completes_partial_cluster_only_with_the_same_name() {
     let mut node = start().await;
     join(&node, "cluster-x", "2").await.unwrap();
-    let status = node.admin.init(InitRequest { cluster_name: "test".to_owned() }).await.unwrap_err();
-    assert_eq!((info(&status).reason.as_str(), effect(&status).as_str()), ("MEMBERS_INVALID", "none"));
+    let status =
+        node.admin.init(InitRequest { cluster_name: "test".to_owned() }).await.unwrap_err();
+    assert_eq!(
+        (info(&status).reason.as_str(), effect(&status).as_str()),
+        ("MEMBERS_INVALID", "none")
+    );
     assert!(status.message().contains("cluster-x (other)"), "{status:?}");
     assert_eq!(node.identity.data().identity().cluster_name, "other");
-    let made = node.admin.init(InitRequest { cluster_name: "other".to_owned() }).await.unwrap().into_inner();
+    let made = node
+        .admin
+        .init(InitRequest { cluster_name: "other".to_owned() })
+        .await
+        .unwrap()
+        .into_inner();
     assert_eq!(made.cluster_id, "cluster-x");
     node.stop().await;
 }
@@ -140,7 +176,10 @@ async fn second_init_is_refused() {
     let status = node.status_when(|status| status.role() == NodeRole::Leader).await;
     assert_eq!(status.cluster_id, made.cluster_id);
     let again = node.admin.init(init()).await.unwrap_err();
-    assert_eq!((again.code(), info(&again).reason.as_str()), (Code::FailedPrecondition, "ALREADY_INITIALIZED"));
+    assert_eq!(
+        (again.code(), info(&again).reason.as_str()),
+        (Code::FailedPrecondition, "ALREADY_INITIALIZED")
+    );
     node.stop().await;
 }
 
@@ -154,7 +193,10 @@ async fn exactly_one_concurrent_init_succeeds() {
     let answers = futures_util::future::join_all((0..8).map(|_| init())).await;
     assert_eq!(answers.iter().filter(|answer| answer.is_ok()).count(), 1, "{answers:?}");
     for status in answers.into_iter().filter_map(Result::err) {
-        assert_eq!((status.code(), info(&status).reason.as_str()), (Code::FailedPrecondition, "ALREADY_INITIALIZED"));
+        assert_eq!(
+            (status.code(), info(&status).reason.as_str()),
+            (Code::FailedPrecondition, "ALREADY_INITIALIZED")
+        );
     }
     node.stop().await;
 }

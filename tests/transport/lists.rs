@@ -4,9 +4,12 @@ use std::collections::BTreeSet;
 
 use stampede::limits;
 use stampede::proto::admin::{
-    ListOrdersRequest, ListOrdersResponse, ListPaymentsRequest, ListPaymentsResponse, PaymentState, SettleRefundRequest,
+    ListOrdersRequest, ListOrdersResponse, ListPaymentsRequest, ListPaymentsResponse, PaymentState,
+    SettleRefundRequest,
 };
-use stampede::proto::v1::{CancelOrderRequest, OrderState, PlaceOrderRequest, RecordPaymentRequest};
+use stampede::proto::v1::{
+    CancelOrderRequest, OrderState, PlaceOrderRequest, RecordPaymentRequest,
+};
 use tonic::{Code, Status};
 
 use crate::support::{TestNode, info, start_with_series};
@@ -50,11 +53,17 @@ async fn ten_orders() -> TestNode {
     node
 }
 
-async fn orders(node: &mut TestNode, request: ListOrdersRequest) -> Result<ListOrdersResponse, Status> {
+async fn orders(
+    node: &mut TestNode,
+    request: ListOrdersRequest,
+) -> Result<ListOrdersResponse, Status> {
     node.admin.list_orders(request).await.map(tonic::Response::into_inner)
 }
 
-async fn payments(node: &mut TestNode, request: ListPaymentsRequest) -> Result<ListPaymentsResponse, Status> {
+async fn payments(
+    node: &mut TestNode,
+    request: ListPaymentsRequest,
+) -> Result<ListPaymentsResponse, Status> {
     node.admin.list_payments(request).await.map(tonic::Response::into_inner)
 }
 
@@ -87,7 +96,11 @@ async fn all_pages_come_from_one_snapshot() {
         }
     }
     let ids: Vec<_> = seen.iter().map(|(id, _)| id.clone()).collect();
-    assert_eq!(ids, (0..10).map(order_id).collect::<Vec<_>>(), "neither a gap nor a repetition, and nothing late");
+    assert_eq!(
+        ids,
+        (0..10).map(order_id).collect::<Vec<_>>(),
+        "neither a gap nor a repetition, and nothing late"
+    );
     assert_eq!(seen[9].1, OrderState::AwaitingPayment, "as it was at the first page");
     assert_eq!(indexes.len(), 1, "{indexes:?}");
     node.stop().await;
@@ -97,21 +110,40 @@ async fn all_pages_come_from_one_snapshot() {
 async fn orders_filter_by_state_account_and_time() {
     let mut node = ten_orders().await;
     let all = ListOrdersRequest::default();
-    let placed_at: Vec<i64> =
-        orders(&mut node, all.clone()).await.unwrap().orders.iter().map(|order| order.placed_at_ms).collect();
+    let placed_at: Vec<i64> = orders(&mut node, all.clone())
+        .await
+        .unwrap()
+        .orders
+        .iter()
+        .map(|order| order.placed_at_ms)
+        .collect();
     let issued = vec![OrderState::Issued.into()];
     let stays = vec![OrderState::Issued.into(), OrderState::AwaitingPayment.into()];
     for (request, wanted) in [
         (ListOrdersRequest { states: issued.clone(), ..all.clone() }, vec![0, 1, 2, 3]),
         (ListOrdersRequest { states: stays, ..all.clone() }, vec![0, 1, 2, 3, 4, 6, 7, 8, 9]),
         (ListOrdersRequest { account_id: "odd".to_owned(), ..all.clone() }, vec![1, 3, 5, 7, 9]),
-        (ListOrdersRequest { states: issued, account_id: "even".to_owned(), ..all.clone() }, vec![0, 2]),
+        (
+            ListOrdersRequest { states: issued, account_id: "even".to_owned(), ..all.clone() },
+            vec![0, 2],
+        ),
         (ListOrdersRequest { account_id: "nobody".to_owned(), ..all.clone() }, vec![]),
         (ListOrdersRequest { placed_until_ms: placed_at[0], ..all.clone() }, vec![]),
         (ListOrdersRequest { placed_from_ms: placed_at[9] + 1, ..all.clone() }, vec![]),
-        (ListOrdersRequest { placed_from_ms: placed_at[0], placed_until_ms: placed_at[9] + 1, ..all }, (0..10).collect()),
+        (
+            ListOrdersRequest {
+                placed_from_ms: placed_at[0],
+                placed_until_ms: placed_at[9] + 1,
+                ..all
+            },
+            (0..10).collect(),
+        ),
     ] {
-        assert_eq!(numbers(&orders(&mut node, request.clone()).await.unwrap()), wanted, "{request:?}");
+        assert_eq!(
+            numbers(&orders(&mut node, request.clone()).await.unwrap()),
+            wanted,
+            "{request:?}"
+        );
     }
     node.stop().await;
 }
@@ -120,16 +152,29 @@ async fn orders_filter_by_state_account_and_time() {
 async fn payments_filter_by_state_and_gateway() {
     let mut node = ten_orders().await;
     let all = ListPaymentsRequest::default();
-    let of = |state: PaymentState| ListPaymentsRequest { states: vec![state.into()], ..ListPaymentsRequest::default() };
+    let of = |state: PaymentState| ListPaymentsRequest {
+        states: vec![state.into()],
+        ..ListPaymentsRequest::default()
+    };
     let count = |page: ListPaymentsResponse| page.payments.len();
     assert_eq!(count(payments(&mut node, all.clone()).await.unwrap()), 5);
     assert_eq!(count(payments(&mut node, of(PaymentState::Applied)).await.unwrap()), 4);
     assert_eq!(count(payments(&mut node, of(PaymentState::RefundDue)).await.unwrap()), 1);
-    assert_eq!(count(payments(&mut node, ListPaymentsRequest { gateway: "xendit".to_owned(), ..all }).await.unwrap()), 1);
+    assert_eq!(
+        count(
+            payments(&mut node, ListPaymentsRequest { gateway: "xendit".to_owned(), ..all })
+                .await
+                .unwrap()
+        ),
+        1
+    );
     let gateway = "xendit".to_owned();
     let payment_id = "p4".to_owned();
     let reference = "transfer-1".to_owned();
-    node.admin.settle_refund(SettleRefundRequest { gateway, payment_id, amount_idr: 9_000, reference }).await.unwrap();
+    node.admin
+        .settle_refund(SettleRefundRequest { gateway, payment_id, amount_idr: 9_000, reference })
+        .await
+        .unwrap();
     assert_eq!(count(payments(&mut node, of(PaymentState::RefundDue)).await.unwrap()), 0);
     let refunded = payments(&mut node, of(PaymentState::Refunded)).await.unwrap();
     assert!(refunded.payments[0].refund.as_ref().unwrap().settled.is_some());
@@ -141,8 +186,15 @@ async fn payments_filter_by_the_account_of_their_order() {
     let mut node = ten_orders().await;
     // A payment for an unknown order, which has no account.
     pay(&mut node, 77, "midtrans", 10_000).await;
-    let of = |account: &str| ListPaymentsRequest { account_id: account.to_owned(), ..ListPaymentsRequest::default() };
-    let with = |states: Vec<i32>, gateway: &str| ListPaymentsRequest { states, gateway: gateway.to_owned(), ..of("even") };
+    let of = |account: &str| ListPaymentsRequest {
+        account_id: account.to_owned(),
+        ..ListPaymentsRequest::default()
+    };
+    let with = |states: Vec<i32>, gateway: &str| ListPaymentsRequest {
+        states,
+        gateway: gateway.to_owned(),
+        ..of("even")
+    };
     let refund_due = vec![PaymentState::RefundDue.into()];
     for (request, wanted) in [
         (of("even"), vec!["p0", "p2", "p4"]),
@@ -153,14 +205,23 @@ async fn payments_filter_by_the_account_of_their_order() {
         (with(Vec::new(), "midtrans"), vec!["p0", "p2"]),
     ] {
         let listed = payments(&mut node, request.clone()).await.unwrap().payments;
-        let ids: Vec<_> = listed.into_iter().map(|payment| payment.name.unwrap().payment_id).collect();
+        let ids: Vec<_> =
+            listed.into_iter().map(|payment| payment.name.unwrap().payment_id).collect();
         assert_eq!(ids, wanted, "{request:?}");
     }
     // With two per page: the token is bound to the account filter.
-    let first = payments(&mut node, ListPaymentsRequest { page_size: 2, ..of("even") }).await.unwrap();
-    let go_on = |account: &str| ListPaymentsRequest { page_token: first.next_page_token.clone(), page_size: 2, ..of(account) };
+    let first =
+        payments(&mut node, ListPaymentsRequest { page_size: 2, ..of("even") }).await.unwrap();
+    let go_on = |account: &str| ListPaymentsRequest {
+        page_token: first.next_page_token.clone(),
+        page_size: 2,
+        ..of(account)
+    };
     assert_eq!(payments(&mut node, go_on("even")).await.unwrap().payments.len(), 1);
-    assert_eq!(info(&payments(&mut node, go_on("odd")).await.unwrap_err()).metadata["field"], "page_token");
+    assert_eq!(
+        info(&payments(&mut node, go_on("odd")).await.unwrap_err()).metadata["field"],
+        "page_token"
+    );
     node.stop().await;
 }
 
@@ -168,8 +229,10 @@ async fn payments_filter_by_the_account_of_their_order() {
 async fn page_token_is_bound_to_its_list_and_node() {
     let mut node = ten_orders().await;
     let first = orders(&mut node, pages_of(3)).await.unwrap();
-    let with = |page_token: &str| ListOrdersRequest { page_token: page_token.to_owned(), ..pages_of(3) };
-    let other_filter = ListOrdersRequest { account_id: "odd".to_owned(), ..with(&first.next_page_token) };
+    let with =
+        |page_token: &str| ListOrdersRequest { page_token: page_token.to_owned(), ..pages_of(3) };
+    let other_filter =
+        ListOrdersRequest { account_id: "odd".to_owned(), ..with(&first.next_page_token) };
     for request in [with("no token"), with("1.2.3"), other_filter] {
         let refused = orders(&mut node, request.clone()).await.unwrap_err();
         assert_eq!(
@@ -178,8 +241,12 @@ async fn page_token_is_bound_to_its_list_and_node() {
             "{request:?}"
         );
     }
-    let elsewhere = orders(&mut node, with(&first.next_page_token.replacen('1', "2", 1))).await.unwrap_err();
-    assert_eq!((info(&elsewhere).reason.as_str(), info(&elsewhere).metadata["node_id"].as_str()), ("LIST_EXPIRED", "2"));
+    let elsewhere =
+        orders(&mut node, with(&first.next_page_token.replacen('1', "2", 1))).await.unwrap_err();
+    assert_eq!(
+        (info(&elsewhere).reason.as_str(), info(&elsewhere).metadata["node_id"].as_str()),
+        ("LIST_EXPIRED", "2")
+    );
     let mut request = with(&first.next_page_token);
     loop {
         let page = orders(&mut node, request.clone()).await.unwrap();
@@ -202,8 +269,15 @@ async fn open_lists_are_limited_and_single_pages_are_exempt() {
         assert!(!token.is_empty());
     }
     let one_more = orders(&mut node, pages_of(3)).await.unwrap_err();
-    assert_eq!((one_more.code(), info(&one_more).reason.as_str()), (Code::ResourceExhausted, "OVERLOADED"));
-    assert_eq!(orders(&mut node, pages_of(10)).await.unwrap().orders.len(), 10, "one page needs nothing kept");
+    assert_eq!(
+        (one_more.code(), info(&one_more).reason.as_str()),
+        (Code::ResourceExhausted, "OVERLOADED")
+    );
+    assert_eq!(
+        orders(&mut node, pages_of(10)).await.unwrap().orders.len(),
+        10,
+        "one page needs nothing kept"
+    );
     // A fully read list is evicted for a new one.
     let read = ListOrdersRequest { page_token: token.clone(), ..pages_of(9) };
     let read = async |node: &mut TestNode| orders(node, read.clone()).await;
@@ -227,11 +301,19 @@ async fn invalid_filter_names_its_field() {
         (ListOrdersRequest { placed_from_ms: 5, placed_until_ms: 5, ..all }, "placed_until_ms"),
     ] {
         let refused = orders(&mut node, request).await.unwrap_err();
-        assert_eq!((refused.code(), info(&refused).metadata["field"].as_str()), (Code::InvalidArgument, field));
+        assert_eq!(
+            (refused.code(), info(&refused).metadata["field"].as_str()),
+            (Code::InvalidArgument, field)
+        );
     }
-    let gateway = ListPaymentsRequest { gateway: "No Gateway".to_owned(), ..ListPaymentsRequest::default() };
+    let gateway =
+        ListPaymentsRequest { gateway: "No Gateway".to_owned(), ..ListPaymentsRequest::default() };
     assert_eq!(info(&payments(&mut node, gateway).await.unwrap_err()).metadata["field"], "gateway");
-    let account = ListPaymentsRequest { account_id: "a name".to_owned(), ..ListPaymentsRequest::default() };
-    assert_eq!(info(&payments(&mut node, account).await.unwrap_err()).metadata["field"], "account_id");
+    let account =
+        ListPaymentsRequest { account_id: "a name".to_owned(), ..ListPaymentsRequest::default() };
+    assert_eq!(
+        info(&payments(&mut node, account).await.unwrap_err()).metadata["field"],
+        "account_id"
+    );
     node.stop().await;
 }

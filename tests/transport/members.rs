@@ -4,8 +4,8 @@
 use stampede::domain::FeatureLevel;
 use stampede::proto::admin::member_service_client::MemberServiceClient;
 use stampede::proto::admin::{
-    CreateJoinTokenRequest, CreateJoinTokenResponse, ListMembersRequest, PromoteMemberRequest, RemoveMemberRequest,
-    ReplaceMemberRequest, TransferLeaderRequest, TriggerSnapshotRequest,
+    CreateJoinTokenRequest, CreateJoinTokenResponse, ListMembersRequest, PromoteMemberRequest,
+    RemoveMemberRequest, ReplaceMemberRequest, TransferLeaderRequest, TriggerSnapshotRequest,
 };
 use stampede::proto::raft::{AdmitRequest, VoteRequest, admit_response};
 use tonic::transport::Channel;
@@ -23,7 +23,11 @@ async fn members(node: &TestNode) -> MemberServiceClient<Channel> {
     MemberServiceClient::new(channel(&node.admin_address).await)
 }
 
-async fn issue(node: &TestNode, token: u8, valid_for_ms: i64) -> Result<CreateJoinTokenResponse, Status> {
+async fn issue(
+    node: &TestNode,
+    token: u8,
+    valid_for_ms: i64,
+) -> Result<CreateJoinTokenResponse, Status> {
     let request = CreateJoinTokenRequest {
         token_id: vec![token; 16],
         secret_blake3: blake3::hash(SECRET).as_bytes().to_vec(),
@@ -47,7 +51,9 @@ fn admit_request(node: &TestNode, token: u8, joiner: u8) -> AdmitRequest {
 
 async fn admit(node: &TestNode, request: AdmitRequest) -> Result<u64, Status> {
     let answer = peer(node).await.admit(request).await?.into_inner();
-    let Some(admit_response::Result::Admitted(admitted)) = answer.result else { panic!("it leads: {answer:?}") };
+    let Some(admit_response::Result::Admitted(admitted)) = answer.result else {
+        panic!("it leads: {answer:?}")
+    };
     assert_eq!(admitted.cluster_id, node.identity.data().identity().cluster_id);
     Ok(admitted.node_id)
 }
@@ -63,7 +69,11 @@ async fn token_admits_one_node_idempotently() {
     let node = start_with_series().await;
     let issued = issue(&node, 1, AN_HOUR_MS).await.unwrap();
     assert_eq!(issued.peer_addresses.join(","), node.peer_address);
-    assert_eq!(issue(&node, 1, AN_HOUR_MS).await.unwrap().expires_at_ms, issued.expires_at_ms, "the same again is no change");
+    assert_eq!(
+        issue(&node, 1, AN_HOUR_MS).await.unwrap().expires_at_ms,
+        issued.expires_at_ms,
+        "the same again is no change"
+    );
 
     let wrong_secret = AdmitRequest { secret: vec![8; 32].into(), ..admit_request(&node, 1, 1) };
     let refused = (Code::PermissionDenied, "TOKEN_REFUSED".to_owned());
@@ -81,9 +91,15 @@ async fn token_admits_one_node_idempotently() {
 
     assert_eq!(admit(&node, admit_request(&node, 1, 1)).await.unwrap(), 2);
     assert_eq!(admit(&node, admit_request(&node, 1, 1)).await.unwrap(), 2, "the same node again");
-    assert_eq!(code_and_reason(admit(&node, admit_request(&node, 1, 2)).await), refused, "another by the same token");
-    let listed = members(&node).await.list_members(ListMembersRequest {}).await.unwrap().into_inner();
-    let roles: Vec<_> = listed.members.iter().map(|member| (member.node_id, member.voter)).collect();
+    assert_eq!(
+        code_and_reason(admit(&node, admit_request(&node, 1, 2)).await),
+        refused,
+        "another by the same token"
+    );
+    let listed =
+        members(&node).await.list_members(ListMembersRequest {}).await.unwrap().into_inner();
+    let roles: Vec<_> =
+        listed.members.iter().map(|member| (member.node_id, member.voter)).collect();
     assert_eq!(roles, [(1, true), (2, false)]);
     assert_eq!(listed.tokens.iter().map(|token| token.node_id).collect::<Vec<_>>(), [2]);
     node.stop().await;
@@ -104,20 +120,32 @@ async fn member_is_accepted_only_at_its_address_and_until_removed() {
     votes(ELSEWHERE).await.unwrap();
     let copied = votes("127.0.0.1:2").await.unwrap_err();
     assert_eq!(info(&copied).reason, "DISK_COPIED");
-    assert!(copied.message().contains("node 2 is a member at 127.0.0.1:1, not at 127.0.0.1:2"), "{copied:?}");
+    assert!(
+        copied.message().contains("node 2 is a member at 127.0.0.1:1, not at 127.0.0.1:2"),
+        "{copied:?}"
+    );
 
     let remove = |dry_run| RemoveMemberRequest { node_id: 2, dry_run };
-    let planned = members(&node).await.remove_member(remove(true)).await.unwrap().into_inner().plan.unwrap();
+    let planned =
+        members(&node).await.remove_member(remove(true)).await.unwrap().into_inner().plan.unwrap();
     assert!(!planned.was_done);
     votes(ELSEWHERE).await.expect("a dry run changes nothing");
     members(&node).await.remove_member(remove(false)).await.unwrap();
     let removed = votes(ELSEWHERE).await.unwrap_err();
     assert_eq!(info(&removed).reason, "MEMBER_REMOVED");
     // The removed node adds the next step when it exits. A peer never advises deleting data.
-    assert!(removed.message().contains("node 2 was removed") && !removed.message().contains("empty"), "{removed:?}");
-    let again = members(&node).await.remove_member(remove(false)).await.unwrap().into_inner().plan.unwrap();
+    assert!(
+        removed.message().contains("node 2 was removed") && !removed.message().contains("empty"),
+        "{removed:?}"
+    );
+    let again =
+        members(&node).await.remove_member(remove(false)).await.unwrap().into_inner().plan.unwrap();
     assert!(again.was_done);
-    assert_eq!(code_and_reason(admit(&node, admit_request(&node, 1, 1)).await).1, "TOKEN_REFUSED", "its token went with it");
+    assert_eq!(
+        code_and_reason(admit(&node, admit_request(&node, 1, 1)).await).1,
+        "TOKEN_REFUSED",
+        "its token went with it"
+    );
     issue(&node, 2, AN_HOUR_MS).await.unwrap();
     assert_eq!(admit(&node, admit_request(&node, 2, 1)).await.unwrap(), 3, "an id is given once");
     node.stop().await;
@@ -133,23 +161,32 @@ async fn invalid_membership_changes_are_refused() {
     let behind = client.promote_member(promote).await.unwrap_err();
     assert_eq!(info(&behind).reason, "MEMBER_BEHIND");
     assert!(behind.message().contains("node 2 does not answer the leader"), "{behind:?}");
-    let alone = client.remove_member(RemoveMemberRequest { node_id: 1, dry_run: false }).await.unwrap_err();
+    let alone =
+        client.remove_member(RemoveMemberRequest { node_id: 1, dry_run: false }).await.unwrap_err();
     assert_eq!(info(&alone).reason, "QUORUM_AT_RISK");
     assert!(alone.message().contains("leaves 0 voters, quorum 1"), "{alone:?}");
     assert_eq!(
-        code_and_reason(client.promote_member(PromoteMemberRequest { node_id: 9, dry_run: true }).await).1,
+        code_and_reason(
+            client.promote_member(PromoteMemberRequest { node_id: 9, dry_run: true }).await
+        )
+        .1,
         "MEMBER_UNKNOWN"
     );
     let itself = ReplaceMemberRequest { old_node_id: 2, new_node_id: 2, dry_run: true };
     assert_eq!(code_and_reason(client.replace_member(itself).await).1, "INVALID_FIELD");
     assert_eq!(
-        code_and_reason(client.remove_member(RemoveMemberRequest { node_id: 0, dry_run: true }).await).1,
+        code_and_reason(
+            client.remove_member(RemoveMemberRequest { node_id: 0, dry_run: true }).await
+        )
+        .1,
         "INVALID_FIELD"
     );
-    let unchanged = node.admin.transfer_leader(TransferLeaderRequest { to_node_id: 1 }).await.unwrap();
+    let unchanged =
+        node.admin.transfer_leader(TransferLeaderRequest { to_node_id: 1 }).await.unwrap();
     assert_eq!(unchanged.into_inner().leader_id, 1);
     for (to_node_id, who) in [(2, "has no vote"), (9, "is no member")] {
-        let refused = code_and_reason(node.admin.transfer_leader(TransferLeaderRequest { to_node_id }).await);
+        let refused =
+            code_and_reason(node.admin.transfer_leader(TransferLeaderRequest { to_node_id }).await);
         assert_eq!(refused, (Code::FailedPrecondition, "NOT_ELIGIBLE".to_owned()), "{who}");
     }
     node.stop().await;
@@ -159,7 +196,10 @@ async fn invalid_membership_changes_are_refused() {
 async fn uninitialised_node_refuses_member_and_snapshot_calls() {
     let mut node = start().await;
     let refused = members(&node).await.list_members(ListMembersRequest {}).await.unwrap_err();
-    assert_eq!((info(&refused).reason.as_str(), effect(&refused).as_str()), ("NOT_LEADER", "retry"));
+    assert_eq!(
+        (info(&refused).reason.as_str(), effect(&refused).as_str()),
+        ("NOT_LEADER", "retry")
+    );
     let request = AdmitRequest { cluster_id: String::new(), ..admit_request(&node, 1, 1) };
     assert_eq!(code_and_reason(admit(&node, request).await).1, "OTHER_CLUSTER");
     let snapshot = code_and_reason(node.admin.trigger_snapshot(TriggerSnapshotRequest {}).await);

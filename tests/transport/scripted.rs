@@ -4,14 +4,16 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 use std::time::{Duration, Instant};
 
-use stampede::consensus::{Consistency, Read, ReadError, RetryReason, SubmitError, Submitted, UnknownReason};
+use stampede::consensus::{
+    Consistency, Read, ReadError, RetryReason, SubmitError, Submitted, UnknownReason,
+};
 use stampede::domain::serial_code::{self, SerialKey};
 use stampede::domain::serial_keys::KeyRing;
 use stampede::domain::serial_keys::KeyRotation;
 use stampede::domain::{
-    Change, Command, DocumentDigest, KeyCheck, LedgerTime, LedgerView, MemoryLedger, Order, OrderId, Outcome, Payment,
-    PaymentName, PaymentOutcome, Place, Policy, Quantity, Refund, Reply, Rupiah, SerialRange, Series, SeriesCode, StampNumber,
-    Stamping, Totals,
+    Change, Command, DocumentDigest, KeyCheck, LedgerTime, LedgerView, MemoryLedger, Order,
+    OrderId, Outcome, Payment, PaymentName, PaymentOutcome, Place, Policy, Quantity, Refund, Reply,
+    Rupiah, SerialRange, Series, SeriesCode, StampNumber, Stamping, Totals,
 };
 use stampede::limits;
 use stampede::proto::v1;
@@ -76,7 +78,11 @@ impl LedgerView for ScriptedView {
         Ok(self.ledger.peek_refund(payment).cloned())
     }
 
-    fn stamping(&self, _order: OrderId, _document: DocumentDigest) -> Result<Option<Stamping>, StorageError> {
+    fn stamping(
+        &self,
+        _order: OrderId,
+        _document: DocumentDigest,
+    ) -> Result<Option<Stamping>, StorageError> {
         Ok(None)
     }
 
@@ -84,11 +90,19 @@ impl LedgerView for ScriptedView {
         Ok(None)
     }
 
-    fn document(&self, _series: SeriesCode, _number: StampNumber) -> Result<Option<DocumentDigest>, StorageError> {
+    fn document(
+        &self,
+        _series: SeriesCode,
+        _number: StampNumber,
+    ) -> Result<Option<DocumentDigest>, StorageError> {
         Ok(None)
     }
 
-    fn refunds_due(&self, _after: Option<Place>, _limit: usize) -> Result<Vec<Refund>, StorageError> {
+    fn refunds_due(
+        &self,
+        _after: Option<Place>,
+        _limit: usize,
+    ) -> Result<Vec<Refund>, StorageError> {
         Ok(Vec::new())
     }
 
@@ -101,7 +115,11 @@ impl LedgerView for ScriptedView {
         Ok(Vec::new())
     }
 
-    fn holder(&self, _series: SeriesCode, _number: StampNumber) -> Result<Option<OrderId>, StorageError> {
+    fn holder(
+        &self,
+        _series: SeriesCode,
+        _number: StampNumber,
+    ) -> Result<Option<OrderId>, StorageError> {
         Ok(None)
     }
 }
@@ -109,7 +127,11 @@ impl LedgerView for ScriptedView {
 impl LedgerNode for ScriptedNode {
     type View = ScriptedView;
 
-    async fn submit(&self, commands: Vec<Command>, _within: Duration) -> Result<Submitted, SubmitError> {
+    async fn submit(
+        &self,
+        commands: Vec<Command>,
+        _within: Duration,
+    ) -> Result<Submitted, SubmitError> {
         let [now, most] = &*self.commands;
         most.fetch_max(now.fetch_add(commands.len(), SeqCst) + commands.len(), SeqCst);
         tokio::time::sleep(self.takes).await;
@@ -117,7 +139,11 @@ impl LedgerNode for ScriptedNode {
         (self.script)(&commands)
     }
 
-    async fn read(&self, _consistency: Consistency, _within: Duration) -> Result<Read<ScriptedView>, ReadError> {
+    async fn read(
+        &self,
+        _consistency: Consistency,
+        _within: Duration,
+    ) -> Result<Read<ScriptedView>, ReadError> {
         self.reads.fetch_add(1, SeqCst);
         Ok(Read { view: self.view.clone(), index: 7, term: 3 })
     }
@@ -150,13 +176,23 @@ fn opened_with(key_check: KeyCheck) -> ScriptedView {
     ScriptedView { ledger: [Change::Series(series)].into_iter().collect(), stall: Duration::ZERO }
 }
 
-fn node(script: impl Fn(&[Command]) -> Result<Submitted, SubmitError> + Send + Sync + 'static) -> ScriptedNode {
+fn node(
+    script: impl Fn(&[Command]) -> Result<Submitted, SubmitError> + Send + Sync + 'static,
+) -> ScriptedNode {
     let view = opened_with(key().key_check());
-    ScriptedNode { script: Arc::new(script), takes: Duration::ZERO, view, commands: Arc::default(), reads: Arc::default() }
+    ScriptedNode {
+        script: Arc::new(script),
+        takes: Duration::ZERO,
+        view,
+        commands: Arc::default(),
+        reads: Arc::default(),
+    }
 }
 
 /// Applies every payment to a range of `quantity` stamps.
-fn issues(quantity: u32) -> impl Fn(&[Command]) -> Result<Submitted, SubmitError> + Send + Sync + 'static {
+fn issues(
+    quantity: u32,
+) -> impl Fn(&[Command]) -> Result<Submitted, SubmitError> + Send + Sync + 'static {
     move |commands| {
         let range = SerialRange {
             series: series_code(),
@@ -211,8 +247,20 @@ async fn consensus_errors_carry_code_effect_leader_and_retry_delay() {
     let retry = |reason| SubmitError::Retry { leader, reason };
     let unknown = |reason| SubmitError::Unknown { leader, reason };
     let rows = [
-        (SubmitError::Retry { leader: None, reason: RetryReason::NoLeader }, Code::Unavailable, "NO_LEADER", "retry", 50),
-        (retry(RetryReason::LeaderUnreachable), Code::Unavailable, "LEADER_UNREACHABLE", "retry", 50),
+        (
+            SubmitError::Retry { leader: None, reason: RetryReason::NoLeader },
+            Code::Unavailable,
+            "NO_LEADER",
+            "retry",
+            50,
+        ),
+        (
+            retry(RetryReason::LeaderUnreachable),
+            Code::Unavailable,
+            "LEADER_UNREACHABLE",
+            "retry",
+            50,
+        ),
         (retry(RetryReason::Overloaded), Code::ResourceExhausted, "OVERLOADED", "retry", 250),
         (retry(RetryReason::DiskLow), Code::ResourceExhausted, "DISK_LOW", "retry", 1_000),
         (retry(RetryReason::NotInTime), Code::DeadlineExceeded, "NOT_IN_TIME", "retry", 50),
@@ -223,20 +271,30 @@ async fn consensus_errors_carry_code_effect_leader_and_retry_delay() {
         (SubmitError::Stopped("disk".into()), Code::Unavailable, "NODE_STOPPED", "unknown", 0),
     ];
     for (error, code, reason, says, retry_ms) in rows {
-        let knows_leader = !matches!(error, SubmitError::Stopped(_) | SubmitError::Retry { leader: None, .. });
+        let knows_leader =
+            !matches!(error, SubmitError::Stopped(_) | SubmitError::Retry { leader: None, .. });
         let (mut client, _port) = serve(node(move |_| Err(error.clone()))).await;
         let status = client.record_payment(payment()).await.unwrap_err();
-        assert_eq!((status.code(), info(&status).reason.as_str(), effect(&status).as_str()), (code, reason, says));
+        assert_eq!(
+            (status.code(), info(&status).reason.as_str(), effect(&status).as_str()),
+            (code, reason, says)
+        );
         let retry = status.get_details_retry_info().and_then(|retry| retry.retry_delay);
         assert_eq!(retry.unwrap_or_default(), Duration::from_millis(retry_ms), "{reason}");
         let address = info(&status).metadata.get("leader_address").cloned().unwrap_or_default();
         assert_eq!(address, if knows_leader { "10.0.0.3:7700" } else { "" }, "{reason}");
 
         let answer = client.submit_batch(batch(1, 1)).await.unwrap().into_inner();
-        let Some(CommandResponse::Error(error)) = &answer.results[0].result else { panic!("{answer:?}") };
+        let Some(CommandResponse::Error(error)) = &answer.results[0].result else {
+            panic!("{answer:?}")
+        };
         assert_eq!((error.code, error.reason.as_str()), (code as i32, reason));
         assert_eq!(error.effect().as_str_name(), format!("EFFECT_{}", says.to_uppercase()));
-        assert_eq!((u64::from(error.retry_after_ms), error.leader_address.as_str()), (retry_ms, address.as_str()), "{reason}");
+        assert_eq!(
+            (u64::from(error.retry_after_ms), error.leader_address.as_str()),
+            (retry_ms, address.as_str()),
+            "{reason}"
+        );
         assert_eq!(error.leader_id, if knows_leader { 3 } else { 0 });
     }
 }
@@ -250,24 +308,41 @@ fn with_another_key() -> ScriptedNode {
 async fn key_mismatch_after_write_is_unknown_and_keeps_receipt() {
     let (mut client, _port) = serve(with_another_key()).await;
     let status = client.record_payment(payment()).await.unwrap_err();
-    assert_eq!((status.code(), info(&status).reason.as_str()), (Code::Internal, "SERIAL_KEY_MISMATCH"));
-    assert_eq!((effect(&status).as_str(), info(&status).metadata["log_index"].as_str()), ("unknown", "9"));
+    assert_eq!(
+        (status.code(), info(&status).reason.as_str()),
+        (Code::Internal, "SERIAL_KEY_MISMATCH")
+    );
+    assert_eq!(
+        (effect(&status).as_str(), info(&status).metadata["log_index"].as_str()),
+        ("unknown", "9")
+    );
     let answer = client.submit_batch(batch(1, 2)).await.unwrap().into_inner();
-    let Some(CommandResponse::Error(error)) = &answer.results[1].result else { panic!("{answer:?}") };
-    assert_eq!((error.reason.as_str(), error.effect()), ("SERIAL_KEY_MISMATCH", v1::Effect::Unknown));
+    let Some(CommandResponse::Error(error)) = &answer.results[1].result else {
+        panic!("{answer:?}")
+    };
+    assert_eq!(
+        (error.reason.as_str(), error.effect()),
+        ("SERIAL_KEY_MISMATCH", v1::Effect::Unknown)
+    );
     assert_eq!(error.receipt.unwrap().position, Some(v1::Position { log_index: 9, offset: 1 }));
 }
 
 #[tokio::test]
 async fn node_with_wrong_key_verifies_no_code() {
     let number = StampNumber::new(5).unwrap();
-    let made_with = |bytes, series| serial_code::encode(&SerialKey::from_bytes(bytes), series, number).to_string();
+    let made_with = |bytes, series| {
+        serial_code::encode(&SerialKey::from_bytes(bytes), series, number).to_string()
+    };
     let (mut client, _port) = serve(with_another_key()).await;
     // Opened a moment ago: this node has not seen it yet.
     let newest = SeriesCode::new("ZZZ").unwrap();
     // Codes of the series' own key, before and after this node has cached a series, then a code of
     // this node's key.
-    for code in [made_with([8; 32], series_code()), made_with([8; 32], newest), made_with([7; 32], series_code())] {
+    for code in [
+        made_with([8; 32], series_code()),
+        made_with([8; 32], newest),
+        made_with([7; 32], series_code()),
+    ] {
         let request = v1::VerifySerialRequest { code, ..Default::default() };
         let status = client.verify_serial(request).await.unwrap_err();
         assert_eq!(info(&status).reason, "SERIAL_KEY_MISMATCH");
@@ -279,11 +354,14 @@ async fn node_with_wrong_key_records_own_orders_but_not_foreign_ones() {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let (_port, stop) = watch::channel(false);
-    let handler = Handler::start_with_keys(with_another_key(), KeyRing::new(key()), Arc::new(|_| ())).unwrap();
+    let handler =
+        Handler::start_with_keys(with_another_key(), KeyRing::new(key()), Arc::new(|_| ()))
+            .unwrap();
     let gateways = Gateways { secrets: secrets(), midtrans_status: None };
     spawn_webhooks(listener, handler, gateways, Arc::default(), stop);
     for (order, answer) in [("shop-17", (503, "unavailable")), (ID, (200, "recorded"))] {
-        let response = status_and_outcome(&send_to(&address, "midtrans", "", paid(order, "20000.00")).await);
+        let response =
+            status_and_outcome(&send_to(&address, "midtrans", "", paid(order, "20000.00")).await);
         assert_eq!(response, (answer.0, answer.1.to_owned()), "{order}");
     }
 }
@@ -296,10 +374,17 @@ async fn forged_code_is_detected_without_a_read() {
     // This call caches a series, as a real node does at start-up.
     let genuine = serial_code::encode(&key(), series_code(), StampNumber::new(5).unwrap());
     let request = v1::VerifySerialRequest { code: genuine.to_string(), ..Default::default() };
-    assert_eq!(client.verify_serial(request).await.unwrap().into_inner().status(), v1::SerialStatus::Unknown);
+    assert_eq!(
+        client.verify_serial(request).await.unwrap().into_inner().status(),
+        v1::SerialStatus::Unknown
+    );
     assert_eq!(reads.load(SeqCst), 1);
     for series in [series_code(), SeriesCode::new("ZZZ").unwrap()] {
-        let made_up = serial_code::encode(&SerialKey::from_bytes([8; 32]), series, StampNumber::new(5).unwrap());
+        let made_up = serial_code::encode(
+            &SerialKey::from_bytes([8; 32]),
+            series,
+            StampNumber::new(5).unwrap(),
+        );
         let request = v1::VerifySerialRequest { code: made_up.to_string(), ..Default::default() };
         let answer = client.verify_serial(request).await.unwrap().into_inner();
         assert_eq!((answer.status(), answer.mark), (v1::SerialStatus::Forged, None));
@@ -315,13 +400,18 @@ async fn typed_code_gets_the_answer_of_the_clean_one_and_a_slip_is_not_a_forgery
         client.verify_serial(request).await.unwrap().into_inner()
     };
     let ending_in_o = |key: SerialKey| {
-        let mut codes = (1_000..).map(|number| serial_code::encode(&key, series_code(), StampNumber::new(number).unwrap()));
+        let mut codes = (1_000..).map(|number| {
+            serial_code::encode(&key, series_code(), StampNumber::new(number).unwrap())
+        });
         codes.find(|code| code.as_str().ends_with('O')).unwrap().to_string()
     };
     let genuine = ending_in_o(key());
     let made_up = ending_in_o(SerialKey::from_bytes([8; 32]));
     let clean = ask(&genuine).await;
-    assert_eq!((clean.status(), clean.mistyped, &clean.code), (v1::SerialStatus::Unknown, false, &genuine));
+    assert_eq!(
+        (clean.status(), clean.mistyped, &clean.code),
+        (v1::SerialStatus::Unknown, false, &genuine)
+    );
     let grouped = format!(" {}\u{2013}{}", &genuine[..3], &genuine[3..]);
     for typed in [grouped, genuine.replace('0', "O").to_lowercase(), genuine.replace('O', "0")] {
         assert_eq!(ask(&typed).await, clean, "{typed}");
@@ -333,7 +423,11 @@ async fn typed_code_gets_the_answer_of_the_clean_one_and_a_slip_is_not_a_forgery
         (genuine[1..].to_owned(), true),
         (String::new(), true),
     ] {
-        let forged = v1::VerifySerialResponse { status: v1::SerialStatus::Forged.into(), mistyped, ..Default::default() };
+        let forged = v1::VerifySerialResponse {
+            status: v1::SerialStatus::Forged.into(),
+            mistyped,
+            ..Default::default()
+        };
         assert_eq!(ask(&typed).await, forged, "{typed}");
     }
 }
@@ -342,11 +436,26 @@ async fn typed_code_gets_the_answer_of_the_clean_one_and_a_slip_is_not_a_forgery
 async fn code_of_an_unseen_series_is_not_forged_if_the_node_lacks_the_rotated_key() {
     let new_key = SerialKey::from_bytes([8; 32]);
     let mut there = node(issues(2));
-    let rotation = KeyRotation { from: key().key_check(), to: new_key.key_check(), place: Place { log_index: 2, offset: 0 } };
-    there.view.ledger.absorb(Change::Totals(Totals { key_rotations: vec![rotation], ..Totals::default() }));
+    let rotation = KeyRotation {
+        from: key().key_check(),
+        to: new_key.key_check(),
+        place: Place { log_index: 2, offset: 0 },
+    };
+    there
+        .view
+        .ledger
+        .absorb(Change::Totals(Totals { key_rotations: vec![rotation], ..Totals::default() }));
     let (mut client, _port) = serve(there).await;
-    let code = serial_code::encode(&new_key, SeriesCode::new("ZZZ").unwrap(), StampNumber::new(5).unwrap()).to_string();
-    let status = client.verify_serial(v1::VerifySerialRequest { code, ..Default::default() }).await.unwrap_err();
+    let code = serial_code::encode(
+        &new_key,
+        SeriesCode::new("ZZZ").unwrap(),
+        StampNumber::new(5).unwrap(),
+    )
+    .to_string();
+    let status = client
+        .verify_serial(v1::VerifySerialRequest { code, ..Default::default() })
+        .await
+        .unwrap_err();
     assert_eq!(info(&status).reason, "SERIAL_KEY_MISMATCH");
 }
 
@@ -359,7 +468,11 @@ async fn codes_per_response_are_limited_and_numbers_always_present() {
         for (at, result) in answer.results.iter().enumerate() {
             let range = serials(result);
             assert_eq!((range.first_number, range.quantity), (1, quantity));
-            assert_eq!(range.codes.len(), if at < printed { quantity as usize } else { 0 }, "payment {at} of {commands}");
+            assert_eq!(
+                range.codes.len(),
+                if at < printed { quantity as usize } else { 0 },
+                "payment {at} of {commands}"
+            );
         }
     }
 }

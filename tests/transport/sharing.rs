@@ -24,18 +24,29 @@ async fn from_other_address(node: &TestNode) -> Client {
 /// Sends an order as a unary call, in a batch and on a stream, and returns which were shed.
 async fn shed(client: &mut Client) -> [bool; 3] {
     let order_id = "0192f0c1-2345-7abc-8def-000000000001".to_owned();
-    let order = v1::PlaceOrderRequest { order_id, account_id: "portal-1".into(), series_code: "AAA".into(), quantity: 1 };
+    let order = v1::PlaceOrderRequest {
+        order_id,
+        account_id: "portal-1".into(),
+        series_code: "AAA".into(),
+        quantity: 1,
+    };
     let command = v1::Command { command: Some(v1::command::Command::PlaceOrder(order.clone())) };
     let batch = v1::SubmitBatchRequest { batch_id: 1, commands: vec![command] };
-    let is_shed_inside = |mut response: v1::SubmitBatchResponse| match response.results.remove(0).result.unwrap() {
-        CommandResponse::PlaceOrder(_) => false,
-        CommandResponse::Error(error) if error.reason == "OVERLOADED" => true,
-        other => panic!("{other:?}"),
-    };
+    let is_shed_inside =
+        |mut response: v1::SubmitBatchResponse| match response.results.remove(0).result.unwrap() {
+            CommandResponse::PlaceOrder(_) => false,
+            CommandResponse::Error(error) if error.reason == "OVERLOADED" => true,
+            other => panic!("{other:?}"),
+        };
     let unary = client.place_order(order).await.map(|_| false);
-    let batched = client.submit_batch(batch.clone()).await.map(|response| is_shed_inside(response.into_inner()));
+    let batched = client
+        .submit_batch(batch.clone())
+        .await
+        .map(|response| is_shed_inside(response.into_inner()));
     let streamed = match client.submit_stream(tokio_stream::iter([batch])).await {
-        Ok(responses) => Ok(is_shed_inside(responses.into_inner().message().await.unwrap().unwrap())),
+        Ok(responses) => {
+            Ok(is_shed_inside(responses.into_inner().message().await.unwrap().unwrap()))
+        }
         Err(status) => Err(status),
     };
     [unary, batched, streamed].map(|is_shed| {
@@ -57,7 +68,8 @@ async fn until_shed_is(client: &mut Client, expected: [bool; 3]) {
 async fn flood_sheds_its_senders_orders_in_every_framing_and_nobody_elses() {
     let mut node = start_with_series().await;
     let mut modest = from_other_address(&node).await;
-    let batches = limits::BATCHES_BYTES_HIGH.div_ceil(limits::BATCH_COMMANDS_MAX * limits::BATCH_COMMAND_BYTES);
+    let batches = limits::BATCHES_BYTES_HIGH
+        .div_ceil(limits::BATCH_COMMANDS_MAX * limits::BATCH_COMMAND_BYTES);
     for (method, calls, bytes) in [
         ("PlaceOrder", limits::NEW_ORDER_CALLS_MAX, 1),
         ("GetOrder", stampede::testing::READ_CALLS_MAX, 1),
@@ -65,7 +77,13 @@ async fn flood_sheds_its_senders_orders_in_every_framing_and_nobody_elses() {
     ] {
         let mut holding = JoinSet::new();
         for _ in 0..2 {
-            withhold(&mut holding, &channel(&node.client_address).await, method, calls.div_ceil(2), bytes);
+            withhold(
+                &mut holding,
+                &channel(&node.client_address).await,
+                method,
+                calls.div_ceil(2),
+                bytes,
+            );
         }
         until_shed_is(&mut node.client, [true; 3]).await;
         assert_eq!(shed(&mut modest).await, [false; 3], "{method}");

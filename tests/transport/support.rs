@@ -9,20 +9,24 @@ use stampede::domain::serial_code::SerialKey;
 use stampede::domain::serial_keys::KeyRing;
 use stampede::limits;
 use stampede::proto::admin::admin_service_client::AdminServiceClient;
-use stampede::proto::admin::{GetStatusRequest, GetStatusResponse, InitRequest, LogLevel, NodeRole, OpenSeriesRequest};
+use stampede::proto::admin::{
+    GetStatusRequest, GetStatusResponse, InitRequest, LogLevel, NodeRole, OpenSeriesRequest,
+};
 use stampede::proto::storage::MemberNode;
 use stampede::proto::v1::issuance_service_client::IssuanceServiceClient;
 use stampede::storage::{DataDir, MemoryBudget, StorageError};
 use stampede::transport::admin::Admin;
 use stampede::transport::admin::support::Diagnostics;
 use stampede::transport::gateways::http::serve_with_shared_secrets;
-use stampede::transport::gateways::{Gateways, MidtransSettings, Secret, Secrets, SharedSecrets, StatusClient, WebhookMetrics};
+use stampede::transport::gateways::{
+    Gateways, MidtransSettings, Secret, Secrets, SharedSecrets, StatusClient, WebhookMetrics,
+};
 use stampede::transport::peer_service::Peers;
 use stampede::transport::peers::DialOverrides;
 use stampede::transport::server::serve_peer_service;
 use stampede::transport::{
-    CallMetrics, ClusterIdentity, ClusterNode, GrpcPeers, Handler, LedgerNode, OnStorageError, Signals, serve_admin,
-    serve_client,
+    CallMetrics, ClusterIdentity, ClusterNode, GrpcPeers, Handler, LedgerNode, OnStorageError,
+    Signals, serve_admin, serve_client,
 };
 use tempfile::TempDir;
 use tokio::net::TcpListener;
@@ -90,7 +94,10 @@ pub(crate) async fn start() -> TestNode {
 }
 
 pub(crate) fn secrets() -> Secrets {
-    Secrets { midtrans: [OLD_KEY, NEW_KEY].map(Secret::new).to_vec(), xendit: vec![Secret::new(TOKEN)] }
+    Secrets {
+        midtrans: [OLD_KEY, NEW_KEY].map(Secret::new).to_vec(),
+        xendit: vec![Secret::new(TOKEN)],
+    }
 }
 
 /// Serves the webhook port in the background, with the default fee limit and without polling.
@@ -117,9 +124,16 @@ pub(crate) async fn start_with_gateways(gateways: Gateways) -> TestNode {
     let (log, ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
     let identity = ClusterIdentity::new(data, [1, 2, 3]);
     let peers = GrpcPeers::new(identity.clone(), DialOverrides::default());
-    let node = Node::start_within(LogBudget::default(), settings(), log, ledger, peers, Arc::new(stampede::clock::unix_ms))
-        .await
-        .unwrap();
+    let node = Node::start_within(
+        LogBudget::default(),
+        settings(),
+        log,
+        ledger,
+        peers,
+        Arc::new(stampede::clock::unix_ms),
+    )
+    .await
+    .unwrap();
 
     let client = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let admin = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -137,16 +151,40 @@ pub(crate) async fn start_with_gateways(gateways: Gateways) -> TestNode {
     let signals = Signals { serving: serving_receiver, stop: stop_receiver };
     let storage_errors = Arc::new(Mutex::new(Vec::new()));
     let seen = storage_errors.clone();
-    let on_storage_error: OnStorageError = Arc::new(move |error| seen.lock().unwrap().push(error.clone()));
-    let handler = Handler::start_with_keys(node.clone(), KeyRing::new(key()), on_storage_error.clone()).unwrap();
-    let member = MemberNode { node_id: 1, peer_address: peer_address.clone(), client_address: client_address.clone() };
-    let service =
-        Admin::new(handler.clone(), identity.clone(), vec![member], calls.clone(), Instant::now(), signals.stop.clone());
+    let on_storage_error: OnStorageError =
+        Arc::new(move |error| seen.lock().unwrap().push(error.clone()));
+    let handler =
+        Handler::start_with_keys(node.clone(), KeyRing::new(key()), on_storage_error.clone())
+            .unwrap();
+    let member = MemberNode {
+        node_id: 1,
+        peer_address: peer_address.clone(),
+        client_address: client_address.clone(),
+    };
+    let service = Admin::new(
+        handler.clone(),
+        identity.clone(),
+        vec![member],
+        calls.clone(),
+        Instant::now(),
+        signals.stop.clone(),
+    );
     let notices = Arc::<WebhookMetrics>::default();
     spawn_webhooks(webhook, handler.clone(), gateways, notices.clone(), signals.stop.clone());
     tokio::spawn(serve_client(client, handler, calls.clone(), signals.clone()));
-    tokio::spawn(serve_admin(admin, service, Arc::new(FakeDiagnostics::default()), signals.clone()));
-    let peer_service = Peers::new(node.clone(), identity.clone(), calls.clone(), on_storage_error, signals.stop.clone());
+    tokio::spawn(serve_admin(
+        admin,
+        service,
+        Arc::new(FakeDiagnostics::default()),
+        signals.clone(),
+    ));
+    let peer_service = Peers::new(
+        node.clone(),
+        identity.clone(),
+        calls.clone(),
+        on_storage_error,
+        signals.stop.clone(),
+    );
     tokio::spawn(serve_peer_service(peer, peer_service, signals.stop));
     TestNode {
         client: IssuanceServiceClient::new(channel(&client_address).await),
@@ -227,7 +265,10 @@ pub(crate) fn series(code: &str) -> OpenSeriesRequest {
 }
 
 impl TestNode {
-    pub(crate) async fn status_when(&mut self, reached: impl Fn(&GetStatusResponse) -> bool) -> GetStatusResponse {
+    pub(crate) async fn status_when(
+        &mut self,
+        reached: impl Fn(&GetStatusResponse) -> bool,
+    ) -> GetStatusResponse {
         let until = Instant::now() + TEST_TIMEOUT;
         loop {
             let status = self.admin.get_status(GetStatusRequest {}).await.unwrap().into_inner();

@@ -3,7 +3,8 @@
 
 use stampede::proto::admin::support_service_client::SupportServiceClient;
 use stampede::proto::admin::{
-    CollectDebugFilesRequest, CollectDebugFilesResponse, GetLogLevelRequest, GetMetricsRequest, SetLogLevelRequest,
+    CollectDebugFilesRequest, CollectDebugFilesResponse, GetLogLevelRequest, GetMetricsRequest,
+    SetLogLevelRequest,
 };
 use tonic::transport::Channel;
 use tonic::{Code, Status};
@@ -36,9 +37,17 @@ async fn log_filter_is_set_for_one_second_to_one_day() {
         assert_eq!((refused.code(), refused.message()), (Code::InvalidArgument, expected));
         assert_eq!(info(&refused).reason, "INVALID_FIELD");
     }
-    let level = support(&node).await.get_log_level(GetLogLevelRequest {}).await.unwrap().into_inner().level.unwrap();
+    let level = support(&node)
+        .await
+        .get_log_level(GetLogLevelRequest {})
+        .await
+        .unwrap()
+        .into_inner()
+        .level
+        .unwrap();
     assert_eq!(level.filter, " for 0s", "what was refused changed nothing");
-    let page = support(&node).await.get_metrics(GetMetricsRequest {}).await.unwrap().into_inner().page;
+    let page =
+        support(&node).await.get_metrics(GetMetricsRequest {}).await.unwrap().into_inner().page;
     assert_eq!(page, "page");
     node.stop().await;
 }

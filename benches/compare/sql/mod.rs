@@ -1,5 +1,5 @@
-//! PostgreSQL's schema and pgbench scripts for the simple loads. Placing and paying are one statement and one commit
-//! each, and a repeat of either changes nothing.
+//! PostgreSQL's schema and pgbench scripts for the simple loads. Placing and paying are one
+//! statement and one commit each, and a repeat of either changes nothing.
 
 pub mod realistic;
 
@@ -16,8 +16,8 @@ pub const SCHEMA: &str = r#"
     CREATE SEQUENCE serials INCREMENT 2 CACHE 1000"#;
 
 /// Orders with a serial of their own, up to the number of payments.
-pub const COUNT_ISSUED: &str =
-    "SELECT least(count(DISTINCT first_serial), (SELECT count(*) FROM payments)) FROM orders WHERE is_issued";
+pub const COUNT_ISSUED: &str = "SELECT least(count(DISTINCT first_serial), (SELECT count(*) FROM \
+                                payments)) FROM orders WHERE is_issued";
 
 fn ordered_id(number: &str) -> String {
     format!("encode(int8send(0) || int8send({number}), 'hex')")

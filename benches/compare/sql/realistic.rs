@@ -1,5 +1,5 @@
-//! PostgreSQL's schema and scripts for the realistic loads. It keeps the ledger's indexes, the stock,
-//! and an audit row for each command.
+//! PostgreSQL's schema and scripts for the realistic loads. It keeps the ledger's indexes, the
+//! stock, and an audit row for each command.
 
 use super::{ordered_id, random_id};
 use crate::compare::loads::Load;
@@ -41,9 +41,11 @@ fn place(number: &str, rows: &str, slot: &str) -> String {
     format!(
         "WITH placed AS (
     INSERT INTO orders (order_id, amount_idr, quantity, account_id)
-    SELECT {order_id}::uuid, 20000, {STAMPS_PER_ORDER}, {account} {rows} ON CONFLICT DO NOTHING RETURNING *
+    SELECT {order_id}::uuid, 20000, {STAMPS_PER_ORDER}, {account} {rows} ON CONFLICT DO NOTHING \
+         RETURNING *
 ), reserved AS (
-    UPDATE stock SET reserved = reserved + (SELECT coalesce(sum(quantity), 0) FROM placed) WHERE slot = {slot}
+    UPDATE stock SET reserved = reserved + (SELECT coalesce(sum(quantity), 0) FROM placed) WHERE \
+         slot = {slot}
 )
 INSERT INTO audit (order_id, command, detail) SELECT order_id, 'place', account_id FROM placed;
 "
@@ -55,10 +57,13 @@ fn pay(number: &str, rows: &str, slot: &str) -> String {
     let payment_id = random_id(number, 2);
     format!(
         "WITH paid AS (
-    INSERT INTO payments SELECT {payment_id}, {order_id}::uuid, 20000 {rows} ON CONFLICT DO NOTHING RETURNING *
+    INSERT INTO payments SELECT {payment_id}, {order_id}::uuid, 20000 {rows} ON CONFLICT DO \
+         NOTHING RETURNING *
 ), issued AS (
-    UPDATE orders SET is_issued = true, unused = quantity, paid_by = paid.payment_id, first_serial = nextval('serials')
-    FROM paid WHERE orders.order_id = paid.order_id AND orders.amount_idr = paid.amount_idr AND NOT is_issued
+    UPDATE orders SET is_issued = true, unused = quantity, paid_by = paid.payment_id, first_serial \
+         = nextval('serials')
+    FROM paid WHERE orders.order_id = paid.order_id AND orders.amount_idr = paid.amount_idr AND \
+         NOT is_issued
     RETURNING orders.*
 ), counted AS (
     UPDATE stock SET reserved = reserved - stamps, issued = stock.issued + stamps
@@ -88,11 +93,15 @@ pub const fn unpaid_orders(Load { callers, size, .. }: Load) -> u64 {
 
 /// Expects the variable `pass` to start at 0.
 pub fn sales_script(load @ Load { callers, size, .. }: Load) -> String {
-    let (offset, rows) =
-        if size == 1 { ("", String::new()) } else { (" + n", format!("FROM generate_series(0, {}) n", size - 1)) };
+    let (offset, rows) = if size == 1 {
+        ("", String::new())
+    } else {
+        (" + n", format!("FROM generate_series(0, {}) n", size - 1))
+    };
     let [new, old] = ["new", "old"].map(|first| format!(":{first}::bigint{offset}"));
     format!(
-        "\\set old (:pass * {callers} + :client_id) * {size}\n\\set new :old + {}\n\\set pass :pass + 1\n{}{}",
+        "\\set old (:pass * {callers} + :client_id) * {size}\n\\set new :old + {}\n\\set pass \
+         :pass + 1\n{}{}",
         unpaid_orders(load),
         place(&new, &rows, ":client_id"),
         pay(&old, &rows, ":client_id")

@@ -36,7 +36,11 @@ pub fn drill(options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFol
 
 #[doc(hidden)]
 #[deprecated(since = "0.3.0", note = "use `run::drill::drill_watching`")]
-pub fn drill_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> anyhow::Result<(RunFolder, RunResult)> {
+pub fn drill_failing_on(
+    fail_on: FailOn,
+    options: &Options,
+    interrupt: &Interrupt,
+) -> anyhow::Result<(RunFolder, RunResult)> {
     drill_watching(None, fail_on, options, interrupt)
 }
 
@@ -59,7 +63,10 @@ pub fn recheck_and_print(run: &Path) -> anyhow::Result<Exit> {
 }
 
 #[doc(hidden)]
-#[deprecated(since = "0.3.0", note = "use `run::drill::drill_watching`, which injects the faults of its scenario")]
+#[deprecated(
+    since = "0.3.0",
+    note = "use `run::drill::drill_watching`, which injects the faults of its scenario"
+)]
 pub async fn inject(
     context: InjectionContext<'_>,
     plan: &Plan,
@@ -67,7 +74,8 @@ pub async fn inject(
     phase_start: Instant,
     on_effect: impl Fn(FaultKind),
 ) -> anyhow::Result<InjectionReport> {
-    inject_until(std::future::pending(), context, (plan, false), guards, phase_start, on_effect).await
+    inject_until(std::future::pending(), context, (plan, false), guards, phase_start, on_effect)
+        .await
 }
 
 impl ActiveFaults {
@@ -85,7 +93,9 @@ impl BitFlips {
     pub fn turn_over(&self) -> anyhow::Result<()> {
         match self.open() {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-            opened => self.turn_over_in(&opened.with_context(|| self.file().display().to_string())?),
+            opened => {
+                self.turn_over_in(&opened.with_context(|| self.file().display().to_string())?)
+            }
         }
     }
 }
@@ -93,7 +103,12 @@ impl BitFlips {
 impl Cluster {
     #[doc(hidden)]
     #[deprecated(since = "0.3.0", note = "use `connect`, which also supports live drills")]
-    pub fn attach(file: &ClusterFile, tool: &Path, folder: &RunFolder, recorder: &Recorder) -> anyhow::Result<Self> {
+    pub fn attach(
+        file: &ClusterFile,
+        tool: &Path,
+        folder: &RunFolder,
+        recorder: &Recorder,
+    ) -> anyhow::Result<Self> {
         Self::attach_to(None, file, tool, folder, recorder)
     }
 }
@@ -141,7 +156,10 @@ impl Limit {
 
 impl Log {
     #[doc(hidden)]
-    #[deprecated(since = "0.3.0", note = "use `Evidence::read`, which also reads the log of a live drill")]
+    #[deprecated(
+        since = "0.3.0",
+        note = "use `Evidence::read`, which also reads the log of a live drill"
+    )]
     pub fn read(exported: &Path, commands: PathBuf) -> io::Result<Self> {
         Self::read_since(None, exported, commands)
     }
@@ -185,7 +203,11 @@ impl Scenario {
 impl ShardResults {
     #[doc(hidden)]
     #[deprecated(since = "0.3.0", note = "use `run::recheck::recheck`")]
-    pub fn judge(evidence: &Evidence, shards: &Shards, codes: &SerialCodes) -> io::Result<(Self, Vec<CallSummary>)> {
+    pub fn judge(
+        evidence: &Evidence,
+        shards: &Shards,
+        codes: &SerialCodes,
+    ) -> io::Result<(Self, Vec<CallSummary>)> {
         Self::check(evidence, shards, codes)
     }
 }

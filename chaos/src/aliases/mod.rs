@@ -234,11 +234,14 @@ pub(crate) mod cluster {
     pub use crate::cluster::NodeUnavailable as NotThere;
     pub use crate::host::watchdog;
 
-    pub type AdminClient = crate::proto::admin::admin_service_client::AdminServiceClient<tonic::transport::Channel>;
+    pub type AdminClient =
+        crate::proto::admin::admin_service_client::AdminServiceClient<tonic::transport::Channel>;
 
     impl crate::cluster::Node {
         #[doc(hidden)]
-        #[deprecated(note = "use `admin_api`: this client sends neither the drill's id nor an API key")]
+        #[deprecated(
+            note = "use `admin_api`: this client sends neither the drill's id nor an API key"
+        )]
         #[must_use]
         pub fn admin(&self) -> AdminClient {
             let address = self.address();

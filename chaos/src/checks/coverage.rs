@@ -19,13 +19,19 @@ pub fn faults_took_effect(evidence: &Evidence) -> Finding {
     let effective = effective_faults(evidence);
     for required in &evidence.facts.required_faults {
         let count = match required.kind.as_str() {
-            Required::SNAPSHOT_INSTALLS => snapshot_installs(&evidence.statuses).len().max(interrupted_installs(&effective)),
+            Required::SNAPSHOT_INSTALLS => {
+                snapshot_installs(&evidence.statuses).len().max(interrupted_installs(&effective))
+            }
             _ if !required.rounds.is_empty() => effective_rounds(&effective, &required.rounds),
             _ => effective.iter().filter(|fault| counts_for(evidence, fault, required)).count(),
         };
         finding.checked += count as u64;
         if count < required.at_least as usize {
-            let role = if required.role.is_empty() { String::new() } else { format!(" on {}", required.role) };
+            let role = if required.role.is_empty() {
+                String::new()
+            } else {
+                format!(" on {}", required.role)
+            };
             finding.mark_inconclusive(format!(
                 "{} took effect {count} times{role}, but the scenario requires {}",
                 required.kind, required.at_least
@@ -43,9 +49,12 @@ pub fn faults_took_effect(evidence: &Evidence) -> Finding {
     {
         finding.mark_inconclusive("no fresh write was tried after the heal");
     }
-    if evidence.facts.requires_rest && !evidence.moments.iter().any(|call| call.through_rest && call.is_written()) {
+    if evidence.facts.requires_rest
+        && !evidence.moments.iter().any(|call| call.through_rest && call.is_written())
+    {
         finding.mark_inconclusive(
-            "no write through REST was acknowledged; if the nodes have no REST, remove traffic.shares.through_rest",
+            "no write through REST was acknowledged; if the nodes have no REST, remove \
+             traffic.shares.through_rest",
         );
     }
     finding
@@ -69,7 +78,8 @@ fn effective_faults(evidence: &Evidence) -> Vec<EffectiveFault> {
     }
     let of_all = [FaultKind::KillAll, FaultKind::PowerCutAll, FaultKind::TearPageAll];
     let wants_all = |fault: &EffectiveFault| of_all.iter().any(|all| *fault.kind == *all.name());
-    let is_whole = |fault: &EffectiveFault| evidence.facts.nodes.iter().all(|node| fault.nodes.contains(node));
+    let is_whole =
+        |fault: &EffectiveFault| evidence.facts.nodes.iter().all(|node| fault.nodes.contains(node));
     faults.into_values().filter(|fault| !wants_all(fault) || is_whole(fault)).collect()
 }
 
@@ -85,8 +95,9 @@ fn counts_for(evidence: &Evidence, fault: &EffectiveFault, required: &RequiredFa
 }
 
 fn role_when_fired(evidence: &Evidence, fault: u32, node: u16) -> &'static str {
-    let fired =
-        evidence.faults.iter().find(|event| event.fault == fault && event.node == node && event.stage == FaultStage::Injected);
+    let fired = evidence.faults.iter().find(|event| {
+        event.fault == fault && event.node == node && event.stage == FaultStage::Injected
+    });
     fired.map_or("unknown", |event| event.role.name())
 }
 
@@ -99,7 +110,11 @@ fn interrupted_installs(effective: &[EffectiveFault]) -> usize {
 /// The snapshots that nodes installed from a peer, as node and index. If two are installed between
 /// two samples, the first is missed.
 fn snapshot_installs(statuses: &[StatusSample]) -> Set<(u16, u64)> {
-    statuses.iter().map(|sample| (sample.node, sample.installed_index.0)).filter(|(_, index)| *index > 0).collect()
+    statuses
+        .iter()
+        .map(|sample| (sample.node, sample.installed_index.0))
+        .filter(|(_, index)| *index > 0)
+        .collect()
 }
 
 /// Counts how often each kind of fault took effect.
@@ -134,7 +149,8 @@ mod tests {
             let required = RequiredFault { kind, at_least, rounds, ..RequiredFault::default() };
             let mut evidence = Evidence::default();
             evidence.facts.required_faults = vec![required];
-            evidence.faults = effective.iter().map(|fault| event(*fault, FaultStage::Effective)).collect();
+            evidence.faults =
+                effective.iter().map(|fault| event(*fault, FaultStage::Effective)).collect();
             faults_took_effect(&evidence).inconclusive
         };
         assert!(inconclusive(&[4, 5], 1).is_empty() && inconclusive(&[4, 5, 6, 7], 2).is_empty());
@@ -148,7 +164,8 @@ mod tests {
 
     #[test]
     fn install_counts_once_per_node_and_index() {
-        let samples = [(2, 0), (2, 400), (2, 400), (3, 400), (2, 0), (2, 900)].map(|(node, index)| installed(node, index));
+        let samples = [(2, 0), (2, 400), (2, 400), (3, 400), (2, 0), (2, 900)]
+            .map(|(node, index)| installed(node, index));
         assert_eq!(snapshot_installs(&samples), Set::from_iter([(2, 400), (3, 400), (2, 900)]));
     }
 
@@ -200,7 +217,12 @@ mod tests {
             ("kill-all", "", 1, 0),
             ("power-cut-all", "", 1, 1),
         ] {
-            let required = RequiredFault { kind: kind.into(), at_least, role: role.into(), ..RequiredFault::default() };
+            let required = RequiredFault {
+                kind: kind.into(),
+                at_least,
+                role: role.into(),
+                ..RequiredFault::default()
+            };
             let finding = killed(required);
             let is_short = effective < at_least;
             assert_eq!(
@@ -213,8 +235,13 @@ mod tests {
 
     #[test]
     fn snapshot_install_can_be_required() {
-        let required = RequiredFault { kind: Required::SNAPSHOT_INSTALLS.into(), at_least: 1, ..RequiredFault::default() };
-        let mut evidence = Evidence { statuses: vec![installed(2, 0), installed(2, 400)], ..Evidence::default() };
+        let required = RequiredFault {
+            kind: Required::SNAPSHOT_INSTALLS.into(),
+            at_least: 1,
+            ..RequiredFault::default()
+        };
+        let mut evidence =
+            Evidence { statuses: vec![installed(2, 0), installed(2, 400)], ..Evidence::default() };
         evidence.facts.required_faults = vec![required];
         assert!(faults_took_effect(&evidence).inconclusive.is_empty());
         evidence.statuses.pop();
@@ -222,7 +249,15 @@ mod tests {
         for (kind, inconclusive) in [("kill-follower", 1), ("crash-install-follower", 0)] {
             let stage = FaultStage::Effective;
             let role = NodeRole::Follower;
-            evidence.faults = vec![FaultEvent { at_ns: 1, fault: 1, stage, kind: kind.into(), node: 2, role, term: 1 }];
+            evidence.faults = vec![FaultEvent {
+                at_ns: 1,
+                fault: 1,
+                stage,
+                kind: kind.into(),
+                node: 2,
+                role,
+                term: 1,
+            }];
             assert_eq!(faults_took_effect(&evidence).inconclusive.len(), inconclusive, "{kind}");
         }
     }
@@ -232,12 +267,19 @@ mod tests {
         use crate::checks::evidence::{CallSummary, Known};
         use crate::checks::fixtures::{call, place, unknown};
         let reasons = |requires_rest, through_rest, known| {
-            let summaries = vec![CallSummary { through_rest, known, ..CallSummary::of(&call(1, [1, 2], place(3), unknown())) }];
+            let summaries = vec![CallSummary {
+                through_rest,
+                known,
+                ..CallSummary::of(&call(1, [1, 2], place(3), unknown()))
+            }];
             let mut evidence = Evidence { moments: summaries, ..Evidence::default() };
             evidence.facts.requires_rest = requires_rest;
             faults_took_effect(&evidence).inconclusive.len()
         };
-        assert_eq!([reasons(true, true, Known::Executed), reasons(false, false, Known::Executed)], [0, 0]);
+        assert_eq!(
+            [reasons(true, true, Known::Executed), reasons(false, false, Known::Executed)],
+            [0, 0]
+        );
         assert_eq!(reasons(true, false, Known::Executed), 1);
         for known in [Known::Nothing, Known::NotDone, Known::Placeless, Known::Read] {
             assert_eq!(reasons(true, true, known), 1, "{known:?}");
@@ -251,9 +293,13 @@ mod tests {
             let mut op = call(1, [1, 2], place(3), unknown());
             op.invoke.purpose = purpose;
             let summaries = vec![crate::checks::evidence::CallSummary::of(&op)];
-            faults_took_effect(&Evidence { phases: vec![(1, phase)], moments: summaries, ..Evidence::default() })
-                .inconclusive
-                .len()
+            faults_took_effect(&Evidence {
+                phases: vec![(1, phase)],
+                moments: summaries,
+                ..Evidence::default()
+            })
+            .inconclusive
+            .len()
         };
         assert_eq!(reasons(Phase::Heal, Purpose::FreshWrite), 0);
         assert_eq!(reasons(Phase::Heal, Purpose::Traffic), 1);

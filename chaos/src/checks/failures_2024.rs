@@ -15,7 +15,9 @@ use super::liveness::harness_lag;
 use super::liveness::timeline::{self, Acknowledged};
 use super::{Case, Evidence, Finding, Invariant, ObjectiveResults, Replay, Violation};
 use crate::checks::evidence::{CallSummary, Command, Known, OutcomeKind, RequestKind, ScanRecords};
-use crate::history::{Digest, OrderId, OrderSeen, Outcome, PaymentName, PaymentOutcome, Purpose, Request, WriteAnswer};
+use crate::history::{
+    Digest, OrderId, OrderSeen, Outcome, PaymentName, PaymentOutcome, Purpose, Request, WriteAnswer,
+};
 use crate::model::{Answer, order_text};
 use crate::scenario::FailureOf2024;
 use crate::util::hash::Map;
@@ -51,7 +53,8 @@ pub struct Failure2024 {
 
 impl Failure2024 {
     fn of(mut finding: Finding, shown_by: &[Invariant], provoked: &[String]) -> Self {
-        const NOT_TRIED: &str = "the scenario should provoke this failure, but the run never reached that situation";
+        const NOT_TRIED: &str =
+            "the scenario should provoke this failure, but the run never reached that situation";
         if provoked.contains(&finding.id) {
             if finding.id != FailureOf2024::Unreachable.name() {
                 finding = finding.inconclusive_if_empty(NOT_TRIED);
@@ -61,9 +64,19 @@ impl Failure2024 {
                 finding.unmeasured(format!("there was nothing to check: {NOT_TRIED}"));
             }
         }
-        let Finding { id, name, checked, violations, shown, inconclusive, objectives, .. } = finding.conclude();
+        let Finding { id, name, checked, violations, shown, inconclusive, objectives, .. } =
+            finding.conclude();
         let shown_by = shown_by.iter().map(|invariant| invariant.id().to_owned()).collect();
-        Self { name: id, what: name, shown_by, checked, violations, shown, inconclusive, objectives }
+        Self {
+            name: id,
+            what: name,
+            shown_by,
+            checked,
+            violations,
+            shown,
+            inconclusive,
+            objectives,
+        }
     }
 
     /// Converts to a [`Finding`] whose id is the failure's name.
@@ -95,9 +108,16 @@ fn new(failure: FailureOf2024) -> Finding {
     let what = match failure {
         FailureOf2024::PaidButNoQuota => "an accepted payment has its serials or a refund due",
         FailureOf2024::PaidTwice => "a second payment for an order is a refund due, in full",
-        FailureOf2024::BurnedStamp => "a document that is stamped again after a failed call gets the same serial",
-        FailureOf2024::Unreachable => "while a node was down and a majority up, orders and payments were accepted",
-        FailureOf2024::Unknown => "a lookup resolved every call without a response, and the list of refunds due was correct",
+        FailureOf2024::BurnedStamp => {
+            "a document that is stamped again after a failed call gets the same serial"
+        }
+        FailureOf2024::Unreachable => {
+            "while a node was down and a majority up, orders and payments were accepted"
+        }
+        FailureOf2024::Unknown => {
+            "a lookup resolved every call without a response, and the list of refunds due was \
+             correct"
+        }
     };
     Finding::new(failure.name(), what)
 }
@@ -108,7 +128,10 @@ pub struct OrderFailures([Finding; 3]);
 
 impl Default for OrderFailures {
     fn default() -> Self {
-        Self([FailureOf2024::PaidButNoQuota, FailureOf2024::PaidTwice, FailureOf2024::BurnedStamp].map(new))
+        Self(
+            [FailureOf2024::PaidButNoQuota, FailureOf2024::PaidTwice, FailureOf2024::BurnedStamp]
+                .map(new),
+        )
     }
 }
 
@@ -144,12 +167,17 @@ pub fn failures_2024(
     let unknown = unknown(evidence, replay, of(Invariant::UnknownsResolve));
     let failures: [(Finding, &[Invariant]); 5] = [
         (no_quota, &[Invariant::Durability, Invariant::IssuedOrRefunded]),
-        (twice, &[Invariant::IssuedOrRefunded, Invariant::MoneyBalances, Invariant::Reconciliation]),
+        (
+            twice,
+            &[Invariant::IssuedOrRefunded, Invariant::MoneyBalances, Invariant::Reconciliation],
+        ),
         (burned, &[Invariant::UniqueSerials, Invariant::Idempotence]),
         (unreachable, &[Invariant::Recovery]),
         (unknown, &[Invariant::UnknownsResolve, Invariant::Linearizability]),
     ];
-    failures.map(|(finding, shown_by)| Failure2024::of(finding, shown_by, &evidence.facts.provoked)).into()
+    failures
+        .map(|(finding, shown_by)| Failure2024::of(finding, shown_by, &evidence.facts.provoked))
+        .into()
 }
 
 /// A payment that reached the ledger, whether or not its sender got a response.
@@ -164,12 +192,15 @@ struct AcceptedPayment {
 /// A clerk's wrong entry is no payment.
 fn accepted_payments<'a>(case: &Case<'a>) -> Map<&'a PaymentName, AcceptedPayment> {
     let of = |request: &'a Request, log_index| match request {
-        Request::RecordPayment { payment, order, amount_idr, .. } if !case.mistakes.includes(request) => {
+        Request::RecordPayment { payment, order, amount_idr, .. }
+            if !case.mistakes.includes(request) =>
+        {
             Some((payment, AcceptedPayment { order: *order, amount_idr: *amount_idr, log_index }))
         }
         _ => None,
     };
-    let is_first = |command: &&Command| !command.reply.replayed && command.reply.answer.has_effect();
+    let is_first =
+        |command: &&Command| !command.reply.replayed && command.reply.answer.has_effect();
     let logged = case.lot.commands.iter().filter(is_first);
     let logged = logged.filter_map(|command| of(&command.request, command.place.log_index));
     let accepted = case.lot.ops.iter().filter_map(|op| of(&op.invoke.request, op.accepted_at()?));
@@ -178,13 +209,22 @@ fn accepted_payments<'a>(case: &Case<'a>) -> Map<&'a PaymentName, AcceptedPaymen
     taken
 }
 
-fn paid_but_no_quota(case: &Case, taken: &Map<&PaymentName, AcceptedPayment>, finding: &mut Finding) {
+fn paid_but_no_quota(
+    case: &Case,
+    taken: &Map<&PaymentName, AcceptedPayment>,
+    finding: &mut Finding,
+) {
     for (name, payment) in taken {
         finding.checked += 1;
-        let mut scans = case.scans().filter(|(_, scan, _)| scan.header.applied_index >= payment.log_index);
+        let mut scans =
+            case.scans().filter(|(_, scan, _)| scan.header.applied_index >= payment.log_index);
         if let Some((node, ..)) = scans.find(|(.., records)| !has_stamps_or_money(records, name)) {
             finding.violated(&calls_about(case, name), Some(payment.log_index), || {
-                format!("payment {} was accepted, but node {node} has neither its stamps nor a refund due", text(name))
+                format!(
+                    "payment {} was accepted, but node {node} has neither its stamps nor a refund \
+                     due",
+                    text(name)
+                )
             });
         }
     }
@@ -202,9 +242,11 @@ fn text(name: &PaymentName) -> String {
 pub(super) fn has_stamps_or_money(records: &ScanRecords, name: &PaymentName) -> bool {
     let Some(payment) = records.payments.get(name) else { return false };
     let is_served = |order: &OrderSeen| {
-        order.paid_by.as_ref() == Some(name) && order.serials.as_ref().is_some_and(|serials| serials.quantity == order.quantity)
+        order.paid_by.as_ref() == Some(name)
+            && order.serials.as_ref().is_some_and(|serials| serials.quantity == order.quantity)
     };
-    let stands = payment.outcome == PaymentOutcome::Applied && records.orders.get(&payment.order).is_some_and(is_served);
+    let stands = payment.outcome == PaymentOutcome::Applied
+        && records.orders.get(&payment.order).is_some_and(is_served);
     stands || records.refunds.contains_key(name)
 }
 
@@ -217,14 +259,27 @@ fn paid_twice(case: &Case, taken: &Map<&PaymentName, AcceptedPayment>, finding: 
     for names in by_order.into_values().filter(|names| names.len() > 1) {
         finding.checked += names.len() as u64 - 1;
         for (node, scan, records) in case.scans() {
-            let there = names.iter().copied().filter(|name| taken[*name].log_index <= scan.header.applied_index);
-            let is_applied =
-                |name: &PaymentName| records.payments.get(name).is_some_and(|seen| seen.outcome == PaymentOutcome::Applied);
-            let (applied, others): (Vec<&PaymentName>, Vec<&PaymentName>) = there.partition(|name| is_applied(name));
-            let has_full_refund = |name: &PaymentName| {
-                records.refunds.get(name).is_some_and(|refund| refund.total_idr() == taken[name].amount_idr)
+            let there = names
+                .iter()
+                .copied()
+                .filter(|name| taken[*name].log_index <= scan.header.applied_index);
+            let is_applied = |name: &PaymentName| {
+                records
+                    .payments
+                    .get(name)
+                    .is_some_and(|seen| seen.outcome == PaymentOutcome::Applied)
             };
-            if let Some(name) = applied.into_iter().skip(1).chain(others).find(|name| !has_full_refund(name)) {
+            let (applied, others): (Vec<&PaymentName>, Vec<&PaymentName>) =
+                there.partition(|name| is_applied(name));
+            let has_full_refund = |name: &PaymentName| {
+                records
+                    .refunds
+                    .get(name)
+                    .is_some_and(|refund| refund.total_idr() == taken[name].amount_idr)
+            };
+            if let Some(name) =
+                applied.into_iter().skip(1).chain(others).find(|name| !has_full_refund(name))
+            {
                 finding.violated(&calls_about(case, name), Some(taken[name].log_index), || {
                     format!("node {node} has no full refund for the second payment {}", text(name))
                 });
@@ -237,12 +292,15 @@ fn paid_twice(case: &Case, taken: &Map<&PaymentName, AcceptedPayment>, finding: 
 /// Compares the responses, the log and the replicas, because a call without a response may have
 /// used up a stamp.
 fn burned_stamp(case: &Case, finding: &mut Finding) {
-    let logged: Map<(OrderId, Digest), u64> = case.lot.commands.iter().filter_map(stamped_in_the_log).collect();
+    let logged: Map<(OrderId, Digest), u64> =
+        case.lot.commands.iter().filter_map(stamped_in_the_log).collect();
     // The calls about each order for which a stamp call ended with an unknown outcome.
     let mut broken: Map<OrderId, Vec<u64>> = Map::default();
     for (id, group) in &case.groups {
         let NaturalId::Stamp(order, document) = id else { continue };
-        let was_broken = group.iter().any(|op| op.answers.first().is_none_or(|answer| is_unknown(&answer.outcome)));
+        let was_broken = group
+            .iter()
+            .any(|op| op.answers.first().is_none_or(|answer| is_unknown(&answer.outcome)));
         let answers = group.iter().flat_map(|op| &op.answers);
         let mut numbers: Vec<u64> = answers.filter_map(|answer| stamped(&answer.outcome)).collect();
         numbers.extend(logged.get(&(*order, *document)));
@@ -256,7 +314,10 @@ fn burned_stamp(case: &Case, finding: &mut Finding) {
         }
         if let Some(other) = numbers.iter().find(|number| **number != numbers[0]) {
             finding.violated(&ops, None, || {
-                format!("after a failed call, one document has both serial {} and serial {other}", numbers[0])
+                format!(
+                    "after a failed call, one document has both serial {} and serial {other}",
+                    numbers[0]
+                )
             });
         }
         broken.entry(*order).or_default().extend(ops);
@@ -276,7 +337,10 @@ fn no_stamp_is_wasted(case: &Case, broken: &Map<OrderId, Vec<u64>>, finding: &mu
             if used_up > on_documents {
                 finding.violated(ops, None, || {
                     let order = order_text(*order);
-                    format!("node {node}: order {order} has {used_up} used stamps, but only {on_documents} are on documents")
+                    format!(
+                        "node {node}: order {order} has {used_up} used stamps, but only \
+                         {on_documents} are on documents"
+                    )
                 });
             }
         }
@@ -286,7 +350,9 @@ fn no_stamp_is_wasted(case: &Case, broken: &Map<OrderId, Vec<u64>>, finding: &mu
 /// The serial number that a logged command stamped, keyed by order and document.
 fn stamped_in_the_log(command: &Command) -> Option<((OrderId, Digest), u64)> {
     match (&command.request, &command.reply.answer) {
-        (Request::StampDocument { order, document }, Answer::Stamped { number, .. }) => Some(((*order, *document), *number)),
+        (Request::StampDocument { order, document }, Answer::Stamped { number, .. }) => {
+            Some(((*order, *document), *number))
+        }
         _ => None,
     }
 }
@@ -306,7 +372,11 @@ fn stamped(outcome: &Outcome) -> Option<u64> {
 }
 
 /// `recovery` is the finding for V14, whose bound also applies to this failure.
-fn unreachable(evidence: &Evidence, writes: &[Acknowledged], recovery: Option<&Finding>) -> Finding {
+fn unreachable(
+    evidence: &Evidence,
+    writes: &[Acknowledged],
+    recovery: Option<&Finding>,
+) -> Finding {
     let mut finding = new(FailureOf2024::Unreachable);
     inherit_violations(&mut finding, recovery);
     finding.checked = accepted_in_outages(evidence, writes);
@@ -320,20 +390,26 @@ fn orders_and_payments_continue(evidence: &Evidence, finding: &mut Finding) {
     let bound_ns = evidence.facts.bounds.first_success_ms.saturating_mul(MS);
     let faults = timeline::windows(evidence);
     let overlap = |outage: &Range<u64>| {
-        faults.iter().filter(|fault| fault.fired_ns < outage.end && fault.undone_ns > outage.start).count()
+        faults
+            .iter()
+            .filter(|fault| fault.fired_ns < outage.end && fault.undone_ns > outage.start)
+            .count()
     };
     for outage in timeline::partial_outages(evidence) {
         let period = outage.start.saturating_add(bound_ns)..outage.end;
         if period.is_empty() || overlap(&outage) > 1 {
             continue;
         }
-        for (asked, what) in [(RequestKind::NewOrder, "orders"), (RequestKind::Payment, "payments")] {
+        for (asked, what) in [(RequestKind::NewOrder, "orders"), (RequestKind::Payment, "payments")]
+        {
             let is_tried = |call: &&CallSummary| {
                 let is_wanted = call.asked == asked && call.purpose != Purpose::Forged;
                 is_wanted && period.contains(&call.invoked_ns) && period.contains(&call.ended_ns)
             };
             let tried: Vec<&CallSummary> = evidence.moments.iter().filter(is_tried).collect();
-            let is_accepted = |call: &&CallSummary| matches!(call.ended, OutcomeKind::Written | OutcomeKind::RefusedThere);
+            let is_accepted = |call: &&CallSummary| {
+                matches!(call.ended, OutcomeKind::Written | OutcomeKind::RefusedThere)
+            };
             if tried.len() < TRIED_MIN || tried.iter().any(is_accepted) {
                 continue;
             }
@@ -368,10 +444,13 @@ fn unknown(evidence: &Evidence, replay: &Replay, known: Option<&Finding>) -> Fin
     let mut finding = new(FailureOf2024::Unknown);
     inherit_violations(&mut finding, known);
     // A list call without a response proves nothing.
-    let is_list = |call: &&CallSummary| call.asked == RequestKind::RefundsDue && call.known == Known::Read;
+    let is_list =
+        |call: &&CallSummary| call.asked == RequestKind::RefundsDue && call.known == Known::Read;
     finding.checked += evidence.moments.iter().filter(is_list).count() as u64;
     for _ in 0..replay.wrong_refund_lists {
-        finding.violated(&[], None, || "a page of refunds due was wrong as of its index; V11 names the call".into());
+        finding.violated(&[], None, || {
+            "a page of refunds due was wrong as of its index; V11 names the call".into()
+        });
     }
     finding
 }

@@ -80,7 +80,8 @@ impl Finding {
 
     fn show(&mut self, is_objective: bool, violation: impl FnOnce() -> Violation) {
         let objectives_shown = self.objectives.shown.len();
-        let shown = if is_objective { objectives_shown } else { self.shown.len() - objectives_shown };
+        let shown =
+            if is_objective { objectives_shown } else { self.shown.len() - objectives_shown };
         if shown < SHOWN_MAX {
             let violation = violation();
             self.objectives.shown.extend(is_objective.then(|| violation.text.clone()));
@@ -169,7 +170,9 @@ impl Finding {
         for (what, count) in std::mem::take(&mut self.doubts) {
             self.mark_inconclusive(format!("{count} {what}"));
         }
-        if let Some(what) = self.if_empty.take().filter(|_| self.checked == 0 && self.violations == 0) {
+        if let Some(what) =
+            self.if_empty.take().filter(|_| self.checked == 0 && self.violations == 0)
+        {
             self.mark_inconclusive(format!("there was nothing to check: {what}"));
         }
         self
@@ -210,7 +213,10 @@ mod tests {
         other.doubt(3, "things");
         finding.merge(other);
         let finding = finding.conclude();
-        assert_eq!((finding.checked, finding.inconclusive), (3, vec!["a gap".into(), "another".into(), "5 things".into()]));
+        assert_eq!(
+            (finding.checked, finding.inconclusive),
+            (3, vec!["a gap".into(), "another".into(), "5 things".into()])
+        );
         let mut many = Finding::new("V1", "");
         (0..=SHOWN_MAX).for_each(|nth| many.mark_inconclusive(nth.to_string()));
         assert_eq!(many.inconclusive.len(), SHOWN_MAX);
@@ -237,7 +243,10 @@ mod tests {
         for finding in [record_safety(noisy()), merged] {
             assert_eq!((finding.safety_violations(), finding.is_safety_inconclusive()), (1, true));
             assert_eq!(finding.shown.last().map(|shown| shown.text.as_str()), Some("lost"));
-            assert_eq!((finding.objectives.shown.len(), finding.objectives.inconclusive.len()), (SHOWN_MAX, SHOWN_MAX));
+            assert_eq!(
+                (finding.objectives.shown.len(), finding.objectives.inconclusive.len()),
+                (SHOWN_MAX, SHOWN_MAX)
+            );
         }
     }
 
@@ -257,7 +266,11 @@ mod tests {
         assert_eq!(empty().conclude().inconclusive, ["there was nothing to check: no call"]);
         let mut merged = Finding::new("V1", "");
         merged.merge(empty());
-        assert_eq!(merged.conclude().inconclusive.len(), 1, "also after merging with another part of the run");
+        assert_eq!(
+            merged.conclude().inconclusive.len(),
+            1,
+            "also after merging with another part of the run"
+        );
         assert!(Finding { checked: 1, ..empty() }.conclude().inconclusive.is_empty());
         assert!(Finding { violations: 1, ..empty() }.conclude().inconclusive.is_empty());
     }

@@ -7,8 +7,9 @@ use super::case::{CommitProgress, log_is_short};
 use super::{Case, Evidence, Finding};
 use crate::checks::evidence::{Answered, Op, Scan, ScanRecords, Shard};
 use crate::history::{
-    Invoke, OpId, OrderId, OrderSeen, OrderState, Outcome, PaymentName, PaymentOutcome, PaymentSeen, Place, Purpose, Read,
-    ReadAnswer, Receipt, RefundReason, RefundSeen, Request, SerialsSeen, SeriesCode, SettlementSeen, WriteAnswer, Written,
+    Invoke, OpId, OrderId, OrderSeen, OrderState, Outcome, PaymentName, PaymentOutcome,
+    PaymentSeen, Place, Purpose, Read, ReadAnswer, Receipt, RefundReason, RefundSeen, Request,
+    SerialsSeen, SeriesCode, SettlementSeen, WriteAnswer, Written,
 };
 use crate::model::serial_code::SerialCodes;
 use crate::model::{Answer, Ledger, LoggedCommand};
@@ -31,7 +32,12 @@ pub(super) fn name(payment_id: &str) -> PaymentName {
 }
 
 pub(super) fn serials() -> SerialsSeen {
-    SerialsSeen { series: SERIES, first_number: FIRST_NUMBER, quantity: QUANTITY, codes: Default::default() }
+    SerialsSeen {
+        series: SERIES,
+        first_number: FIRST_NUMBER,
+        quantity: QUANTITY,
+        codes: Default::default(),
+    }
 }
 
 /// An order in the given state. If it was ever issued, then for the payment "one", at index 5.
@@ -107,7 +113,10 @@ pub(super) fn voided_order() -> OrderSeen {
         expires_at_ms: 60_030,
         settled: Some(at(8)),
         settled_at_ms: 80,
-        serials: Some(SerialsSeen { first_number: FIRST_NUMBER + u64::from(QUANTITY), ..serials() }),
+        serials: Some(SerialsSeen {
+            first_number: FIRST_NUMBER + u64::from(QUANTITY),
+            ..serials()
+        }),
         paid_by: Some(name("three")),
         issued_at_ms: 70,
         ..order(OrderState::Voided)
@@ -116,12 +125,22 @@ pub(super) fn voided_order() -> OrderSeen {
 
 /// The second payment for the first order.
 pub(super) fn second_payment() -> PaymentSeen {
-    PaymentSeen { payment: name("two"), recorded: at(6), recorded_at_ms: 60, ..payment(PaymentOutcome::AlreadyPaid) }
+    PaymentSeen {
+        payment: name("two"),
+        recorded: at(6),
+        recorded_at_ms: 60,
+        ..payment(PaymentOutcome::AlreadyPaid)
+    }
 }
 
 /// The refund due for the second payment.
 pub(super) fn second_payment_refund() -> RefundSeen {
-    RefundSeen { payment: name("two"), due: at(6), due_at_ms: 60, ..refund(RefundReason::AlreadyPaid) }
+    RefundSeen {
+        payment: name("two"),
+        due: at(6),
+        due_at_ms: 60,
+        ..refund(RefundReason::AlreadyPaid)
+    }
 }
 
 /// The payment of the voided order, three quarters of which were refunded.
@@ -152,18 +171,40 @@ pub(super) fn ledger() -> Ledger {
     let capacity = 100;
     let face_value_idr = AMOUNT_IDR / i64::from(QUANTITY);
     let payment_window_ms = 60_000;
-    let open = Request::OpenSeries { series: SERIES, first_number: FIRST_NUMBER, capacity, face_value_idr, payment_window_ms };
-    let other = Request::PlaceOrder { order: OTHER_ORDER, account: "other".into(), series: SERIES, quantity: QUANTITY };
-    let pay_other =
-        Request::RecordPayment { payment: name("three"), order: OTHER_ORDER, amount_idr: AMOUNT_IDR, details: None };
+    let open = Request::OpenSeries {
+        series: SERIES,
+        first_number: FIRST_NUMBER,
+        capacity,
+        face_value_idr,
+        payment_window_ms,
+    };
+    let other = Request::PlaceOrder {
+        order: OTHER_ORDER,
+        account: "other".into(),
+        series: SERIES,
+        quantity: QUANTITY,
+    };
+    let pay_other = Request::RecordPayment {
+        payment: name("three"),
+        order: OTHER_ORDER,
+        amount_idr: AMOUNT_IDR,
+        details: None,
+    };
     let payment = name("three");
     let reference = "back".into();
     let settle = Request::SettleRefund { payment, amount_idr: AMOUNT_IDR * 3 / 4, reference };
     let void = Request::VoidOrder { order: OTHER_ORDER };
     let mut ledger = Ledger::default();
-    for (log_index, request) in
-        [(1, open), (2, place(QUANTITY)), (3, other), (5, pay("one")), (6, pay("two")), (7, pay_other), (8, void), (9, settle)]
-    {
+    for (log_index, request) in [
+        (1, open),
+        (2, place(QUANTITY)),
+        (3, other),
+        (5, pay("one")),
+        (6, pay("two")),
+        (7, pay_other),
+        (8, void),
+        (9, settle),
+    ] {
         let at_ms = i64::try_from(log_index * 10).expect("few");
         let reply = ledger.apply(at(log_index), at_ms, &LoggedCommand::Client(request));
         assert!(!matches!(reply.answer, Answer::Refused { .. }), "{reply:?}");
@@ -171,10 +212,17 @@ pub(super) fn ledger() -> Ledger {
     ledger
 }
 
-pub(super) fn records(orders: &[OrderSeen], payments: &[PaymentSeen], refunds: &[RefundSeen]) -> ScanRecords {
+pub(super) fn records(
+    orders: &[OrderSeen],
+    payments: &[PaymentSeen],
+    refunds: &[RefundSeen],
+) -> ScanRecords {
     ScanRecords {
         orders: orders.iter().map(|order| (order.order, order.clone())).collect(),
-        payments: payments.iter().map(|payment| (payment.payment.clone(), payment.clone())).collect(),
+        payments: payments
+            .iter()
+            .map(|payment| (payment.payment.clone(), payment.clone()))
+            .collect(),
         refunds: refunds.iter().map(|refund| (refund.payment.clone(), refund.clone())).collect(),
         ..ScanRecords::default()
     }
@@ -193,7 +241,11 @@ pub(super) fn scan(node: u16, applied_index: u64) -> Scan {
 }
 
 /// Runs a check on one shard.
-pub(super) fn run_check(evidence: &Evidence, shard: &Shard, check: impl Fn(&Case) -> Finding) -> Finding {
+pub(super) fn run_check(
+    evidence: &Evidence,
+    shard: &Shard,
+    check: impl Fn(&Case) -> Finding,
+) -> Finding {
     with_case(evidence, shard, check).conclude()
 }
 
@@ -210,7 +262,12 @@ pub(super) fn shard_with(ops: Vec<Op>) -> Shard {
 }
 
 pub(super) fn pay(payment_id: &str) -> Request {
-    Request::RecordPayment { payment: name(payment_id), order: ORDER, amount_idr: AMOUNT_IDR, details: None }
+    Request::RecordPayment {
+        payment: name(payment_id),
+        order: ORDER,
+        amount_idr: AMOUNT_IDR,
+        details: None,
+    }
 }
 
 pub(super) fn place(quantity: u32) -> Request {
@@ -236,7 +293,10 @@ pub(super) fn call(op: u64, [at_ns, ended_ns]: [u64; 2], request: Request, outco
 
 /// The response to a first execution at `log_index`, in term 1.
 pub(super) fn written(log_index: u64, answer: WriteAnswer) -> Outcome {
-    Outcome::Written(Written { receipt: Receipt { place: at(log_index), replayed: false, term: 1 }, answer })
+    Outcome::Written(Written {
+        receipt: Receipt { place: at(log_index), replayed: false, term: 1 },
+        answer,
+    })
 }
 
 pub(super) fn read(answer: ReadAnswer) -> Outcome {

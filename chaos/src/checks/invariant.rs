@@ -249,8 +249,14 @@ mod tests {
 
     /// The blank lines separate the table from the markers around it.
     fn markdown_table() -> String {
-        let row =
-            |invariant: &Invariant| format!("| {} | {} | {} |\n", invariant.id(), invariant.title(), invariant.description());
+        let row = |invariant: &Invariant| {
+            format!(
+                "| {} | {} | {} |\n",
+                invariant.id(),
+                invariant.title(),
+                invariant.description()
+            )
+        };
         let rows: String = Invariant::ALL.iter().map(row).collect();
         format!("\n\n| id | invariant | what is checked |\n|---|---|---|\n{rows}\n")
     }
@@ -280,7 +286,10 @@ mod tests {
         if std::env::var_os("UPDATE_DOCS").is_some_and(|value| value == "1") {
             std::fs::write(PAGE, [before, BEGIN, &expected, END, after].concat()).unwrap();
         } else {
-            assert_eq!(table, expected, "docs/drills/invariants.md is out of date: run this test with UPDATE_DOCS=1");
+            assert_eq!(
+                table, expected,
+                "docs/drills/invariants.md is out of date: run this test with UPDATE_DOCS=1"
+            );
         }
     }
 }

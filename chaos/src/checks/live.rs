@@ -29,33 +29,60 @@ impl fmt::Display for Narrowed {
 #[must_use]
 pub fn narrowed(evidence: &Evidence, findings: &[Finding]) -> Vec<Narrowed> {
     use Invariant::{
-        DiskFaults, EarlierRuns, Expiry, Notifications, RaftSafety, RealLedger, ReplicasAgree, UnknownsResolve, WatchStream,
+        DiskFaults, EarlierRuns, Expiry, Notifications, RaftSafety, RealLedger, ReplicasAgree,
+        UnknownsResolve, WatchStream,
     };
     let Some(live) = evidence.facts.live else { return Vec::new() };
-    let of = |checks: &[Invariant], why: String| Narrowed { checks: checks.iter().map(|it| it.id().to_owned()).collect(), why };
-    let is_of_records = |it: &Invariant| *it <= UnknownsResolve || matches!(it, Notifications | Expiry | WatchStream);
+    let of = |checks: &[Invariant], why: String| Narrowed {
+        checks: checks.iter().map(|it| it.id().to_owned()).collect(),
+        why,
+    };
+    let is_of_records = |it: &Invariant| {
+        *it <= UnknownsResolve || matches!(it, Notifications | Expiry | WatchStream)
+    };
     let of_records: Vec<Invariant> =
         findings.iter().filter_map(|it| Invariant::from_id(&it.id)).filter(is_of_records).collect();
-    let others: u64 = evidence.log.outlines().iter().map(|entry| u64::from(entry.other_commands)).sum();
+    let others: u64 =
+        evidence.log.outlines().iter().map(|entry| u64::from(entry.other_commands)).sum();
     let mut narrowed = vec![
-        of(&of_records, "checked in full on the drill's own ledger only, because a drill reads no real record".into()),
+        of(
+            &of_records,
+            "checked in full on the drill's own ledger only, because a drill reads no real record"
+                .into(),
+        ),
         of(
             &[ReplicasAgree],
-            "the digests cover all ledgers, but were not recomputed, because the real one is not scanned".into(),
+            "the digests cover all ledgers, but were not recomputed, because the real one is not \
+             scanned"
+                .into(),
         ),
-        of(&[RaftSafety], format!("logs were compared from index {}, without the commands of other ledgers", live.first_index)),
-        of(&[DiskFaults], "the tool cannot see the exit codes of nodes that it did not start".into()),
+        of(
+            &[RaftSafety],
+            format!(
+                "logs were compared from index {}, without the commands of other ledgers",
+                live.first_index
+            ),
+        ),
+        of(
+            &[DiskFaults],
+            "the tool cannot see the exit codes of nodes that it did not start".into(),
+        ),
     ];
     if live.skips_webhooks {
         narrowed.push(of(&[Notifications], "no notification was sent to the webhook port".into()));
     }
     if others > 0 {
-        let why =
-            format!("{others} commands of other ledgers ran meanwhile, so a trace of the drill shows only if it exceeds them");
+        let why = format!(
+            "{others} commands of other ledgers ran meanwhile, so a trace of the drill shows only \
+             if it exceeds them"
+        );
         narrowed.push(of(&[RealLedger], why));
     }
     if evidence.earlier_runs.as_ref().is_some_and(Vec::is_empty) {
-        narrowed.push(of(&[EarlierRuns], "not checked, because the cluster has no earlier drill".into()));
+        narrowed.push(of(
+            &[EarlierRuns],
+            "not checked, because the cluster has no earlier drill".into(),
+        ));
     }
     narrowed
 }
@@ -70,7 +97,9 @@ pub fn real_totals_move_as_they_may(evidence: &Evidence) -> Option<Finding> {
     for RealTotals { node, log_index, totals, .. } in &samples {
         finding.checked += 1;
         if totals.unaccounted_idr() != 0 {
-            finding.violated(&[], Some(*log_index), || format!("node {node}: the real totals do not balance: {totals:?}"));
+            finding.violated(&[], Some(*log_index), || {
+                format!("node {node}: the real totals do not balance: {totals:?}")
+            });
         }
     }
     for (before, after) in samples.iter().zip(samples.iter().skip(1)) {
@@ -80,10 +109,12 @@ pub fn real_totals_move_as_they_may(evidence: &Evidence) -> Option<Finding> {
         } else {
             evidence.log.between(before.log_index, after.log_index)
         };
-        let commands = entries.map(|entries| entries.iter().map(|entry| u64::from(entry.other_commands)).sum());
+        let commands = entries
+            .map(|entries| entries.iter().map(|entry| u64::from(entry.other_commands)).sum());
         if let Some(fault) = wrong_move(&before.totals, &after.totals, commands) {
             finding.violated(&[], Some(after.log_index), || {
-                let [from, to] = [before, after].map(|sample| format!("index {} on node {}", sample.log_index, sample.node));
+                let [from, to] = [before, after]
+                    .map(|sample| format!("index {} on node {}", sample.log_index, sample.node));
                 format!("from {from} to {to}, {fault}")
             });
         }
@@ -95,9 +126,15 @@ pub fn real_totals_move_as_they_may(evidence: &Evidence) -> Option<Finding> {
 }
 
 /// `commands` is the number of commands that may have changed the totals, if it is known.
-fn wrong_move(before: &LedgerTotals, after: &LedgerTotals, commands: Option<u64>) -> Option<String> {
+fn wrong_move(
+    before: &LedgerTotals,
+    after: &LedgerTotals,
+    commands: Option<u64>,
+) -> Option<String> {
     if commands == Some(0) && before != after {
-        return Some(format!("the real totals changed without a real command, from {before:?} to {after:?}"));
+        return Some(format!(
+            "the real totals changed without a real command, from {before:?} to {after:?}"
+        ));
     }
     for ((name, was, step), (_, is, _)) in counts(before).into_iter().zip(counts(after)) {
         if is < was {
@@ -106,13 +143,21 @@ fn wrong_move(before: &LedgerTotals, after: &LedgerTotals, commands: Option<u64>
         if let (Step::One, Some(commands)) = (step, commands)
             && is - was > commands.into()
         {
-            return Some(format!("the real count of {name} rose from {was} to {is} with only {commands} real commands"));
+            return Some(format!(
+                "the real count of {name} rose from {was} to {is} with only {commands} real \
+                 commands"
+            ));
         }
     }
     // A transfer that fails moves its money from the refunded to the due.
     let owed = |totals: &LedgerTotals| totals.refunded_idr.saturating_add(totals.refund_due_idr);
-    let money = [("received", before.received_idr, after.received_idr), ("refunded or due", owed(before), owed(after))];
-    let (name, was, is) = money.into_iter().find(|(_, was, is)| is < was && before.corrections == after.corrections)?;
+    let money = [
+        ("received", before.received_idr, after.received_idr),
+        ("refunded or due", owed(before), owed(after)),
+    ];
+    let (name, was, is) = money
+        .into_iter()
+        .find(|(_, was, is)| is < was && before.corrections == after.corrections)?;
     Some(format!("the real money {name} fell from {was} to {is} without a correction"))
 }
 
@@ -127,13 +172,34 @@ enum Step {
 /// can become void, so those are counted together with what they become.
 fn counts(totals: &LedgerTotals) -> [(&'static str, u128, Step); 13] {
     let sum = |counts: &[u64]| counts.iter().copied().map(u128::from).sum();
-    let LedgerTotals { orders_awaiting_payment, orders_issued, orders_cancelled, orders_expired, orders_voided, .. } = *totals;
+    let LedgerTotals {
+        orders_awaiting_payment,
+        orders_issued,
+        orders_cancelled,
+        orders_expired,
+        orders_voided,
+        ..
+    } = *totals;
     [
-        ("orders", sum(&[orders_awaiting_payment, orders_issued, orders_cancelled, orders_expired, orders_voided]), Step::One),
+        (
+            "orders",
+            sum(&[
+                orders_awaiting_payment,
+                orders_issued,
+                orders_cancelled,
+                orders_expired,
+                orders_voided,
+            ]),
+            Step::One,
+        ),
         ("issued or voided orders", sum(&[orders_issued, orders_voided]), Step::One),
         ("cancelled orders", orders_cancelled.into(), Step::One),
         ("voided orders", orders_voided.into(), Step::One),
-        ("issued or voided serials", sum(&[totals.serials_issued, totals.serials_voided]), Step::Any),
+        (
+            "issued or voided serials",
+            sum(&[totals.serials_issued, totals.serials_voided]),
+            Step::Any,
+        ),
         ("voided serials", totals.serials_voided.into(), Step::Any),
         ("stampings", totals.stampings.into(), Step::One),
         ("applied payments", totals.payments_applied.into(), Step::One),
@@ -157,12 +223,16 @@ pub fn earlier_requests_are_replayed(evidence: &Evidence) -> Option<Finding> {
     for EarlierRun { drill_id, registered, found, retried } in runs {
         finding.checked += 1 + retried.len() as u64;
         if found != registered {
-            finding
-                .violated(&[], None, || format!("the first payments and orders of drill {drill_id} are not as it left them"));
+            finding.violated(&[], None, || {
+                format!("the first payments and orders of drill {drill_id} are not as it left them")
+            });
         }
-        for Retried { request, first, again } in retried.iter().filter(|retried| retried.first != retried.again) {
-            finding
-                .violated(&[], None, || format!("drill {drill_id}: {request} was answered \"{first}\", and now \"{again}\""));
+        for Retried { request, first, again } in
+            retried.iter().filter(|retried| retried.first != retried.again)
+        {
+            finding.violated(&[], None, || {
+                format!("drill {drill_id}: {request} was answered \"{first}\", and now \"{again}\"")
+            });
         }
     }
     (!runs.is_empty()).then_some(finding)
@@ -174,10 +244,16 @@ mod tests {
 
     #[test]
     fn refunded_money_may_only_become_due_again() {
-        let before = LedgerTotals { refunded_idr: 100, refunds_settled: 1, ..LedgerTotals::default() };
-        let bounced = LedgerTotals { refunded_idr: 0, refund_due_idr: 100, refunds_due: 1, ..before };
+        let before =
+            LedgerTotals { refunded_idr: 100, refunds_settled: 1, ..LedgerTotals::default() };
+        let bounced =
+            LedgerTotals { refunded_idr: 0, refund_due_idr: 100, refunds_due: 1, ..before };
         assert_eq!(wrong_move(&before, &bounced, Some(1)), None);
         let kept = LedgerTotals { refund_due_idr: 99, held_idr: 1, ..bounced };
-        assert!(wrong_move(&before, &kept, Some(1)).unwrap().contains("refunded or due fell from 100 to 99"));
+        assert!(
+            wrong_move(&before, &kept, Some(1))
+                .unwrap()
+                .contains("refunded or due fell from 100 to 99")
+        );
     }
 }

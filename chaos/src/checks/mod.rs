@@ -87,7 +87,10 @@ pub fn check_all(
     writes: &[Acknowledged],
     shards: &mut ShardResults,
 ) -> Vec<Finding> {
-    let (whole_run, real_time) = join(|| check_whole_run(evidence, replay, writes, shards), || check_real_time_order(evidence));
+    let (whole_run, real_time) = join(
+        || check_whole_run(evidence, replay, writes, shards),
+        || check_real_time_order(evidence),
+    );
     // The shards' findings come first, so that a direct contradiction of a call is shown before its
     // consequences.
     let mut merged = std::mem::take(&mut shards.findings);
@@ -102,7 +105,12 @@ pub fn check_all(
 }
 
 /// Runs the checks that span all calls, all replicas or the totals of all shards.
-fn check_whole_run(evidence: &Evidence, replay: &Replay, writes: &[Acknowledged], shards: &mut ShardResults) -> Vec<Finding> {
+fn check_whole_run(
+    evidence: &Evidence,
+    replay: &Replay,
+    writes: &[Acknowledged],
+    shards: &mut ShardResults,
+) -> Vec<Finding> {
     let restore = loss_is_as_announced(evidence, replay, &shards.claims);
     let mut findings = vec![
         replicas_match_log(evidence, replay),

@@ -9,7 +9,10 @@ use super::case::{self, CommitProgress};
 use super::consistency::{idempotence, linearizability, no_effect, sessions, unknowns};
 use super::failures_2024::OrderFailures;
 use super::ledger::serials::Claim;
-use super::ledger::{accounting, durability, expiry, issued_or_refunded, lost_notices, money, reconciliation, serials};
+use super::ledger::{
+    accounting, durability, expiry, issued_or_refunded, lost_notices, money, reconciliation,
+    serials,
+};
 use super::liveness::bulk::BulkIssues;
 use super::liveness::timeline;
 use super::replication::raft;
@@ -74,7 +77,10 @@ impl ShardResults {
             self.findings = other.findings;
         } else {
             // The same checks, in the same order.
-            self.findings.iter_mut().zip(other.findings).for_each(|(there, more)| there.merge(more));
+            self.findings
+                .iter_mut()
+                .zip(other.findings)
+                .for_each(|(there, more)| there.merge(more));
         }
         self.failures.merge(other.failures);
         self.accounts.merge(other.accounts);
@@ -89,14 +95,19 @@ impl ShardResults {
     ///
     /// # Errors
     /// The shards' temporary files cannot be read.
-    pub(crate) fn check(evidence: &Evidence, shards: &Shards, codes: &SerialCodes) -> io::Result<(Self, Vec<CallSummary>)> {
+    pub(crate) fn check(
+        evidence: &Evidence,
+        shards: &Shards,
+        codes: &SerialCodes,
+    ) -> io::Result<(Self, Vec<CallSummary>)> {
         let reach = CommitProgress::of(&evidence.shown);
         let log_is_short = case::log_is_short(evidence);
         let next = AtomicUsize::new(0);
         let checked: Mutex<Vec<(usize, Self)>> = Mutex::default();
         // Filled in arrival order, so that memory is touched gradually while the model's memory is
         // still being freed.
-        let summaries = Mutex::new((Vec::with_capacity(evidence.calls), Vec::with_capacity(evidence.calls)));
+        let summaries =
+            Mutex::new((Vec::with_capacity(evidence.calls), Vec::with_capacity(evidence.calls)));
         let check_groups = || {
             loop {
                 let group = next.fetch_add(1, Ordering::Relaxed);
@@ -106,18 +117,26 @@ impl ShardResults {
                 let mut results = Self::default();
                 let mut timings = Vec::new();
                 shards.read(group, |shard| {
-                    results.merge(Self::of(&Case::new(evidence, &reach, log_is_short, codes, shard)));
+                    results.merge(Self::of(&Case::new(
+                        evidence,
+                        &reach,
+                        log_is_short,
+                        codes,
+                        shard,
+                    )));
                     timings.extend(shard.ops.iter().map(|op| (op.nth, CallSummary::of(op))));
                 })?;
                 checked.lock().push((group, results));
                 summaries.lock().extend(timings);
             }
         };
-        let workers = std::thread::available_parallelism().map_or(1, usize::from).min(CONCURRENT_GROUPS);
+        let workers =
+            std::thread::available_parallelism().map_or(1, usize::from).min(CONCURRENT_GROUPS);
         std::thread::scope(|scope| {
             let workers: Vec<_> = (0..workers).map(|_| scope.spawn(check_groups)).collect();
-            let results =
-                workers.into_iter().map(|worker| worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
+            let results = workers.into_iter().map(|worker| {
+                worker.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+            });
             results.collect::<io::Result<Vec<()>>>()
         })?;
         let mut checked = checked.into_inner();

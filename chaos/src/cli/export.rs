@@ -10,8 +10,8 @@ use anyhow::{Context, bail};
 use serde::Serialize;
 use stampede_chaos::checks::verdict::Exit;
 use stampede_chaos::history::{
-    AnnouncedGap, HistoryError, HistoryReader, Invoke, OpId, Outcome, Phase, Purpose, Record, Request, RestoreFacts, Return,
-    RunFacts, RunFolder,
+    AnnouncedGap, HistoryError, HistoryReader, Invoke, OpId, Outcome, Phase, Purpose, Record,
+    Request, RestoreFacts, Return, RunFacts, RunFolder,
 };
 use stampede_chaos::say_aside;
 
@@ -72,10 +72,14 @@ struct Restore<'a> {
 
 /// Writes the history to standard output. It is inconclusive if the history is incomplete.
 pub(crate) fn run(folder: &RunFolder) -> anyhow::Result<Exit> {
-    let facts = RunFacts::read(folder).with_context(|| format!("reading {}", folder.facts().display()))?;
-    let restore = RestoreFacts::read(folder).with_context(|| format!("reading {}", folder.restore().display()))?;
-    let history = HistoryReader::open(&folder.history()).with_context(|| format!("reading {}", folder.history().display()))?;
-    let omitted: Vec<&str> = OTHER_CALLS.into_iter().filter(|file| folder.root().join(file).exists()).collect();
+    let facts =
+        RunFacts::read(folder).with_context(|| format!("reading {}", folder.facts().display()))?;
+    let restore = RestoreFacts::read(folder)
+        .with_context(|| format!("reading {}", folder.restore().display()))?;
+    let history = HistoryReader::open(&folder.history())
+        .with_context(|| format!("reading {}", folder.history().display()))?;
+    let omitted: Vec<&str> =
+        OTHER_CALLS.into_iter().filter(|file| folder.root().join(file).exists()).collect();
     let header = Line::Run {
         format: FORMAT,
         scenario: &facts.scenario,
@@ -119,7 +123,11 @@ impl<W: Write> Exporter<W> {
     }
 
     /// Writes all lines, and returns the reasons why the history is incomplete.
-    fn export(mut self, header: &Line, history: impl Iterator<Item = Result<Record, HistoryError>>) -> io::Result<Vec<String>> {
+    fn export(
+        mut self,
+        header: &Line,
+        history: impl Iterator<Item = Result<Record, HistoryError>>,
+    ) -> io::Result<Vec<String>> {
         self.write(header)?;
         let mut problems = Vec::new();
         for record in history {
@@ -135,9 +143,16 @@ impl<W: Write> Exporter<W> {
             problems.push("the history has no end mark: the run did not finish".into());
         }
         if self.unpaired > 0 {
-            problems.push(format!("calls or responses that lack their counterpart in the history: {}", self.unpaired));
+            problems.push(format!(
+                "calls or responses that lack their counterpart in the history: {}",
+                self.unpaired
+            ));
         }
-        self.write(&Line::End { complete: problems.is_empty(), calls: self.calls, problems: &problems })?;
+        self.write(&Line::End {
+            complete: problems.is_empty(),
+            calls: self.calls,
+            problems: &problems,
+        })?;
         self.out.flush()?;
         Ok(problems)
     }
@@ -155,9 +170,12 @@ impl<W: Write> Exporter<W> {
                     Ok(())
                 }
             },
-            Record::LateReturn(Return { op, at_ns, outcome }) => {
-                self.write(&Line::LateResponse { op: op.0, end_ns: at_ns, outcome: classify(&outcome), response: &outcome })
-            }
+            Record::LateReturn(Return { op, at_ns, outcome }) => self.write(&Line::LateResponse {
+                op: op.0,
+                end_ns: at_ns,
+                outcome: classify(&outcome),
+                response: &outcome,
+            }),
             other => {
                 self.has_end_mark |= matches!(other, Record::Phase { phase: Phase::End, .. });
                 self.write(&other)
@@ -166,7 +184,17 @@ impl<W: Write> Exporter<W> {
     }
 
     fn write_call(&mut self, invoke: &Invoke, answer: Option<&Return>) -> io::Result<()> {
-        let Invoke { op, at_ns, intended_ns, session, node, purpose, through_rest, batch, ref request } = *invoke;
+        let Invoke {
+            op,
+            at_ns,
+            intended_ns,
+            session,
+            node,
+            purpose,
+            through_rest,
+            batch,
+            ref request,
+        } = *invoke;
         let response = answer.map(|answer| &answer.outcome);
         self.calls += 1;
         self.unpaired += u64::from(answer.is_none());

@@ -28,10 +28,19 @@ pub(crate) enum Generate {
 pub(crate) fn run(what: &Generate) -> anyhow::Result<String> {
     let mut text = Vec::new();
     match what {
-        Generate::Completion { shell } => clap_complete::generate(*shell, &mut Cli::command(), "stampede-chaos", &mut text),
-        Generate::Man { dir: None } => Man::new(Cli::command()).render(&mut text).context("rendering the manual")?,
+        Generate::Completion { shell } => {
+            clap_complete::generate(*shell, &mut Cli::command(), "stampede-chaos", &mut text)
+        }
+        Generate::Man { dir: None } => {
+            Man::new(Cli::command()).render(&mut text).context("rendering the manual")?
+        }
         Generate::Man { dir: Some(dir) } => clap_mangen::generate_to(Cli::command(), dir)
-            .with_context(|| format!("cannot write to {}; --dir must name an existing, writable folder", dir.display()))?,
+            .with_context(|| {
+                format!(
+                    "cannot write to {}; --dir must name an existing, writable folder",
+                    dir.display()
+                )
+            })?,
     }
     Ok(String::from_utf8(text)?)
 }

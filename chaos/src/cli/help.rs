@@ -25,7 +25,8 @@ pub(super) const SHOW_EXAMPLES: &str = "Examples:
   # Print the results of another run for a script
   stampede-chaos show runs/monday --output json";
 
-pub(super) const EXPORT: &str = "Each call has its client, request, response, start, end and outcome: ok, failed
+pub(super) const EXPORT: &str = "Each call has its client, request, response, start, end and \
+                                 outcome: ok, failed
 (it had no effect) or unknown (it may take effect, even after its end). The last
 line says whether the history is complete. See docs/drills/export.md.
 
@@ -75,7 +76,8 @@ const EXIT_CODES: &str = "Exit codes:
   64   usage error
   130  interrupted
 
-With --fail-on safety, a missed or inconclusive objective (recovery time, latency, goodput) does not affect the exit code.";
+With --fail-on safety, a missed or inconclusive objective (recovery time, latency, goodput) does \
+                          not affect the exit code.";
 
 pub(super) const SHRINK_EXIT_CODES: &str = "Exit codes:
   0    the smallest scenario was written
@@ -108,20 +110,29 @@ mod tests {
         let mut with_examples = Vec::new();
         for command in all_commands() {
             let help = command.get_after_help().map(ToString::to_string).unwrap_or_default();
-            for example in help.lines().map(str::trim).filter(|line| line.starts_with("stampede-chaos")) {
-                let parsed = Cli::try_parse_from(example.split(' ')).unwrap_or_else(|error| panic!("{example}: {error}"));
+            for example in
+                help.lines().map(str::trim).filter(|line| line.starts_with("stampede-chaos"))
+            {
+                let parsed = Cli::try_parse_from(example.split(' '))
+                    .unwrap_or_else(|error| panic!("{example}: {error}"));
                 let scenarios = match parsed.command {
                     Command::Run(arguments) => vec![arguments.scenario],
                     Command::Plan { scenario, .. } => vec![scenario],
                     Command::Suite { scenarios, .. } => scenarios,
                     _ => Vec::new(),
                 };
-                assert!(scenarios.iter().all(|name| name.contains('.') || Scenario::load(name).is_ok()), "{example}");
+                assert!(
+                    scenarios.iter().all(|name| name.contains('.') || Scenario::load(name).is_ok()),
+                    "{example}"
+                );
                 with_examples.push(command.get_name().to_owned());
             }
         }
         with_examples.dedup();
-        assert_eq!(with_examples, ["run", "show", "export", "shrink", "plan", "suite", "heal", "stampede-chaos"]);
+        assert_eq!(
+            with_examples,
+            ["run", "show", "export", "shrink", "plan", "suite", "heal", "stampede-chaos"]
+        );
     }
 
     #[test]

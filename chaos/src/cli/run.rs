@@ -5,7 +5,9 @@ use std::time::{Instant, UNIX_EPOCH};
 
 use stampede_chaos::checks::verdict::Exit;
 use stampede_chaos::cluster::target::Discovered;
-use stampede_chaos::cluster::{Binaries, ClusterFile, Health, Nodes, find_node_binary, remove_data};
+use stampede_chaos::cluster::{
+    Binaries, ClusterFile, Health, Nodes, find_node_binary, remove_data,
+};
 use stampede_chaos::commands::{doctor, plan};
 use stampede_chaos::history::RunFacts;
 use stampede_chaos::run::drill::drill_watching;
@@ -28,7 +30,11 @@ struct Summary {
 }
 
 pub(crate) fn run(arguments: &RunArguments) -> anyhow::Result<Exit> {
-    let scenario = Path::new(&arguments.scenario).file_stem().unwrap_or_default().to_string_lossy().into_owned();
+    let scenario = Path::new(&arguments.scenario)
+        .file_stem()
+        .unwrap_or_default()
+        .to_string_lossy()
+        .into_owned();
     let cluster = arguments.consent.confirm.clone().unwrap_or_else(|| "unnamed".to_owned());
     let started = Instant::now();
     let mut summary = Summary { cluster, scenario, findings: 0 };
@@ -56,21 +62,27 @@ fn block_on<T>(work: impl Future<Output = T>) -> anyhow::Result<T> {
 
 fn drill(arguments: &RunArguments, summary: &mut Summary) -> Result<Exit, NotStarted> {
     let loaded = Scenario::load(&arguments.scenario);
-    let loaded = if arguments.tls { loaded.and_then(|(_, text)| Scenario::with_tls(&text)) } else { loaded };
+    let loaded =
+        if arguments.tls { loaded.and_then(|(_, text)| Scenario::with_tls(&text)) } else { loaded };
     let (mut scenario, text) = loaded.map_err(NotStarted::usage)?;
     summary.scenario.clone_from(&scenario.name);
     let tool = std::env::current_exe()?;
     let seed = arguments.seed.unwrap_or_else(new_seed);
     let discovered = arguments.target.discover(&tool, true).map_err(NotStarted::usage)?;
     if let Some(left) = discovered.iter().flat_map(|found| &found.leftovers).next() {
-        let reason =
-            format!("{} of another drill is still there; run `stampede-chaos heal{}`", left.what, arguments.target.flags());
+        let reason = format!(
+            "{} of another drill is still there; run `stampede-chaos heal{}`",
+            left.what,
+            arguments.target.flags()
+        );
         return Err(NotStarted { exit: Exit::Guarded, reason });
     }
     let nodes = match cluster_file(arguments, discovered.as_ref()).map_err(NotStarted::usage)? {
         Some(file) => {
             scenario = file.resized(scenario);
-            let unfit = |error| NotStarted::unfit(format!("this cluster cannot run the scenario: {error:#}"));
+            let unfit = |error| {
+                NotStarted::unfit(format!("this cluster cannot run the scenario: {error:#}"))
+            };
             file.serves(&scenario).map_err(unfit)?;
             Nodes::Found { file: Box::new(file), tool }
         }
@@ -86,17 +98,32 @@ fn drill(arguments: &RunArguments, summary: &mut Summary) -> Result<Exit, NotSta
         admit(arguments, file, &health, &mut scenario, seed)?;
     }
     let command = command_line(arguments, &nodes, seed);
-    let live = if !arguments.plain && tui::is_interactive() { ProgressMode::Screen } else { ProgressMode::Lines };
-    let options =
-        Options { scenario, text, seed, out: arguments.out.clone(), nodes, live, metrics: arguments.metrics, command };
-    let (folder, result) = drill_watching(alerts.as_ref(), arguments.gate.fail_on, &options, &Interrupt::listen()?)?;
+    let live = if !arguments.plain && tui::is_interactive() {
+        ProgressMode::Screen
+    } else {
+        ProgressMode::Lines
+    };
+    let options = Options {
+        scenario,
+        text,
+        seed,
+        out: arguments.out.clone(),
+        nodes,
+        live,
+        metrics: arguments.metrics,
+        command,
+    };
+    let (folder, result) =
+        drill_watching(alerts.as_ref(), arguments.gate.fail_on, &options, &Interrupt::listen()?)?;
     summary.findings = result.violated.len();
     if result.exit == Exit::Held && !arguments.keep_data {
         remove_data(&folder)?;
     }
     result.print();
     // There is no `run.json` if the run was stopped before it began.
-    for (program, version) in RunFacts::read(&folder).map(|facts| facts.versions).unwrap_or_default() {
+    for (program, version) in
+        RunFacts::read(&folder).map(|facts| facts.versions).unwrap_or_default()
+    {
         say!("build   {program} {version}");
     }
     say!("seed    {seed}");
@@ -116,8 +143,8 @@ fn admit(
         return Err(anyhow::anyhow!(obstacle).into());
     }
     if scenario.traffic.uses_rest()
-        && let Some(reason) =
-            block_on(health.reason_for_no_rest(file))?.map_err(|error| NotStarted::unfit(error.to_string()))?
+        && let Some(reason) = block_on(health.reason_for_no_rest(file))?
+            .map_err(|error| NotStarted::unfit(error.to_string()))?
     {
         say!("note       no call goes through REST, because {reason}");
         scenario.traffic.shares.through_rest = Share::default();
@@ -127,31 +154,49 @@ fn admit(
         return Ok(());
     }
     let through_webhook = &mut scenario.traffic.shares.through_webhook;
-    if let Some(problem) = health.webhook_problem.as_ref().filter(|_| *through_webhook > Share::default()) {
+    if let Some(problem) =
+        health.webhook_problem.as_ref().filter(|_| *through_webhook > Share::default())
+    {
         // A cluster without gateway secrets has no such port.
         say!("note       no payment goes through a webhook, because {problem}");
         *through_webhook = Share::default();
     }
     arguments.consent.guard(scenario);
-    let aborts: Vec<_> = scenario.alerts.abort.iter().chain(&arguments.monitoring.abort_on_alert).cloned().collect();
-    arguments.consent.admit(health, &plan::plan_on_live_cluster(scenario, seed, health.cluster_name(), &aborts))
+    let aborts: Vec<_> =
+        scenario.alerts.abort.iter().chain(&arguments.monitoring.abort_on_alert).cloned().collect();
+    arguments
+        .consent
+        .admit(health, &plan::plan_on_live_cluster(scenario, seed, health.cluster_name(), &aborts))
 }
 
-fn cluster_file(arguments: &RunArguments, discovered: Option<&Discovered>) -> anyhow::Result<Option<ClusterFile>> {
+fn cluster_file(
+    arguments: &RunArguments,
+    discovered: Option<&Discovered>,
+) -> anyhow::Result<Option<ClusterFile>> {
     match discovered {
         Some(discovered) => ClusterFile::parse(discovered.text.clone(), Path::new(".")).map(Some),
         None => arguments.cluster.as_deref().map(ClusterFile::load).transpose(),
     }
 }
 
-fn local_binaries(arguments: &RunArguments, scenario: &Scenario, tool: &Path) -> Result<Binaries, NotStarted> {
+fn local_binaries(
+    arguments: &RunArguments,
+    scenario: &Scenario,
+    tool: &Path,
+) -> Result<Binaries, NotStarted> {
     let node = find_node_binary(arguments.node_binary.as_deref(), tool)?;
     if let Some(missing) = doctor::missing(scenario, &node) {
-        let reason =
-            format!("this machine cannot run the scenario: it lacks {missing}; run `stampede-chaos doctor` for details");
+        let reason = format!(
+            "this machine cannot run the scenario: it lacks {missing}; run `stampede-chaos \
+             doctor` for details"
+        );
         return Err(NotStarted::unfit(reason));
     }
-    let previous = arguments.previous_binary.as_deref().map(|path| find_node_binary(Some(path), tool)).transpose()?;
+    let previous = arguments
+        .previous_binary
+        .as_deref()
+        .map(|path| find_node_binary(Some(path), tool))
+        .transpose()?;
     Ok(Binaries { previous, ..Binaries::sound(node, tool.to_owned()) })
 }
 
@@ -166,18 +211,24 @@ fn command_line(arguments: &RunArguments, nodes: &Nodes, seed: u64) -> String {
         ("node-binary", &arguments.node_binary),
         ("previous-binary", &arguments.previous_binary),
     ];
-    let paths: String =
-        paths.iter().filter_map(|(flag, path)| Some(format!(" --{flag} {}", path.as_ref()?.display()))).collect();
+    let paths: String = paths
+        .iter()
+        .filter_map(|(flag, path)| Some(format!(" --{flag} {}", path.as_ref()?.display())))
+        .collect();
     let tls = if arguments.tls { " --tls" } else { "" };
     let target = arguments.target.flags();
     let monitoring = arguments.monitoring.flags();
     let fail_on = arguments.gate.fail_on.flag();
-    format!("{call} run {} --seed {seed}{tls}{paths}{target}{monitoring}{fail_on}", arguments.scenario)
+    format!(
+        "{call} run {} --seed {seed}{tls}{paths}{target}{monitoring}{fail_on}",
+        arguments.scenario
+    )
 }
 
 /// Picks a seed that is short enough to read aloud.
 fn new_seed() -> u64 {
     const SEEDS: u128 = 1_000_000;
-    let nanos = run::wall_clock().duration_since(UNIX_EPOCH).map_or(1, |since| since.as_nanos() / 1_000);
+    let nanos =
+        run::wall_clock().duration_since(UNIX_EPOCH).map_or(1, |since| since.as_nanos() / 1_000);
     u64::try_from(nanos % SEEDS).unwrap_or(1)
 }

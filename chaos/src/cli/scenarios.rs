@@ -19,7 +19,8 @@ pub(crate) fn render(format: Format) -> anyhow::Result<String> {
         Format::Table => {
             let width = rows.iter().map(|row| row.name.len()).max().unwrap_or(0);
             let line = |name: &str, hypothesis: &str| format!("{name:<width$}  {hypothesis}\n");
-            line("name", "hypothesis") + &rows.iter().map(|row| line(row.name, &row.hypothesis)).collect::<String>()
+            line("name", "hypothesis")
+                + &rows.iter().map(|row| line(row.name, &row.hypothesis)).collect::<String>()
         }
     })
 }
@@ -30,10 +31,13 @@ mod tests {
 
     #[test]
     fn every_built_in_scenario_is_listed_with_its_hypothesis() {
-        let listed: Vec<serde_json::Value> = serde_json::from_str(&render(Format::Json).unwrap()).unwrap();
+        let listed: Vec<serde_json::Value> =
+            serde_json::from_str(&render(Format::Json).unwrap()).unwrap();
         let table = render(Format::Table).unwrap();
         assert_eq!((listed.len(), table.lines().count()), (BUILT_IN.len(), BUILT_IN.len() + 1));
-        for (((name, text), object), line) in BUILT_IN.into_iter().zip(listed).zip(table.lines().skip(1)) {
+        for (((name, text), object), line) in
+            BUILT_IN.into_iter().zip(listed).zip(table.lines().skip(1))
+        {
             let hypothesis = Scenario::parse(text).unwrap().hypothesis;
             assert_eq!(object, serde_json::json!({ "name": name, "hypothesis": hypothesis }));
             assert_eq!(line.strip_prefix(name).map(str::trim_start), Some(hypothesis.as_str()));

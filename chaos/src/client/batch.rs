@@ -64,20 +64,28 @@ impl Client {
     /// Returns one outcome for each request, of which there is at least one.
     async fn submit(&self, node: u16, batch_id: u64, requests: &[Request]) -> Vec<Outcome> {
         let mut client = self.node(node).unary_for(&requests[0]).for_command(&requests[0]);
-        let batch = SubmitBatchRequest { batch_id, commands: requests.iter().map(convert::command).collect() };
-        let failure = match tokio::time::timeout(limits::BATCH_TIMEOUT, client.submit_batch(batch)).await {
+        let batch = SubmitBatchRequest {
+            batch_id,
+            commands: requests.iter().map(convert::command).collect(),
+        };
+        let failure = match tokio::time::timeout(limits::BATCH_TIMEOUT, client.submit_batch(batch))
+            .await
+        {
             Ok(Ok(response)) => {
                 let mut results = response.into_inner().results.into_iter();
                 let got = results.len();
                 let wanted = requests.len();
                 if got != wanted {
-                    self.late_responses
-                        .record_violation(format!("node {node}: batch {batch_id} got {got} results for {wanted} commands"));
+                    self.late_responses.record_violation(format!(
+                        "node {node}: batch {batch_id} got {got} results for {wanted} commands"
+                    ));
                 }
                 return requests.iter().map(|_| outcome(results.next(), &self.receipts)).collect();
             }
             Ok(Err(status)) => outcome_of_status(&status, false),
-            Err(_) => Outcome::Unknown { why: format!("no answer within {} ms", limits::BATCH_TIMEOUT.as_millis()).into() },
+            Err(_) => Outcome::Unknown {
+                why: format!("no answer within {} ms", limits::BATCH_TIMEOUT.as_millis()).into(),
+            },
         };
         vec![failure; requests.len()]
     }

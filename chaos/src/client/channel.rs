@@ -23,15 +23,20 @@ pub struct Channel {
 
 /// A channel that connects when it is first used, and again after a break.
 pub(crate) fn channel(address: &str, dialer: &Dialer) -> Channel {
-    Channel { inner: channel_without_metadata(address, dialer), external: dialer.external.clone().unwrap_or_default() }
+    Channel {
+        inner: channel_without_metadata(address, dialer),
+        external: dialer.external.clone().unwrap_or_default(),
+    }
 }
 
 pub(crate) fn channel_without_metadata(address: &str, dialer: &Dialer) -> transport::Channel {
-    let mut endpoint = Endpoint::from_shared(format!("http://{address}")).expect("addresses are checked when they are read");
+    let mut endpoint = Endpoint::from_shared(format!("http://{address}"))
+        .expect("addresses are checked when they are read");
     if dialer.external.is_some() {
         // A machine or a pod can vanish without closing its connections.
-        endpoint =
-            endpoint.http2_keep_alive_interval(limits::KEEP_ALIVE_INTERVAL).keep_alive_timeout(limits::KEEP_ALIVE_TIMEOUT);
+        endpoint = endpoint
+            .http2_keep_alive_interval(limits::KEEP_ALIVE_INTERVAL)
+            .keep_alive_timeout(limits::KEEP_ALIVE_TIMEOUT);
     }
     endpoint.connect_with_connector_lazy(Connector(dialer.clone()))
 }

@@ -42,8 +42,10 @@ fn number<T: FromStr>(metadata: &Metadata, key: &str) -> Option<T> {
 
 /// Classifies the reason and metadata of an `ErrorInfo`, from gRPC or a webhook.
 pub(super) fn outcome_of_info(reason: &str, metadata: &Metadata) -> Outcome {
-    let place = number(metadata, "log_index")
-        .map(|log_index| Place { log_index, offset: number(metadata, "offset").unwrap_or_default() });
+    let place = number(metadata, "log_index").map(|log_index| Place {
+        log_index,
+        offset: number(metadata, "offset").unwrap_or_default(),
+    });
     let field = metadata.get("field").map_or("", String::as_str);
     match metadata.get("effect").map(String::as_str) {
         Some("none") => Outcome::Refused {
@@ -68,7 +70,10 @@ fn outcome_without_info(status: &Status) -> Outcome {
 pub(super) fn was_never_sent(error: &dyn Error) -> bool {
     let mut cause = error.source();
     while let Some(error) = cause {
-        if error.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::ConnectionRefused) {
+        if error
+            .downcast_ref::<io::Error>()
+            .is_some_and(|error| error.kind() == io::ErrorKind::ConnectionRefused)
+        {
             return true;
         }
         cause = error.source();
@@ -88,7 +93,9 @@ pub(super) fn outcome_of_command(error: &CommandError) -> Outcome {
             term: receipt.term,
         },
         Effect::Retry => Outcome::NotDone { reason: error.reason.as_str().into() },
-        Effect::Unknown | Effect::Unspecified => Outcome::Unknown { why: error.reason.as_str().into() },
+        Effect::Unknown | Effect::Unspecified => {
+            Outcome::Unknown { why: error.reason.as_str().into() }
+        }
     }
 }
 
@@ -103,7 +110,11 @@ mod tests {
     fn status(code: Code, reason: &str, metadata: &[(&str, &str)]) -> Status {
         let metadata: HashMap<String, String> =
             metadata.iter().map(|(key, value)| ((*key).to_owned(), (*value).to_owned())).collect();
-        Status::with_error_details(code, "message", ErrorDetails::with_error_info(reason, "stampede", metadata))
+        Status::with_error_details(
+            code,
+            "message",
+            ErrorDetails::with_error_info(reason, "stampede", metadata),
+        )
     }
 
     #[test]
@@ -116,10 +127,22 @@ mod tests {
             Outcome::Written(_) => "written",
         };
         let rows: [(Status, bool, &str); 12] = [
-            (status(Code::AlreadyExists, "ORDER_ID_REUSED", &[("effect", "none")]), false, "refused"),
+            (
+                status(Code::AlreadyExists, "ORDER_ID_REUSED", &[("effect", "none")]),
+                false,
+                "refused",
+            ),
             (status(Code::Unavailable, "NO_LEADER", &[("effect", "retry")]), false, "not done"),
-            (status(Code::ResourceExhausted, "DISK_LOW", &[("effect", "retry")]), false, "not done"),
-            (status(Code::DeadlineExceeded, "TIMED_OUT", &[("effect", "unknown")]), false, "unknown"),
+            (
+                status(Code::ResourceExhausted, "DISK_LOW", &[("effect", "retry")]),
+                false,
+                "not done",
+            ),
+            (
+                status(Code::DeadlineExceeded, "TIMED_OUT", &[("effect", "unknown")]),
+                false,
+                "unknown",
+            ),
             (status(Code::Unavailable, "NO_LEADER", &[]), false, "unknown"),
             (status(Code::Unavailable, "NO_LEADER", &[("effect", "maybe")]), false, "unknown"),
             (status(Code::NotFound, "ORDER_UNKNOWN", &[("effect", "none")]), true, "read"),
@@ -136,10 +159,20 @@ mod tests {
 
     #[test]
     fn invalid_argument_is_refused_only_with_effect() {
-        let mut details = ErrorDetails::with_bad_request_violation("quantity", "must be 1 to 10000");
-        let status = |details: &ErrorDetails| Status::with_error_details(Code::InvalidArgument, "quantity", details.clone());
-        assert!(matches!(outcome_of_status(&status(&details), false), Outcome::Unknown { .. }), "a library may say it too");
-        details.set_error_info("INVALID_FIELD", "stampede", HashMap::from([("effect".to_owned(), "none".to_owned())]));
+        let mut details =
+            ErrorDetails::with_bad_request_violation("quantity", "must be 1 to 10000");
+        let status = |details: &ErrorDetails| {
+            Status::with_error_details(Code::InvalidArgument, "quantity", details.clone())
+        };
+        assert!(
+            matches!(outcome_of_status(&status(&details), false), Outcome::Unknown { .. }),
+            "a library may say it too"
+        );
+        details.set_error_info(
+            "INVALID_FIELD",
+            "stampede",
+            HashMap::from([("effect".to_owned(), "none".to_owned())]),
+        );
         assert!(matches!(outcome_of_status(&status(&details), false), Outcome::Refused { .. }));
     }
 
@@ -150,15 +183,19 @@ mod tests {
             "STOCK_EXHAUSTED",
             &[("effect", "none"), ("log_index", "7"), ("offset", "3"), ("term", "2")],
         );
-        let Outcome::Refused { place, term, .. } = outcome_of_status(&status, false) else { panic!("must be refused") };
+        let Outcome::Refused { place, term, .. } = outcome_of_status(&status, false) else {
+            panic!("must be refused")
+        };
         assert_eq!((place, term), (Some(Place { log_index: 7, offset: 3 }), 2));
     }
 
     #[tokio::test]
     async fn refused_connection_is_not_done() {
         let channel = crate::client::channel("127.0.0.1:1", &Dialer::default());
-        let mut client = crate::proto::v1::issuance_service_client::IssuanceServiceClient::new(channel);
-        let status = client.cancel_order(crate::proto::v1::CancelOrderRequest::default()).await.unwrap_err();
+        let mut client =
+            crate::proto::v1::issuance_service_client::IssuanceServiceClient::new(channel);
+        let status =
+            client.cancel_order(crate::proto::v1::CancelOrderRequest::default()).await.unwrap_err();
         assert!(matches!(outcome_of_status(&status, false), Outcome::NotDone { .. }), "{status:?}");
     }
 
@@ -171,11 +208,11 @@ mod tests {
                 drop(connection);
             }
         });
-        let mut client = crate::proto::v1::issuance_service_client::IssuanceServiceClient::new(crate::client::channel(
-            &address.to_string(),
-            &Dialer::default(),
-        ));
-        let status = client.cancel_order(crate::proto::v1::CancelOrderRequest::default()).await.unwrap_err();
+        let mut client = crate::proto::v1::issuance_service_client::IssuanceServiceClient::new(
+            crate::client::channel(&address.to_string(), &Dialer::default()),
+        );
+        let status =
+            client.cancel_order(crate::proto::v1::CancelOrderRequest::default()).await.unwrap_err();
         assert!(matches!(outcome_of_status(&status, false), Outcome::Unknown { .. }), "{status:?}");
     }
 }

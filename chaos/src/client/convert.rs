@@ -3,8 +3,8 @@
 //! A response that lacks a required field has an unknown outcome, whose reason names the call.
 
 use crate::history::{
-    Consistency, Digest, OrderId, OrderList, OrderState, Outcome, PaymentList, PaymentName, PaymentState, Read, ReadAnswer,
-    Request, WriteAnswer, Written, wire,
+    Consistency, Digest, OrderId, OrderList, OrderState, Outcome, PaymentList, PaymentName,
+    PaymentState, Read, ReadAnswer, Request, WriteAnswer, Written, wire,
 };
 use crate::model::{order_id, order_text, series_code, series_text};
 use crate::proto::{admin, v1};
@@ -12,18 +12,26 @@ use crate::proto::{admin, v1};
 pub(super) fn command(request: &Request) -> v1::Command {
     let command = match request {
         Request::PlaceOrder { .. } => v1::command::Command::PlaceOrder(place_order(request)),
-        Request::RecordPayment { .. } => v1::command::Command::RecordPayment(record_payment(request)),
+        Request::RecordPayment { .. } => {
+            v1::command::Command::RecordPayment(record_payment(request))
+        }
         Request::CancelOrder { .. } => v1::command::Command::CancelOrder(cancel_order(request)),
         Request::VoidOrder { .. } => v1::command::Command::VoidOrder(void_order(request)),
-        Request::StampDocument { .. } => v1::command::Command::StampDocument(stamp_document(request)),
-        Request::Document(call) => v1::command::Command::StampFromAccount(super::accounts::stamp_from_account(call)),
+        Request::StampDocument { .. } => {
+            v1::command::Command::StampDocument(stamp_document(request))
+        }
+        Request::Document(call) => {
+            v1::command::Command::StampFromAccount(super::accounts::stamp_from_account(call))
+        }
         other => unreachable!("not a batch command: {other:?}"),
     };
     v1::Command { command: Some(command) }
 }
 
 pub(super) fn place_order(request: &Request) -> v1::PlaceOrderRequest {
-    let Request::PlaceOrder { order, account, series, quantity } = request else { unreachable!("matched by the caller") };
+    let Request::PlaceOrder { order, account, series, quantity } = request else {
+        unreachable!("matched by the caller")
+    };
     v1::PlaceOrderRequest {
         order_id: order_text(*order),
         account_id: account.to_string(),
@@ -49,8 +57,14 @@ pub(super) fn void_order(request: &Request) -> v1::VoidOrderRequest {
 }
 
 pub(super) fn stamp_document(request: &Request) -> v1::StampDocumentRequest {
-    let Request::StampDocument { order, document } = request else { unreachable!("matched by the caller") };
-    v1::StampDocumentRequest { order_id: order_text(*order), document_sha256: document.to_vec(), ..Default::default() }
+    let Request::StampDocument { order, document } = request else {
+        unreachable!("matched by the caller")
+    };
+    v1::StampDocumentRequest {
+        order_id: order_text(*order),
+        document_sha256: document.to_vec(),
+        ..Default::default()
+    }
 }
 
 pub(super) fn wire_consistency(consistency: Consistency) -> i32 {
@@ -64,7 +78,10 @@ pub(super) fn get_order(order: &OrderId, consistency: Consistency) -> v1::GetOrd
     v1::GetOrderRequest { order_id: order_text(*order), consistency: wire_consistency(consistency) }
 }
 
-pub(super) fn get_payment(payment: &PaymentName, consistency: Consistency) -> v1::GetPaymentRequest {
+pub(super) fn get_payment(
+    payment: &PaymentName,
+    consistency: Consistency,
+) -> v1::GetPaymentRequest {
     v1::GetPaymentRequest {
         gateway: payment.gateway.to_string(),
         payment_id: payment.payment_id.to_string(),
@@ -72,9 +89,17 @@ pub(super) fn get_payment(payment: &PaymentName, consistency: Consistency) -> v1
     }
 }
 
-pub(super) fn verify_serial(code: &str, consistency: Consistency, document: Option<&Digest>) -> v1::VerifySerialRequest {
+pub(super) fn verify_serial(
+    code: &str,
+    consistency: Consistency,
+    document: Option<&Digest>,
+) -> v1::VerifySerialRequest {
     let document_sha256 = document.map(|digest| digest.to_vec()).unwrap_or_default();
-    v1::VerifySerialRequest { code: code.to_owned(), consistency: wire_consistency(consistency), document_sha256 }
+    v1::VerifySerialRequest {
+        code: code.to_owned(),
+        consistency: wire_consistency(consistency),
+        document_sha256,
+    }
 }
 
 pub(super) const fn wire_order_state(state: OrderState) -> v1::OrderState {
@@ -122,7 +147,9 @@ pub(super) fn list_payments(list: PaymentList) -> admin::ListPaymentsRequest {
 
 /// Turns `None`, a response that lacks a required field, into an unknown outcome.
 pub(super) fn or_unknown(outcome: Option<Outcome>, what: &str) -> Outcome {
-    outcome.unwrap_or_else(|| Outcome::Unknown { why: format!("{what} was answered without a part that it must have").into() })
+    outcome.unwrap_or_else(|| Outcome::Unknown {
+        why: format!("{what} was answered without a part that it must have").into(),
+    })
 }
 
 pub(super) fn written(of: Option<v1::Receipt>, answer: WriteAnswer) -> Option<Outcome> {
@@ -130,7 +157,10 @@ pub(super) fn written(of: Option<v1::Receipt>, answer: WriteAnswer) -> Option<Ou
 }
 
 pub(super) fn placed(response: v1::PlaceOrderResponse) -> Outcome {
-    let answer = WriteAnswer::Placed { amount_idr: response.amount_idr, expires_at_ms: response.expires_at_ms };
+    let answer = WriteAnswer::Placed {
+        amount_idr: response.amount_idr,
+        expires_at_ms: response.expires_at_ms,
+    };
     or_unknown(written(response.receipt, answer), "PlaceOrder")
 }
 
@@ -156,12 +186,17 @@ pub(super) fn voided(response: v1::VoidOrderResponse) -> Outcome {
 pub(super) fn stamped(response: v1::StampDocumentResponse) -> Outcome {
     let number = response.number;
     let code = response.code.into();
-    let answer = series_code(&response.series_code).map(|series| WriteAnswer::Stamped { series, number, code });
+    let answer = series_code(&response.series_code).map(|series| WriteAnswer::Stamped {
+        series,
+        number,
+        code,
+    });
     or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "StampDocument")
 }
 
 pub(super) fn redeemed(response: v1::RedeemReceiptResponse) -> Outcome {
-    let answer = order_id(&response.order_id).map(|order| WriteAnswer::Redeemed { order, code: response.code.into() });
+    let answer = order_id(&response.order_id)
+        .map(|order| WriteAnswer::Redeemed { order, code: response.code.into() });
     or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "RedeemReceipt")
 }
 
@@ -172,17 +207,31 @@ pub(super) fn read(mark: Option<v1::ReadMark>, answer: ReadAnswer) -> Outcome {
 }
 
 pub(super) fn order_read(response: v1::GetOrderResponse) -> Outcome {
-    let order = response.order.as_ref().and_then(wire::order).map(|order| ReadAnswer::Order(Box::new(order)));
+    let order = response
+        .order
+        .as_ref()
+        .and_then(wire::order)
+        .map(|order| ReadAnswer::Order(Box::new(order)));
     or_unknown(order.map(|order| read(response.mark, order)), "GetOrder")
 }
 
 pub(super) fn payment_read(response: v1::GetPaymentResponse) -> Outcome {
-    let payment = response.payment.as_ref().and_then(wire::payment).map(|payment| ReadAnswer::Payment(Box::new(payment)));
+    let payment = response
+        .payment
+        .as_ref()
+        .and_then(wire::payment)
+        .map(|payment| ReadAnswer::Payment(Box::new(payment)));
     or_unknown(payment.map(|payment| read(response.mark, payment)), "GetPayment")
 }
 
 pub(super) fn serial_read(response: v1::VerifySerialResponse) -> Outcome {
-    let v1::VerifySerialResponse { issued_at_ms, stamped_at_ms, voided_at_ms, document_matches, .. } = response;
+    let v1::VerifySerialResponse {
+        issued_at_ms,
+        stamped_at_ms,
+        voided_at_ms,
+        document_matches,
+        ..
+    } = response;
     let holder = || order_id(&response.order_id);
     let answer = match response.status() {
         // The tool asks only the ledger whose key made a code, so TEST disowns it as FORGED does.
@@ -192,11 +241,18 @@ pub(super) fn serial_read(response: v1::VerifySerialResponse) -> Outcome {
         v1::SerialStatus::Issued if response.unconfirmed => {
             holder().map(|order| ReadAnswer::SerialUnconfirmed { order, issued_at_ms })
         }
-        v1::SerialStatus::Issued => holder().map(|order| ReadAnswer::SerialIssued { order, issued_at_ms }),
-        v1::SerialStatus::Stamped => {
-            holder().map(|order| ReadAnswer::SerialStamped { order, issued_at_ms, stamped_at_ms, document_matches })
+        v1::SerialStatus::Issued => {
+            holder().map(|order| ReadAnswer::SerialIssued { order, issued_at_ms })
         }
-        v1::SerialStatus::Voided => holder().map(|order| ReadAnswer::SerialVoided { order, issued_at_ms, voided_at_ms }),
+        v1::SerialStatus::Stamped => holder().map(|order| ReadAnswer::SerialStamped {
+            order,
+            issued_at_ms,
+            stamped_at_ms,
+            document_matches,
+        }),
+        v1::SerialStatus::Voided => {
+            holder().map(|order| ReadAnswer::SerialVoided { order, issued_at_ms, voided_at_ms })
+        }
         v1::SerialStatus::Unspecified => None,
     };
     or_unknown(answer.map(|answer| read(response.mark, answer)), "VerifySerial")
@@ -211,7 +267,10 @@ mod tests {
         assert!(matches!(placed(v1::PlaceOrderResponse::default()), Outcome::Unknown { .. }));
         assert!(matches!(order_read(v1::GetOrderResponse::default()), Outcome::Unknown { .. }));
         let unspecified = v1::RecordPaymentResponse {
-            receipt: Some(v1::Receipt { position: Some(v1::Position::default()), ..Default::default() }),
+            receipt: Some(v1::Receipt {
+                position: Some(v1::Position::default()),
+                ..Default::default()
+            }),
             ..Default::default()
         };
         assert!(matches!(recorded(unspecified), Outcome::Unknown { .. }));

@@ -51,7 +51,12 @@ impl FailedCalls {
     /// Describes the failures, if there are more than `allowed`.
     pub(crate) fn above(&self, allowed: u64) -> Option<String> {
         let Tally { count, first } = &*self.0.lock();
-        (*count > allowed).then(|| format!("{count} calls failed, but bounds.failed_calls is {allowed}: {}", first.join("; ")))
+        (*count > allowed).then(|| {
+            format!(
+                "{count} calls failed, but bounds.failed_calls is {allowed}: {}",
+                first.join("; ")
+            )
+        })
     }
 }
 
@@ -62,7 +67,12 @@ mod tests {
 
     #[test]
     fn every_result_but_a_response_of_the_ledger_is_a_failure() {
-        let refused = |reason: &str| Outcome::Refused { reason: reason.into(), field: "".into(), place: None, term: 0 };
+        let refused = |reason: &str| Outcome::Refused {
+            reason: reason.into(),
+            field: "".into(),
+            place: None,
+            term: 0,
+        };
         let failed = FailedCalls::default();
         failed.note(1, 0, &CallResult::Sent(OpId(1), refused("STOCK_EXHAUSTED")));
         assert_eq!(failed.above(0), None);
@@ -74,6 +84,10 @@ mod tests {
         failed.note(3, 0, &CallResult::NotSent);
         assert_eq!(failed.above(4), None);
         let problem = failed.above(3).unwrap();
-        assert!(problem.starts_with("4 calls failed") && problem.contains("node 2 at 7 ms: NOT_PERMITTED"), "{problem}");
+        assert!(
+            problem.starts_with("4 calls failed")
+                && problem.contains("node 2 at 7 ms: NOT_PERMITTED"),
+            "{problem}"
+        );
     }
 }

@@ -46,7 +46,9 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
 pub(crate) use self::sent_call::SentCall;
-use crate::history::{Consistency, HistoryClosed, Invoke, OpId, Outcome, Purpose, Record, Recorder, Request, Return};
+use crate::history::{
+    Consistency, HistoryClosed, Invoke, OpId, Outcome, Purpose, Record, Recorder, Request, Return,
+};
 use crate::host::network::{Dialer, Role};
 use crate::limits;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
@@ -195,30 +197,51 @@ struct NodeClient {
 
 impl NodeClient {
     fn stream_for(&self, request: &Request) -> &Stream {
-        if matches!(request, Request::RecordPayment { .. }) { &self.payments } else { &self.commands }
+        if matches!(request, Request::RecordPayment { .. }) {
+            &self.payments
+        } else {
+            &self.commands
+        }
     }
 }
 
 pub(crate) fn issuance_client(address: &str, dialer: &Dialer) -> IssuanceServiceClient<Channel> {
-    IssuanceServiceClient::new(channel(address, dialer)).max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
+    IssuanceServiceClient::new(channel(address, dialer))
+        .max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
 }
 
 impl Client {
     /// Must be called within a tokio runtime: the streams are tasks.
     #[must_use]
-    pub fn new(addresses: &[NodeAddress], gateways: &GatewaySecrets, recorder: &Recorder, clients: &Clients) -> Self {
+    pub fn new(
+        addresses: &[NodeAddress],
+        gateways: &GatewaySecrets,
+        recorder: &Recorder,
+        clients: &Clients,
+    ) -> Self {
         let attempt_deadline = clients.attempt_deadline.get();
         let gateways = Arc::new(gateways.clone());
-        let aftermath =
-            Arc::new(LateResponses { listeners: TaskGroup::new(limits::LATE_CALLS_MAX), violations: Mutex::default() });
+        let aftermath = Arc::new(LateResponses {
+            listeners: TaskGroup::new(limits::LATE_CALLS_MAX),
+            violations: Mutex::default(),
+        });
         let receipts = Arc::new(Receipts::recording_to(recorder));
         let stream = |address: &NodeAddress, nth, role| {
             let address = NodeAddress { door: address.door.in_role(role), ..address.clone() };
-            Stream::open(&address, nth, recorder.clone(), attempt_deadline, Arc::clone(&aftermath), Arc::clone(&receipts))
+            Stream::open(
+                &address,
+                nth,
+                recorder.clone(),
+                attempt_deadline,
+                Arc::clone(&aftermath),
+                Arc::clone(&receipts),
+            )
         };
         let webhook = |address: &NodeAddress| {
             let gateways = Arc::clone(&gateways);
-            Renewing::new(address, move |address| Webhook::new(&address.webhook, &address.door, &gateways))
+            Renewing::new(address, move |address| {
+                Webhook::new(&address.webhook, &address.door, &gateways)
+            })
         };
         let connect = |address: &NodeAddress| NodeClient {
             node: address.node,
@@ -271,12 +294,17 @@ impl Client {
     ///
     /// # Errors
     /// The history can no longer be written; nothing may be sent any more.
-    pub async fn send(&self, call: Call, beside: Option<ExtraRecord>) -> Result<CallResult, HistoryClosed> {
+    pub async fn send(
+        &self,
+        call: Call,
+        beside: Option<ExtraRecord>,
+    ) -> Result<CallResult, HistoryClosed> {
         self.send_after(0, call, beside).await
     }
 
     /// As [`Self::send`], for a request that has had so many unknown outcomes. Beyond a few, each
-    /// doubles the deadline. Otherwise an overloaded cluster could finish every retry just too late.
+    /// doubles the deadline. Otherwise an overloaded cluster could finish every retry just too
+    /// late.
     pub(crate) async fn send_after(
         &self,
         unknowns: u32,
@@ -286,21 +314,34 @@ impl Client {
         let node = self.node(call.node);
         let deadline = deadline_after(unknowns, self.attempt_deadline);
         // All calls on a stream have one deadline.
-        let leaves_stream = matches!(call.way, Transport::Stream) && deadline > self.attempt_deadline;
-        let call = if leaves_stream { Call { way: Transport::Unary { deadline_on_wire: true }, ..call } } else { call };
+        let leaves_stream =
+            matches!(call.way, Transport::Stream) && deadline > self.attempt_deadline;
+        let call = if leaves_stream {
+            Call { way: Transport::Unary { deadline_on_wire: true }, ..call }
+        } else {
+            call
+        };
         let result = match call.way {
             Transport::Stream => node.stream_for(&call.request).submit(call, beside).await,
             Transport::Unary { deadline_on_wire } => {
                 // tonic's channel times out at exactly the deadline that it sends. The node's own
                 // error arrives in time only because the node responds a little earlier.
                 let wire_deadline = deadline_on_wire.then_some(deadline);
-                let answer =
-                    call_unary(node.unary_for(&call.request), call.request.clone(), wire_deadline, Arc::clone(&self.receipts))
-                        .boxed();
+                let answer = call_unary(
+                    node.unary_for(&call.request),
+                    call.request.clone(),
+                    wire_deadline,
+                    Arc::clone(&self.receipts),
+                )
+                .boxed();
                 self.send_single(node, call, answer, deadline, beside).await
             }
             Transport::Rest { deadline_on_wire } => {
-                let answer = self.call_rest(node, call.request.clone(), deadline_on_wire.then_some(deadline));
+                let answer = self.call_rest(
+                    node,
+                    call.request.clone(),
+                    deadline_on_wire.then_some(deadline),
+                );
                 self.send_single(node, call, answer, deadline, beside).await
             }
             Transport::Webhook(gateway) | Transport::ReversalWebhook(gateway, _) => {
@@ -313,7 +354,12 @@ impl Client {
     }
 
     /// A malformed response is also a protocol violation, or else a retry over gRPC would hide it.
-    fn call_rest(&self, node: &NodeClient, request: Request, deadline: Option<Duration>) -> BoxFuture<'static, Outcome> {
+    fn call_rest(
+        &self,
+        node: &NodeClient,
+        request: Request,
+        deadline: Option<Duration>,
+    ) -> BoxFuture<'static, Outcome> {
         let id = node.node;
         let rest = node.rest.get();
         let late_responses = Arc::clone(&self.late_responses);
@@ -335,17 +381,30 @@ impl Client {
     fn note_failure(&self, node: u16, at_ns: u64, result: &CallResult) {
         self.failed_calls.note(node, at_ns, result);
         if let Some(reason) = failures::denial(result) {
-            self.late_responses.record_violation(format!("node {node} denied a call that its role allows: {reason}"));
+            self.late_responses.record_violation(format!(
+                "node {node} denied a call that its role allows: {reason}"
+            ));
         }
     }
 
     /// Records that the product may send `request` on the tool's behalf until the returned guard is
     /// dropped. Its outcome is then unknown.
-    pub(crate) fn expect_indirect(&self, session: u32, request: Request) -> Result<SentCall<'_>, HistoryClosed> {
+    pub(crate) fn expect_indirect(
+        &self,
+        session: u32,
+        request: Request,
+    ) -> Result<SentCall<'_>, HistoryClosed> {
         let op = self.recorder.next_op();
         let node = self.nodes[0].node;
         let way = Transport::Unary { deadline_on_wire: false };
-        let call = Call { session, intended_ns: self.recorder.now_ns(), node, purpose: Purpose::Indirect, request, way };
+        let call = Call {
+            session,
+            intended_ns: self.recorder.now_ns(),
+            node,
+            purpose: Purpose::Indirect,
+            request,
+            way,
+        };
         record_invoke(&self.recorder, op, &call, 0, None)?;
         Ok(SentCall { op, recorder: &self.recorder, is_settled: false })
     }
@@ -363,8 +422,16 @@ impl Client {
         let op = self.recorder.next_op();
         record_invoke(&self.recorder, op, &call, 0, beside)?;
         let sent = SentCall { op, recorder: &self.recorder, is_settled: false };
-        let outcome = match tokio::time::timeout(deadline, Arc::clone(node.slots.for_call(&call)).acquire_owned()).await {
-            Ok(place) => self.wait_for_response(op, answer.inspect(move |_| drop(place)).boxed(), deadline).await,
+        let outcome = match tokio::time::timeout(
+            deadline,
+            Arc::clone(node.slots.for_call(&call)).acquire_owned(),
+        )
+        .await
+        {
+            Ok(place) => {
+                self.wait_for_response(op, answer.inspect(move |_| drop(place)).boxed(), deadline)
+                    .await
+            }
             Err(_) => Outcome::NotDone { reason: CONNECTION_FULL.into() },
         };
         sent.settle(self.recorder.now_ns(), outcome.clone())?;
@@ -372,7 +439,12 @@ impl Client {
     }
 
     /// After the `deadline` the outcome is unknown, and a task listens for a late response.
-    async fn wait_for_response(&self, op: OpId, mut answer: BoxFuture<'static, Outcome>, deadline: Duration) -> Outcome {
+    async fn wait_for_response(
+        &self,
+        op: OpId,
+        mut answer: BoxFuture<'static, Outcome>,
+        deadline: Duration,
+    ) -> Outcome {
         if let Ok(outcome) = tokio::time::timeout(deadline, &mut answer).await {
             return outcome;
         }
@@ -451,8 +523,14 @@ mod tests {
         let (market, _history) = test_workload(&[1], |_| {});
         let node = &market.client.nodes[0];
         let payment = PaymentName { gateway: "midtrans".into(), payment_id: "p-1".into() };
-        let pay = Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000, details: None };
-        let place = Request::PlaceOrder { order: [1; 16], account: "buyer".into(), series: *b"A24", quantity: 1 };
+        let pay =
+            Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000, details: None };
+        let place = Request::PlaceOrder {
+            order: [1; 16],
+            account: "buyer".into(),
+            series: *b"A24",
+            quantity: 1,
+        };
         assert!(!std::ptr::eq(node.stream_for(&pay), node.stream_for(&place)));
     }
 
@@ -467,23 +545,44 @@ mod tests {
         let send = async |request: &Request| {
             let request = request.clone();
             let way = Transport::Unary { deadline_on_wire: false };
-            let call = Call { session: 1, intended_ns: 0, node: 1, purpose: Purpose::Traffic, request, way };
-            let Ok(CallResult::Sent(_, outcome)) = market.client.send(call, None).await else { panic!("it is in the history") };
+            let call = Call {
+                session: 1,
+                intended_ns: 0,
+                node: 1,
+                purpose: Purpose::Traffic,
+                request,
+                way,
+            };
+            let Ok(CallResult::Sent(_, outcome)) = market.client.send(call, None).await else {
+                panic!("it is in the history")
+            };
             outcome
         };
         let cancel = Request::CancelOrder { order: [1; 16] };
         assert!(matches!(send(&cancel).await, Outcome::Unknown { .. }));
         assert_eq!(send(&cancel).await, Outcome::NotDone { reason: CONNECTION_FULL.into() });
         let payment = PaymentName { gateway: "midtrans".into(), payment_id: "p-1".into() };
-        let pay = Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000, details: None };
-        assert!(matches!(send(&pay).await, Outcome::Unknown { .. }), "payments have a connection of their own");
-        assert!(matches!(send(&Request::GetPolicy).await, Outcome::Unknown { .. }), "and so have operators");
+        let pay =
+            Request::RecordPayment { payment, order: [1; 16], amount_idr: 10_000, details: None };
+        assert!(
+            matches!(send(&pay).await, Outcome::Unknown { .. }),
+            "payments have a connection of their own"
+        );
+        assert!(
+            matches!(send(&Request::GetPolicy).await, Outcome::Unknown { .. }),
+            "and so have operators"
+        );
     }
 
     #[test]
     fn deadline_doubles_after_a_few_timeouts_up_to_a_limit() {
-        let after = |unknowns, first_ms| deadline_after(unknowns, Duration::from_millis(first_ms)).as_millis();
-        assert_eq!([0, 2, 3, 4, 7, u32::MAX].map(|unknowns| after(unknowns, 100)), [100, 100, 200, 400, 3_000, 3_000]);
+        let after = |unknowns, first_ms| {
+            deadline_after(unknowns, Duration::from_millis(first_ms)).as_millis()
+        };
+        assert_eq!(
+            [0, 2, 3, 4, 7, u32::MAX].map(|unknowns| after(unknowns, 100)),
+            [100, 100, 200, 400, 3_000, 3_000]
+        );
         assert_eq!(after(9, 5_000), 5_000);
     }
 }

@@ -21,16 +21,23 @@ fn decimal(idr: i64) -> String {
 
 pub(super) fn midtrans(call: &Call, server_key: &str) -> Value {
     match (&call.request, call.way) {
-        (Request::RecordPayment { payment, amount_idr, details, .. }, _) => {
-            midtrans_charge(&payment.payment_id, *amount_idr, PaymentDetails::fee_of(details.as_deref()), server_key)
-        }
-        (Request::ReversePayment { payment, kind, amount, .. }, Transport::ReversalWebhook(_, charge)) => {
+        (Request::RecordPayment { payment, amount_idr, details, .. }, _) => midtrans_charge(
+            &payment.payment_id,
+            *amount_idr,
+            PaymentDetails::fee_of(details.as_deref()),
+            server_key,
+        ),
+        (
+            Request::ReversePayment { payment, kind, amount, .. },
+            Transport::ReversalWebhook(_, charge),
+        ) => {
             let (status, total_idr) = match *amount {
                 ReversedAmount::Total(idr) => (format!("partial_{}", kind.name()), idr),
                 ReversedAmount::Rest => (kind.name().to_owned(), charge.amount_idr),
                 ReversedAmount::Part(_) => unreachable!("Midtrans reports running totals"),
             };
-            let mut body = midtrans_charge(&payment.payment_id, charge.amount_idr, charge.fee_idr, server_key);
+            let mut body =
+                midtrans_charge(&payment.payment_id, charge.amount_idr, charge.fee_idr, server_key);
             body["transaction_status"] = status.into();
             body["refund_amount"] = decimal(total_idr).into();
             body
@@ -68,7 +75,8 @@ pub(super) fn xendit(call: &Call) -> Value {
                 "id": *payment.payment_id, "external_id": order_text(*order), "status": status, "amount": amount_idr,
                 "paid_amount": amount_idr, "currency": "IDR",
             });
-            let PaymentDetails { fee_idr, other_ids, .. } = details.as_deref().cloned().unwrap_or_default();
+            let PaymentDetails { fee_idr, other_ids, .. } =
+                details.as_deref().cloned().unwrap_or_default();
             if fee_idr > 0 {
                 body["fees"] = json!([{ "type": "ADMIN", "value": fee_idr }]);
             }
@@ -78,7 +86,9 @@ pub(super) fn xendit(call: &Call) -> Value {
             body
         }
         (
-            Request::ReversePayment { payment, reference, amount: ReversedAmount::Part(idr), .. },
+            Request::ReversePayment {
+                payment, reference, amount: ReversedAmount::Part(idr), ..
+            },
             Transport::ReversalWebhook(_, charge),
         ) => json!({
             "event": "refund.succeeded",

@@ -28,27 +28,53 @@ pub(super) async fn call_admin(
                 amount_idr,
                 reference: reference.into(),
             };
-            call!(client, settle_refund, settle, is_read, deadline, |it| refund_settled(it, receipts))
+            call!(client, settle_refund, settle, is_read, deadline, |it| refund_settled(
+                it, receipts
+            ))
         }
         Request::SetPolicy { version, void_refund_percent, void_window_ms } => {
             let set = admin::SetPolicyRequest { version, void_refund_percent, void_window_ms };
             call!(client, set_policy, set, is_read, deadline, policy_set)
         }
         Request::RotateSerialKey { to, .. } => {
-            let rotated =
-                |it: admin::RotateSerialKeyResponse| or_unknown(written(it.receipt, WriteAnswer::StepTaken), "a rotation");
-            call!(client, rotate_serial_key, admin::RotateSerialKeyRequest { key_check: to.into() }, is_read, deadline, rotated)
+            let rotated = |it: admin::RotateSerialKeyResponse| {
+                or_unknown(written(it.receipt, WriteAnswer::StepTaken), "a rotation")
+            };
+            call!(
+                client,
+                rotate_serial_key,
+                admin::RotateSerialKeyRequest { key_check: to.into() },
+                is_read,
+                deadline,
+                rotated
+            )
         }
-        Request::GetPolicy => call!(client, get_policy, admin::GetPolicyRequest {}, is_read, deadline, policy_read),
+        Request::GetPolicy => {
+            call!(client, get_policy, admin::GetPolicyRequest {}, is_read, deadline, policy_read)
+        }
         Request::ListRefundsDue { page_size, page_token, .. } => {
             let list = admin::ListRefundsDueRequest { page_size, page_token: page_token.into() };
             call!(client, list_refunds_due, list, is_read, deadline, refunds_listed)
         }
         Request::ListOrders(list) => {
-            call!(client, list_orders, convert::list_orders(*list), is_read, deadline, orders_listed)
+            call!(
+                client,
+                list_orders,
+                convert::list_orders(*list),
+                is_read,
+                deadline,
+                orders_listed
+            )
         }
         Request::ListPayments(list) => {
-            call!(client, list_payments, convert::list_payments(*list), is_read, deadline, payments_listed)
+            call!(
+                client,
+                list_payments,
+                convert::list_payments(*list),
+                is_read,
+                deadline,
+                payments_listed
+            )
         }
         other => unreachable!("not an admin request: {other:?}"),
     }
@@ -61,23 +87,31 @@ pub(super) async fn call_payments(
     receipts: &Receipts,
 ) -> Outcome {
     if let Some(reverse) = wire::reverse_payment_request(&request) {
-        call!(client, reverse_payment, reverse, false, deadline, |it| payment_reversed(it, receipts))
+        call!(client, reverse_payment, reverse, false, deadline, |it| payment_reversed(
+            it, receipts
+        ))
     } else if let Some(correct) = wire::correct_entry_request(&request) {
         call!(client, correct_entry, correct, false, deadline, entry_corrected)
     } else {
-        call!(client, void_for_seller_fault, convert::void_order(&request), false, deadline, |it| receipts.voided(it))
+        call!(client, void_for_seller_fault, convert::void_order(&request), false, deadline, |it| {
+            receipts.voided(it)
+        })
     }
 }
 
 fn payment_reversed(response: admin::ReversePaymentResponse, receipts: &Receipts) -> Outcome {
     let reversed = response.reversed.as_ref().and_then(wire::payment_reversed);
-    let outcome = reversed.and_then(|seen| written(response.receipt, WriteAnswer::Reversed(seen.into())));
+    let outcome =
+        reversed.and_then(|seen| written(response.receipt, WriteAnswer::Reversed(seen.into())));
     receipts.with_state(response.present, or_unknown(outcome, "ReversePayment"))
 }
 
 fn entry_corrected(response: admin::CorrectEntryResponse) -> Outcome {
     let correction = response.correction.as_ref().and_then(wire::correction);
-    or_unknown(correction.and_then(|seen| written(response.receipt, WriteAnswer::Corrected(seen.into()))), "CorrectEntry")
+    or_unknown(
+        correction.and_then(|seen| written(response.receipt, WriteAnswer::Corrected(seen.into()))),
+        "CorrectEntry",
+    )
 }
 
 fn series_opened(response: admin::OpenSeriesResponse) -> Outcome {
@@ -85,7 +119,10 @@ fn series_opened(response: admin::OpenSeriesResponse) -> Outcome {
 }
 
 fn refund_settled(response: admin::SettleRefundResponse, receipts: &Receipts) -> Outcome {
-    receipts.with_state(response.present, or_unknown(written(response.receipt, WriteAnswer::RefundSettled), "SettleRefund"))
+    receipts.with_state(
+        response.present,
+        or_unknown(written(response.receipt, WriteAnswer::RefundSettled), "SettleRefund"),
+    )
 }
 
 fn policy_set(response: admin::SetPolicyResponse) -> Outcome {

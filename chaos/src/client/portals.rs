@@ -13,11 +13,16 @@ use crate::model::portal_of;
 
 impl Client {
     /// `keys` has each portal's name and the value of its `authorization` header.
-    pub(crate) fn connect_portals(&mut self, addresses: &[NodeAddress], keys: &[(String, HeaderValue)]) {
+    pub(crate) fn connect_portals(
+        &mut self,
+        addresses: &[NodeAddress],
+        keys: &[(String, HeaderValue)],
+    ) {
         for (node, address) in self.nodes.iter_mut().zip(addresses) {
             let connect = |(name, key): &(String, HeaderValue)| {
                 let mut dialer = address.door.clone();
-                dialer.external = Some(External { authorization: Some(key.clone()), ..External::default() });
+                dialer.external =
+                    Some(External { authorization: Some(key.clone()), ..External::default() });
                 (name.clone(), channel(&address.client, &dialer))
             };
             node.portals = keys.iter().map(connect).collect();

@@ -8,7 +8,9 @@ use std::sync::OnceLock;
 use parking_lot::Mutex;
 
 use super::{accounts, convert};
-use crate::history::{Outcome, Place, Read, ReadAnswer, Record, Recorder, SeriesCode, Text, WriteAnswer, Written};
+use crate::history::{
+    Outcome, Place, Read, ReadAnswer, Record, Recorder, SeriesCode, Text, WriteAnswer, Written,
+};
 use crate::proto::v1;
 use crate::util::hash::Map;
 
@@ -22,11 +24,18 @@ enum Subject {
 impl Subject {
     fn of(outcome: &Outcome) -> Option<Self> {
         let serials = match outcome {
-            Outcome::Written(Written { answer: WriteAnswer::Stamped { series, number, .. }, .. }) => {
+            Outcome::Written(Written {
+                answer: WriteAnswer::Stamped { series, number, .. },
+                ..
+            }) => {
                 return Some(Self::Stamping(*series, *number));
             }
-            Outcome::Written(Written { answer: WriteAnswer::Recorded { serials, .. }, .. }) => serials.as_ref()?,
-            Outcome::Read(Read { answer: ReadAnswer::Order(order), .. }) => order.serials.as_ref()?,
+            Outcome::Written(Written { answer: WriteAnswer::Recorded { serials, .. }, .. }) => {
+                serials.as_ref()?
+            }
+            Outcome::Read(Read { answer: ReadAnswer::Order(order), .. }) => {
+                order.serials.as_ref()?
+            }
             _ => return None,
         };
         Some(Self::Sale(serials.series, serials.first_number))
@@ -49,11 +58,16 @@ impl Receipts {
 
     /// Records the present state that came with `outcome`, if that is a replay. Returns `outcome`.
     pub(super) fn with_state(&self, state: Option<v1::PresentState>, outcome: Outcome) -> Outcome {
-        if let (Some(recorder), Some(state), Outcome::Written(Written { receipt, .. })) = (&self.recorder, state, &outcome)
+        if let (Some(recorder), Some(state), Outcome::Written(Written { receipt, .. })) =
+            (&self.recorder, state, &outcome)
             && receipt.replayed
         {
             // A closed history ends the run elsewhere.
-            let _closed = recorder.record(Record::Present { at_ns: recorder.now_ns(), first: receipt.place, state });
+            let _closed = recorder.record(Record::Present {
+                at_ns: recorder.now_ns(),
+                first: receipt.place,
+                state,
+            });
         }
         outcome
     }
@@ -80,8 +94,10 @@ impl Receipts {
 
     /// Keeps the receipt that came with `outcome`, which it returns.
     pub(super) fn keep(&self, receipt: &str, outcome: Outcome) -> Outcome {
-        if let Outcome::Written(Written { receipt: at, answer: WriteAnswer::StampUsed { .. } | WriteAnswer::SealRecorded }) =
-            &outcome
+        if let Outcome::Written(Written {
+            receipt: at,
+            answer: WriteAnswer::StampUsed { .. } | WriteAnswer::SealRecorded,
+        }) = &outcome
         {
             self.of_documents.lock().insert(at.place, receipt.into());
         }
@@ -92,19 +108,31 @@ impl Receipts {
     }
 
     pub(super) fn recorded(&self, mut response: v1::RecordPaymentResponse) -> Outcome {
-        self.keep(&take(&mut response.recovery_receipt), self.with_state(response.present, convert::recorded(response)))
+        self.keep(
+            &take(&mut response.recovery_receipt),
+            self.with_state(response.present, convert::recorded(response)),
+        )
     }
 
     pub(super) fn stamped(&self, mut response: v1::StampDocumentResponse) -> Outcome {
-        self.keep(&take(&mut response.recovery_receipt), self.with_state(response.present, convert::stamped(response)))
+        self.keep(
+            &take(&mut response.recovery_receipt),
+            self.with_state(response.present, convert::stamped(response)),
+        )
     }
 
     pub(super) fn stamp_used(&self, mut response: v1::StampFromAccountResponse) -> Outcome {
-        self.keep(&take(&mut response.recovery_receipt), self.with_state(response.present, accounts::stamp_used(response)))
+        self.keep(
+            &take(&mut response.recovery_receipt),
+            self.with_state(response.present, accounts::stamp_used(response)),
+        )
     }
 
     pub(super) fn sealed(&self, response: v1::RecordSealResponse) -> Outcome {
-        let outcome = convert::or_unknown(convert::written(response.receipt, WriteAnswer::SealRecorded), "RecordSeal");
+        let outcome = convert::or_unknown(
+            convert::written(response.receipt, WriteAnswer::SealRecorded),
+            "RecordSeal",
+        );
         self.keep(&response.recovery_receipt, outcome)
     }
 

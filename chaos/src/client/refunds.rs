@@ -24,13 +24,15 @@ pub(super) struct RefundClients {
 
 impl RefundClients {
     pub(super) fn new(admin: Channel, clerk: Channel, second_clerk: Channel) -> Self {
-        let [admin, clerk, second_clerk] = [admin, clerk, second_clerk].map(RefundServiceClient::new);
+        let [admin, clerk, second_clerk] =
+            [admin, clerk, second_clerk].map(RefundServiceClient::new);
         Self { admin, clerk, second_clerk }
     }
 
     pub(super) async fn call(self, request: Request, deadline: Option<Duration>) -> Outcome {
         let Self { admin: mut operator, mut clerk, mut second_clerk } = self;
-        let admin::RefundCommand { payment, command } = wire::refund_command_message(&request).expect("matched by the caller");
+        let admin::RefundCommand { payment, command } =
+            wire::refund_command_message(&request).expect("matched by the caller");
         let v1::PaymentName { gateway, payment_id } = payment.unwrap_or_default();
         macro_rules! send {
             ($client:ident, $method:ident, $message:ident { $($field:tt)* }, $outcome:expr) => {
@@ -48,13 +50,28 @@ impl RefundClients {
                     taken
                 )
             }
-            RefundStep::Approve(entry) => send!(second_clerk, approve_entry, ApproveEntryRequest { entry: Some(entry) }, taken),
-            RefundStep::Claim(batch) => send!(clerk, claim_refund, ClaimRefundRequest { batch }, claimed),
-            RefundStep::Unclaim(batch) => send!(clerk, unclaim_refund, ClaimRefundRequest { batch }, taken),
+            RefundStep::Approve(entry) => send!(
+                second_clerk,
+                approve_entry,
+                ApproveEntryRequest { entry: Some(entry) },
+                taken
+            ),
+            RefundStep::Claim(batch) => {
+                send!(clerk, claim_refund, ClaimRefundRequest { batch }, claimed)
+            }
+            RefundStep::Unclaim(batch) => {
+                send!(clerk, unclaim_refund, ClaimRefundRequest { batch }, taken)
+            }
             RefundStep::Retry(_) => send!(clerk, retry_refund, RetryRefundRequest {}, taken),
-            RefundStep::Abandon(number) => send!(clerk, abandon_attempt, AbandonAttemptRequest { number }, taken),
-            RefundStep::OpenDispute(reference) => send!(clerk, open_dispute, TransferRequest { reference }, taken),
-            RefundStep::FailTransfer(reference) => send!(clerk, fail_transfer, TransferRequest { reference }, failed),
+            RefundStep::Abandon(number) => {
+                send!(clerk, abandon_attempt, AbandonAttemptRequest { number }, taken)
+            }
+            RefundStep::OpenDispute(reference) => {
+                send!(clerk, open_dispute, TransferRequest { reference }, taken)
+            }
+            RefundStep::FailTransfer(reference) => {
+                send!(clerk, fail_transfer, TransferRequest { reference }, failed)
+            }
             other => unreachable!("only a node takes this step: {other:?}"),
         }
     }
@@ -67,10 +84,15 @@ impl Client {
         if !self.has_refund_service.load(Ordering::Relaxed) {
             let has_level = async |node: &NodeClient| {
                 let mut client = node.unary.get().operators;
-                let status = tokio::time::timeout(self.attempt_deadline, client.get_status(admin::GetStatusRequest {})).await;
+                let status = tokio::time::timeout(
+                    self.attempt_deadline,
+                    client.get_status(admin::GetStatusRequest {}),
+                )
+                .await;
                 matches!(status, Ok(Ok(status)) if status.get_ref().level >= LEVEL)
             };
-            let have_all = join_all(self.nodes.iter().map(has_level)).await.into_iter().all(|has| has);
+            let have_all =
+                join_all(self.nodes.iter().map(has_level)).await.into_iter().all(|has| has);
             self.has_refund_service.fetch_or(have_all, Ordering::Relaxed);
         }
         self.has_refund_service.load(Ordering::Relaxed)
@@ -84,11 +106,16 @@ fn taken(response: admin::RefundStepResponse) -> Outcome {
 /// The refund is read after the claim, which may have ended by then.
 fn claimed(response: admin::ClaimRefundResponse) -> Outcome {
     let refund = response.refund.filter(|refund| refund.claim.is_some());
-    let answer = refund.map_or(WriteAnswer::StepTaken, |refund| WriteAnswer::Claimed { amount_idr: refund.amount_idr });
+    let answer = refund.map_or(WriteAnswer::StepTaken, |refund| WriteAnswer::Claimed {
+        amount_idr: refund.amount_idr,
+    });
     or_unknown(written(response.receipt, answer), "ClaimRefund")
 }
 
 fn failed(response: admin::FailTransferResponse) -> Outcome {
     let failed = response.failed.as_ref().and_then(wire::transfer_failed);
-    or_unknown(failed.and_then(|seen| written(response.receipt, WriteAnswer::TransferFailed(seen.into()))), "FailTransfer")
+    or_unknown(
+        failed.and_then(|seen| written(response.receipt, WriteAnswer::TransferFailed(seen.into()))),
+        "FailTransfer",
+    )
 }

@@ -12,7 +12,10 @@ pub(crate) struct Renewing<T> {
 }
 
 impl<T: Clone> Renewing<T> {
-    pub(crate) fn new(address: &NodeAddress, connect: impl Fn(&NodeAddress) -> T + Send + Sync + 'static) -> Self {
+    pub(crate) fn new(
+        address: &NodeAddress,
+        connect: impl Fn(&NodeAddress) -> T + Send + Sync + 'static,
+    ) -> Self {
         let renewal = Renewal::of(&address.door);
         let address = address.clone();
         let connect = move || connect(&address);

@@ -35,8 +35,16 @@ pub(crate) struct SealerClient {
 
 impl SealerClient {
     pub(crate) fn new(address: String) -> Self {
-        let http = legacy::Client::builder(TokioExecutor::new()).pool_max_idle_per_host(0).build(Connector(Dialer::default()));
-        Self { address, http, uploads: watch::Sender::new(()), latency: Mutex::default(), broken: AtomicU64::new(0) }
+        let http = legacy::Client::builder(TokioExecutor::new())
+            .pool_max_idle_per_host(0)
+            .build(Connector(Dialer::default()));
+        Self {
+            address,
+            http,
+            uploads: watch::Sender::new(()),
+            latency: Mutex::default(),
+            broken: AtomicU64::new(0),
+        }
     }
 
     pub(crate) fn address(&self) -> &str {
@@ -78,7 +86,9 @@ impl SealerClient {
         let began = Instant::now();
         self.uploads.send_replace(());
         let late = || Response { reason: "NO_RESPONSE".to_owned(), ..Response::default() };
-        let response = timeout(limits::UPLOAD_DEADLINE, self.exchange(upload, key)).await.unwrap_or_else(|_| late());
+        let response = timeout(limits::UPLOAD_DEADLINE, self.exchange(upload, key))
+            .await
+            .unwrap_or_else(|_| late());
         if response.status == u32::from(StatusCode::OK.as_u16()) {
             *self.latency.lock() = began.elapsed();
         }
@@ -86,18 +96,26 @@ impl SealerClient {
     }
 
     async fn exchange(&self, upload: &Upload, key: Option<&HeaderValue>) -> Response {
-        let mut request = hyper::Request::post(format!("http://{}{}", self.address, target(upload)));
+        let mut request =
+            hyper::Request::post(format!("http://{}{}", self.address, target(upload)));
         if let Some(key) = key {
             request = request.header(AUTHORIZATION, key);
         }
-        let request = request.header(CONTENT_TYPE, "application/pdf").body(Full::new(upload.original.clone().into()));
-        let (head, body) = match self.http.request(request.expect("the tool's ids need no escaping")).await {
-            Ok(response) => response.into_parts(),
-            Err(error) if error.is_connect() && was_never_sent(&error) => {
-                return Response { reason: CONNECTION_REFUSED.to_owned(), effect: "retry".to_owned(), ..Response::default() };
-            }
-            Err(_) => return self.note_broken(),
-        };
+        let request = request
+            .header(CONTENT_TYPE, "application/pdf")
+            .body(Full::new(upload.original.clone().into()));
+        let (head, body) =
+            match self.http.request(request.expect("the tool's ids need no escaping")).await {
+                Ok(response) => response.into_parts(),
+                Err(error) if error.is_connect() && was_never_sent(&error) => {
+                    return Response {
+                        reason: CONNECTION_REFUSED.to_owned(),
+                        effect: "retry".to_owned(),
+                        ..Response::default()
+                    };
+                }
+                Err(_) => return self.note_broken(),
+            };
         let body = Limited::new(body, limits::MESSAGE_BYTES_MAX).collect().await;
         body.map_or_else(|_| self.note_broken(), |body| response(&head, &body.to_bytes()))
     }
@@ -110,11 +128,17 @@ impl SealerClient {
 
 /// The path and the query.
 fn target(Upload { account, order_id, reference, is_preview, options, .. }: &Upload) -> String {
-    let source = if order_id.is_empty() { format!("accounts/{account}") } else { format!("orders/{order_id}") };
+    let source = if order_id.is_empty() {
+        format!("accounts/{account}")
+    } else {
+        format!("orders/{order_id}")
+    };
     let reference = (!reference.is_empty()).then(|| format!("document_ref={reference}"));
     let options = (!options.is_empty()).then(|| options.clone());
-    let query: Vec<String> =
-        [reference, is_preview.then(|| "preview=true".to_owned()), options].into_iter().flatten().collect();
+    let query: Vec<String> = [reference, is_preview.then(|| "preview=true".to_owned()), options]
+        .into_iter()
+        .flatten()
+        .collect();
     format!("/v1/{source}/documents{}{}", if query.is_empty() { "" } else { "?" }, query.join("&"))
 }
 
@@ -122,10 +146,14 @@ fn response(head: &Parts, body: &[u8]) -> Response {
     let status = head.status.as_u16().into();
     if head.status != StatusCode::OK {
         let problem: Value = serde_json::from_slice(body).unwrap_or_default();
-        let [reason, effect] = ["reason", "effect"].map(|key| problem[key].as_str().unwrap_or_default().to_owned());
+        let [reason, effect] =
+            ["reason", "effect"].map(|key| problem[key].as_str().unwrap_or_default().to_owned());
         return Response { status, reason, effect, ..Response::default() };
     }
-    let header = |name| head.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default().to_owned();
-    let [code, order_id, sha256] = ["stampede-code", "stampede-order-id", "stampede-sha256"].map(header);
+    let header = |name| {
+        head.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default().to_owned()
+    };
+    let [code, order_id, sha256] =
+        ["stampede-code", "stampede-order-id", "stampede-sha256"].map(header);
     Response { status, code, order_id, sha256, file: body.to_vec(), ..Response::default() }
 }

@@ -21,7 +21,11 @@ impl Drop for SentCall<'_> {
         if !self.is_settled {
             let outcome = Outcome::Unknown { why: "the drill stopped waiting".into() };
             // A closed history ends the run elsewhere.
-            let _closed = self.recorder.record(Record::Return(Return { op: self.op, at_ns: self.recorder.now_ns(), outcome }));
+            let _closed = self.recorder.record(Record::Return(Return {
+                op: self.op,
+                at_ns: self.recorder.now_ns(),
+                outcome,
+            }));
         }
     }
 }

@@ -24,15 +24,25 @@ impl ConnectionSlots {
     pub(super) fn new(connection_calls_max: u32) -> Self {
         let slots = |count: u32| Arc::new(Semaphore::new(count as usize));
         let [public, gateways, operators] = [connection_calls_max; 3].map(slots);
-        let [rest_portal, rest_clerk] = [connection_calls_max.min(limits::REST_CALLS_IN_FLIGHT_MAX); 2].map(slots);
-        Self { public, gateways, operators, webhook: slots(limits::WEBHOOKS_IN_FLIGHT_MAX), rest_portal, rest_clerk }
+        let [rest_portal, rest_clerk] =
+            [connection_calls_max.min(limits::REST_CALLS_IN_FLIGHT_MAX); 2].map(slots);
+        Self {
+            public,
+            gateways,
+            operators,
+            webhook: slots(limits::WEBHOOKS_IN_FLIGHT_MAX),
+            rest_portal,
+            rest_clerk,
+        }
     }
 
     /// The limit of the connection that carries this call.
     pub(super) fn for_call(&self, call: &Call) -> &Arc<Semaphore> {
         match (call.way, &call.request) {
             (Transport::Webhook(_) | Transport::ReversalWebhook(..), _) => &self.webhook,
-            (Transport::Rest { .. }, request) if rest::is_about_payment(request) => &self.rest_clerk,
+            (Transport::Rest { .. }, request) if rest::is_about_payment(request) => {
+                &self.rest_clerk
+            }
             (Transport::Rest { .. }, _) => &self.rest_portal,
             (_, Request::RecordPayment { .. }) => &self.gateways,
             (_, of_operators!() | of_clerks!() | of_refunds!()) => &self.operators,

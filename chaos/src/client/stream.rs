@@ -15,7 +15,8 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 
 use super::{
-    Call, CallResult, ExtraRecord, LateResponses, NodeAddress, Receipts, classify, convert, issuance_client, record_invoke,
+    Call, CallResult, ExtraRecord, LateResponses, NodeAddress, Receipts, classify, convert,
+    issuance_client, record_invoke,
 };
 use crate::history::{HistoryClosed, OpId, Outcome, Record, Recorder, Return};
 use crate::host::network::Renewal;
@@ -55,12 +56,23 @@ impl Stream {
     ) -> Self {
         let (queue, items) = mpsc::channel(limits::STREAM_QUEUE_MAX);
         let next_batch = (u64::from(address.node) * STREAMS_MAX + nth) << 40;
-        let sender = Sender { recorder, attempt_deadline, late_responses: aftermath, receipts, node: address.node, next_batch };
+        let sender = Sender {
+            recorder,
+            attempt_deadline,
+            late_responses: aftermath,
+            receipts,
+            node: address.node,
+            next_batch,
+        };
         tokio::spawn(run(address.clone(), items, sender));
         Self { queue }
     }
 
-    pub(super) async fn submit(&self, call: Call, beside: Option<ExtraRecord>) -> Result<CallResult, HistoryClosed> {
+    pub(super) async fn submit(
+        &self,
+        call: Call,
+        beside: Option<ExtraRecord>,
+    ) -> Result<CallResult, HistoryClosed> {
         let (answer, outcome) = oneshot::channel();
         match self.queue.try_send(Submission { call, beside, answer }) {
             Ok(()) => outcome.await.unwrap_or(Err(HistoryClosed)),
@@ -82,12 +94,14 @@ async fn run(address: NodeAddress, mut items: mpsc::Receiver<Submission>, mut se
             client = connect();
         }
         // The node has just responded, so a slow handshake does not mean that it is down.
-        let deadline = if std::mem::take(&mut is_renewed) { sender.attempt_deadline } else { Duration::ZERO };
+        let deadline =
+            if std::mem::take(&mut is_renewed) { sender.attempt_deadline } else { Duration::ZERO };
         let (outbound, batches) = mpsc::channel(OUTBOUND_BATCHES_MAX);
         let opening = client.submit_stream(ReceiverStream::new(batches));
         let opened = tokio::time::timeout(deadline.max(limits::CONNECT_DEADLINE), opening).await;
         if let Ok(Ok(inbound)) = opened {
-            match serve(&mut items, outbound, inbound.into_inner(), &mut sender, &mut renewal).await {
+            match serve(&mut items, outbound, inbound.into_inner(), &mut sender, &mut renewal).await
+            {
                 Ok(was_renewed) if !items.is_closed() => is_renewed = was_renewed,
                 _ => return,
             }
@@ -192,7 +206,10 @@ impl Sender {
             return Ok(!is_gone);
         };
         self.next_batch += 1;
-        let mut request = SubmitBatchRequest { batch_id: self.next_batch, commands: Vec::with_capacity(items.len()) };
+        let mut request = SubmitBatchRequest {
+            batch_id: self.next_batch,
+            commands: Vec::with_capacity(items.len()),
+        };
         let mut waiting = Vec::with_capacity(items.len());
         for item in items {
             let op = self.recorder.next_op();
@@ -207,7 +224,11 @@ impl Sender {
     }
 
     fn record_late(&self, op: OpId, result: CommandResult) -> Result<(), HistoryClosed> {
-        let late = Return { op, at_ns: self.recorder.now_ns(), outcome: outcome(Some(result), &self.receipts) };
+        let late = Return {
+            op,
+            at_ns: self.recorder.now_ns(),
+            outcome: outcome(Some(result), &self.receipts),
+        };
         self.recorder.record(Record::LateReturn(late))
     }
 
@@ -216,7 +237,8 @@ impl Sender {
     }
 
     fn settle(&self, waiting: PendingCommand, outcome: Outcome) -> Result<(), HistoryClosed> {
-        let record = Return { op: waiting.op, at_ns: self.recorder.now_ns(), outcome: outcome.clone() };
+        let record =
+            Return { op: waiting.op, at_ns: self.recorder.now_ns(), outcome: outcome.clone() };
         self.recorder.record(Record::Return(record))?;
         drop(waiting.answer.send(Ok(CallResult::Sent(waiting.op, outcome))));
         Ok(())
@@ -258,7 +280,11 @@ impl SentBatches {
         self.forget.push_back((Instant::now() + limits::LATE_RESPONSE_TIMEOUT, batch));
     }
 
-    fn handle_response(&mut self, response: SubmitBatchResponse, sender: &Sender) -> Result<(), HistoryClosed> {
+    fn handle_response(
+        &mut self,
+        response: SubmitBatchResponse,
+        sender: &Sender,
+    ) -> Result<(), HistoryClosed> {
         let batch = response.batch_id;
         let mut results = response.results.into_iter();
         if let Some(waiting) = self.waiting.remove(&batch) {
@@ -277,12 +303,16 @@ impl SentBatches {
                 sender.record_late(*op, result)?;
             }
         } else {
-            sender.record_violation(&format!("response to batch {batch}, which was never sent or timed out long ago"));
+            sender.record_violation(&format!(
+                "response to batch {batch}, which was never sent or timed out long ago"
+            ));
             return Ok(());
         }
         match results.count() {
             0 => {}
-            more => sender.record_violation(&format!("batch {batch} got {more} more results than it has commands")),
+            more => sender.record_violation(&format!(
+                "batch {batch} got {more} more results than it has commands"
+            )),
         }
         Ok(())
     }
@@ -292,7 +322,14 @@ impl SentBatches {
             self.deadlines.pop_front();
             let Some(overdue) = self.waiting.remove(&batch) else { continue };
             let ops = overdue.iter().map(|waiting| waiting.op).collect();
-            self.settle(batch, SettledBatch { ops, is_answered: false, late_permit: sender.late_responses.listeners.enter() });
+            self.settle(
+                batch,
+                SettledBatch {
+                    ops,
+                    is_answered: false,
+                    late_permit: sender.late_responses.listeners.enter(),
+                },
+            );
             let why = format!("no answer within {} ms", sender.attempt_deadline.as_millis());
             for waiting in overdue {
                 sender.settle(waiting, Outcome::Unknown { why: why.as_str().into() })?;
@@ -325,7 +362,9 @@ pub(super) fn outcome(result: Option<CommandResult>, receipts: &Receipts) -> Out
         Some(command_result::Result::StampDocument(response)) => receipts.stamped(response),
         Some(command_result::Result::StampFromAccount(response)) => receipts.stamp_used(response),
         Some(command_result::Result::Error(error)) => classify::outcome_of_command(&error),
-        None => Outcome::Unknown { why: "the batch was answered without a result for this command".into() },
+        None => Outcome::Unknown {
+            why: "the batch was answered without a result for this command".into(),
+        },
     }
 }
 
@@ -351,10 +390,18 @@ mod tests {
 
     fn one_batch_sent(attempt_deadline: Duration) -> Fixture {
         let folder = tempfile::tempdir().unwrap();
-        let (writer, recorder) = HistoryWriter::create(&folder.path().join("history.bin"), RunClock::start()).unwrap();
-        let aftermath = Arc::new(LateResponses { listeners: TaskGroup::new(8), violations: Mutex::default() });
-        let mut sender =
-            Sender { recorder, attempt_deadline, late_responses: aftermath, receipts: Arc::default(), node: 2, next_batch: 0 };
+        let (writer, recorder) =
+            HistoryWriter::create(&folder.path().join("history.bin"), RunClock::start()).unwrap();
+        let aftermath =
+            Arc::new(LateResponses { listeners: TaskGroup::new(8), violations: Mutex::default() });
+        let mut sender = Sender {
+            recorder,
+            attempt_deadline,
+            late_responses: aftermath,
+            receipts: Arc::default(),
+            node: 2,
+            next_batch: 0,
+        };
         let (outbound_sender, outbound) = mpsc::channel(1);
         let mut sent = SentBatches::default();
         let item = |order: u8| Submission {
@@ -375,7 +422,8 @@ mod tests {
 
     impl Fixture {
         fn answer(&mut self, batch_id: u64, results: usize) {
-            let response = SubmitBatchResponse { batch_id, results: vec![CommandResult::default(); results] };
+            let response =
+                SubmitBatchResponse { batch_id, results: vec![CommandResult::default(); results] };
             self.sent.handle_response(response, &self.sender).unwrap();
         }
 
@@ -388,10 +436,16 @@ mod tests {
             let Self { sender, writer, folder, outbound, sent, .. } = self;
             drop((sender, outbound, sent));
             writer.finish().unwrap();
-            let records: Vec<Record> =
-                HistoryReader::open(&folder.path().join("history.bin")).unwrap().collect::<Result<_, _>>().unwrap();
-            let count = |is: fn(&Record) -> bool| records.iter().filter(|record| is(record)).count();
-            (count(|record| matches!(record, Record::Return(_))), count(|record| matches!(record, Record::LateReturn(_))))
+            let records: Vec<Record> = HistoryReader::open(&folder.path().join("history.bin"))
+                .unwrap()
+                .collect::<Result<_, _>>()
+                .unwrap();
+            let count =
+                |is: fn(&Record) -> bool| records.iter().filter(|record| is(record)).count();
+            (
+                count(|record| matches!(record, Record::Return(_))),
+                count(|record| matches!(record, Record::LateReturn(_))),
+            )
         }
     }
 
@@ -412,7 +466,10 @@ mod tests {
         fixture.answer(77, 1);
         let expected = ["1 more results than it has commands", "response to batch 77"];
         let oddities = fixture.oddities();
-        assert!(oddities.iter().zip(expected).all(|(oddity, part)| oddity.contains(part)), "{oddities:?}");
+        assert!(
+            oddities.iter().zip(expected).all(|(oddity, part)| oddity.contains(part)),
+            "{oddities:?}"
+        );
         assert_eq!(oddities.len(), 2);
     }
 

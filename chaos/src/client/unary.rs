@@ -42,7 +42,9 @@ pub(super) use of_refunds;
 /// Matches the requests that go to the admin port's payment service.
 macro_rules! of_clerks {
     () => {
-        Request::ReversePayment { .. } | Request::CorrectEntry { .. } | Request::VoidForSellerFault { .. }
+        Request::ReversePayment { .. }
+            | Request::CorrectEntry { .. }
+            | Request::VoidForSellerFault { .. }
     };
 }
 pub(super) use of_clerks;
@@ -66,7 +68,8 @@ pub(super) struct Unary {
 impl Unary {
     pub(super) fn new(NodeAddress { client, admin, door: dialer, .. }: &NodeAddress) -> Self {
         let portal = channel(client, &dialer.in_role(Role::Portal));
-        let public = IssuanceServiceClient::new(portal.clone()).max_decoding_message_size(limits::MESSAGE_BYTES_MAX);
+        let public = IssuanceServiceClient::new(portal.clone())
+            .max_decoding_message_size(limits::MESSAGE_BYTES_MAX);
         // One connection carries the payments of both gateways, which only a clerk may record.
         let clerk = || issuance_client(client, &dialer.in_role(Role::Clerk));
         let payment_reads = if dialer.has_tls() { clerk() } else { public.clone() };
@@ -103,22 +106,47 @@ pub(super) async fn call_unary(
     deadline: Option<Duration>,
     receipts: Arc<Receipts>,
 ) -> Outcome {
-    let Unary { mut public, mut gateways, mut payment_reads, mut redemptions, operators, clerks, refunds, accounts } = client;
+    let Unary {
+        mut public,
+        mut gateways,
+        mut payment_reads,
+        mut redemptions,
+        operators,
+        clerks,
+        refunds,
+        accounts,
+    } = client;
     macro_rules! public {
         ($method:ident, $message:expr, $outcome:expr) => {
             call!(public, $method, $message, !request.is_write(), deadline, $outcome)
         };
     }
     match &request {
-        Request::PlaceOrder { .. } => public!(place_order, convert::place_order(&request), |it| receipts.placed(it)),
-        Request::RecordPayment { .. } => {
-            call!(gateways, record_payment, convert::record_payment(&request), false, deadline, |it| receipts.recorded(it))
+        Request::PlaceOrder { .. } => {
+            public!(place_order, convert::place_order(&request), |it| receipts.placed(it))
         }
-        Request::CancelOrder { .. } => public!(cancel_order, convert::cancel_order(&request), |it| receipts.cancelled(it)),
-        Request::VoidOrder { .. } => public!(void_order, convert::void_order(&request), |it| receipts.voided(it)),
-        Request::StampDocument { .. } => public!(stamp_document, convert::stamp_document(&request), |it| receipts.stamped(it)),
+        Request::RecordPayment { .. } => {
+            call!(
+                gateways,
+                record_payment,
+                convert::record_payment(&request),
+                false,
+                deadline,
+                |it| receipts.recorded(it)
+            )
+        }
+        Request::CancelOrder { .. } => {
+            public!(cancel_order, convert::cancel_order(&request), |it| receipts.cancelled(it))
+        }
+        Request::VoidOrder { .. } => {
+            public!(void_order, convert::void_order(&request), |it| receipts.voided(it))
+        }
+        Request::StampDocument { .. } => {
+            public!(stamp_document, convert::stamp_document(&request), |it| receipts.stamped(it))
+        }
         Request::GetOrder { order, consistency } => {
-            public!(get_order, convert::get_order(order, *consistency), |it| receipts.order_read(it))
+            public!(get_order, convert::get_order(order, *consistency), |it| receipts
+                .order_read(it))
         }
         Request::GetPayment { payment, consistency } => {
             call!(
@@ -131,10 +159,17 @@ pub(super) async fn call_unary(
             )
         }
         Request::VerifySerial { code, consistency, document } => {
-            public!(verify_serial, convert::verify_serial(code, *consistency, document.as_ref()), convert::serial_read)
+            public!(
+                verify_serial,
+                convert::verify_serial(code, *consistency, document.as_ref()),
+                convert::serial_read
+            )
         }
         Request::RedeemReceipt { account, receipt, .. } => {
-            let redeem = RedeemReceiptRequest { recovery_receipt: receipt.to_string(), account_id: account.to_string() };
+            let redeem = RedeemReceiptRequest {
+                recovery_receipt: receipt.to_string(),
+                account_id: account.to_string(),
+            };
             call!(redemptions, redeem_receipt, redeem, false, deadline, convert::redeemed)
         }
         Request::Document(call) => accounts.write(call, deadline, &receipts).await,

@@ -17,7 +17,8 @@ use serde::Deserialize;
 use super::classify::{outcome_of_info, was_never_sent};
 use super::{Call, notices};
 use crate::history::{
-    Outcome, PaymentOutcome, Place, Purpose, Receipt, ReversalEffect, ReversalKind, WriteAnswer, Written, wire,
+    Outcome, PaymentOutcome, Place, Purpose, Receipt, ReversalEffect, ReversalKind, WriteAnswer,
+    Written, wire,
 };
 use crate::host::network::{Connector, Dialer};
 use crate::limits;
@@ -33,7 +34,10 @@ pub struct GatewaySecrets {
 /// The drill's merchant accounts. These secrets protect nothing, because the cluster sells nothing.
 impl Default for GatewaySecrets {
     fn default() -> Self {
-        Self { midtrans_server_key: "drill-server-key".into(), xendit_callback_token: "drill-callback-token".into() }
+        Self {
+            midtrans_server_key: "drill-server-key".into(),
+            xendit_callback_token: "drill-callback-token".into(),
+        }
     }
 }
 
@@ -80,10 +84,14 @@ impl Webhook {
 
     /// Posts a `RecordPayment` or a `ReversePayment` as the gateway would.
     pub(super) async fn post(self, gateway: Gateway, call: Call) -> Outcome {
-        let unknown = |why: &dyn Display| Outcome::Unknown { why: format!("{} webhook: {why}", gateway.name()).into() };
+        let unknown = |why: &dyn Display| Outcome::Unknown {
+            why: format!("{} webhook: {why}", gateway.name()).into(),
+        };
         let answer = match self.http.request(self.request(gateway, &call)).await {
             Ok(answer) => answer,
-            Err(error) if was_never_sent(&error) => return Outcome::NotDone { reason: super::CONNECTION_REFUSED.into() },
+            Err(error) if was_never_sent(&error) => {
+                return Outcome::NotDone { reason: super::CONNECTION_REFUSED.into() };
+            }
             Err(error) => return unknown(&error),
         };
         let status = answer.status();
@@ -97,9 +105,10 @@ impl Webhook {
     fn request(&self, gateway: Gateway, call: &Call) -> hyper::Request<Full<Bytes>> {
         let is_forged = call.purpose == Purpose::Forged;
         let body = match gateway {
-            Gateway::Midtrans => {
-                notices::midtrans(call, if is_forged { FORGED_SECRET } else { &self.secrets.midtrans_server_key })
-            }
+            Gateway::Midtrans => notices::midtrans(
+                call,
+                if is_forged { FORGED_SECRET } else { &self.secrets.midtrans_server_key },
+            ),
             Gateway::Xendit => notices::xendit(call),
         };
         let token = if is_forged { FORGED_SECRET } else { &self.secrets.xendit_callback_token };
@@ -159,33 +168,63 @@ fn bare_acknowledgement() -> Outcome {
 fn outcome(status: StatusCode, body: &[u8]) -> Outcome {
     let body: Body = serde_json::from_slice(body).unwrap_or_default();
     // A late report of a transfer that has failed is refused, but acknowledged to the gateway.
-    if status.is_success() && body.error.as_ref().is_none_or(|error| error.reason != "TRANSFER_FAILED") {
+    if status.is_success()
+        && body.error.as_ref().is_none_or(|error| error.reason != "TRANSFER_FAILED")
+    {
         let reversed = body.reversal.as_ref().and_then(reversed_outcome);
-        return reversed.or_else(|| recorded_outcome(body.payment.as_ref()?)).unwrap_or_else(bare_acknowledgement);
+        return reversed
+            .or_else(|| recorded_outcome(body.payment.as_ref()?))
+            .unwrap_or_else(bare_acknowledgement);
     }
     if let Some(error) = body.error {
         return outcome_of_info(&error.reason, &error.metadata);
     }
     if status.is_client_error() {
         // A gateway does not retry after a 4xx.
-        let reason = if body.outcome.is_empty() { status.as_str().to_owned() } else { body.outcome.to_uppercase() };
+        let reason = if body.outcome.is_empty() {
+            status.as_str().to_owned()
+        } else {
+            body.outcome.to_uppercase()
+        };
         return Outcome::Refused { reason: reason.into(), field: "".into(), place: None, term: 0 };
     }
     Outcome::Unknown { why: format!("{status} {}", body.outcome).into() }
 }
 
 fn recorded_outcome(payment: &Payment) -> Option<Outcome> {
-    let outcome = wire::payment_outcome(v1::PaymentOutcome::from_str_name(&payment.outcome)?.into())?;
+    let outcome =
+        wire::payment_outcome(v1::PaymentOutcome::from_str_name(&payment.outcome)?.into())?;
     let place = Place { log_index: payment.log_index, offset: payment.offset };
     let receipt = Receipt { place, replayed: payment.replayed, term: payment.term };
     Some(Outcome::Written(Written { receipt, answer: WriteAnswer::Noticed { outcome } }))
 }
 
 fn reversed_outcome(reversal: &Reversal) -> Option<Outcome> {
-    let Reversal { amount_idr, refund_part_idr, stamps_voided, loss_idr, log_index, offset, replayed, term, .. } = *reversal;
-    let kind = [ReversalKind::Refund, ReversalKind::Chargeback].into_iter().find(|kind| kind.name() == reversal.kind)?;
-    let answer = WriteAnswer::ReversalNoticed(ReversalEffect { kind, amount_idr, refund_part_idr, stamps_voided, loss_idr });
-    Some(Outcome::Written(Written { receipt: Receipt { place: Place { log_index, offset }, replayed, term }, answer }))
+    let Reversal {
+        amount_idr,
+        refund_part_idr,
+        stamps_voided,
+        loss_idr,
+        log_index,
+        offset,
+        replayed,
+        term,
+        ..
+    } = *reversal;
+    let kind = [ReversalKind::Refund, ReversalKind::Chargeback]
+        .into_iter()
+        .find(|kind| kind.name() == reversal.kind)?;
+    let answer = WriteAnswer::ReversalNoticed(ReversalEffect {
+        kind,
+        amount_idr,
+        refund_part_idr,
+        stamps_voided,
+        loss_idr,
+    });
+    Some(Outcome::Written(Written {
+        receipt: Receipt { place: Place { log_index, offset }, replayed, term },
+        answer,
+    }))
 }
 
 #[cfg(test)]
@@ -205,25 +244,34 @@ mod tests {
         assert_eq!(written.receipt, Receipt { place, replayed: true, term: 3 });
         assert_eq!(written.answer, WriteAnswer::Noticed { outcome: PaymentOutcome::WrongAmount });
         for body in ["", "{}", r#"{"outcome":"ignored"}"#, &whole.replace("WRONG", "RIGHT")] {
-            let Outcome::Written(written) = classify(200, body) else { panic!("{body}: the gateway stops here") };
+            let Outcome::Written(written) = classify(200, body) else {
+                panic!("{body}: the gateway stops here")
+            };
             assert_eq!(written.receipt, Receipt::default());
         }
     }
 
     #[test]
     fn error_is_known_only_if_it_states_effect() {
-        let retry = r#"{"error":{"reason":"NO_LEADER","domain":"stampede","metadata":{"effect":"retry"}}}"#;
+        let retry =
+            r#"{"error":{"reason":"NO_LEADER","domain":"stampede","metadata":{"effect":"retry"}}}"#;
         assert!(matches!(classify(503, retry), Outcome::NotDone { .. }));
-        assert!(matches!(classify(503, &retry.replace("retry", "unknown")), Outcome::Unknown { .. }));
+        assert!(matches!(
+            classify(503, &retry.replace("retry", "unknown")),
+            Outcome::Unknown { .. }
+        ));
         assert!(matches!(classify(503, "{}"), Outcome::Unknown { .. }));
         let reused = r#"{"error":{"reason":"PAYMENT_ID_REUSED","metadata":{"effect":"none","field":"amount_idr",
             "log_index":"9","offset":"2","term":"4"}}}"#;
-        let Outcome::Refused { place, field, .. } = classify(409, reused) else { panic!("it is refused") };
+        let Outcome::Refused { place, field, .. } = classify(409, reused) else {
+            panic!("it is refused")
+        };
         assert_eq!((place, &*field), (Some(Place { log_index: 9, offset: 2 }), "amount_idr"));
         let failed = reused.replace("PAYMENT_ID_REUSED", "TRANSFER_FAILED");
         assert!(matches!(classify(200, &failed), Outcome::Refused { place: Some(_), .. }));
         assert_eq!(classify(200, reused), bare_acknowledgement());
-        let forged = Outcome::Refused { reason: "FORGED".into(), field: "".into(), place: None, term: 0 };
+        let forged =
+            Outcome::Refused { reason: "FORGED".into(), field: "".into(), place: None, term: 0 };
         assert_eq!(classify(401, r#"{"outcome":"forged","message":"no"}"#), forged);
     }
 }

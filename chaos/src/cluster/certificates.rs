@@ -78,7 +78,8 @@ impl Issuer {
     async fn create_authority(&self, within: &Path) -> anyhow::Result<Authority> {
         let folder = tempfile::Builder::new().prefix("ca-").tempdir_in(within)?.keep();
         self.cert(&folder, &["create-ca", &self.cluster_name]).await?;
-        self.cert(&folder, &["create-node", &self.node_names().collect::<Vec<_>>().join(",")]).await?;
+        self.cert(&folder, &["create-node", &self.node_names().collect::<Vec<_>>().join(",")])
+            .await?;
         for role in Role::ALL {
             self.cert(&folder, &["create-client", role.name(), caller_name(role)]).await?;
         }
@@ -89,7 +90,8 @@ impl Issuer {
         let mut command = Command::new(&self.program);
         command.arg("cert").args(arguments).arg("--dir").arg(folder).current_dir(&self.run);
         let shown = format!("stampede cert {}", arguments.join(" "));
-        let ran = run_command(&mut command, &shown, &self.journal, limits::CERT_COMMAND_DEADLINE).await;
+        let ran =
+            run_command(&mut command, &shown, &self.journal, limits::CERT_COMMAND_DEADLINE).await;
         // The command involves no node, so its failure must not blame the cluster.
         ran.map(drop).map_err(|error| anyhow!("{error:#}"))
     }
@@ -122,12 +124,21 @@ impl Certificates {
         let program = program.to_owned();
         let cluster_name = cluster_name.to_owned();
         let run = run.to_owned();
-        let issuer = Issuer { program, cluster_name, nodes: scenario.cluster.nodes, run, journal: journal.clone() };
+        let issuer = Issuer {
+            program,
+            cluster_name,
+            nodes: scenario.cluster.nodes,
+            run,
+            journal: journal.clone(),
+        };
         Self::create(issuer).await.map(Some).context("creating the certificates")
     }
 
     async fn create(issuer: Issuer) -> anyhow::Result<Self> {
-        let folder = tempfile::Builder::new().prefix("stampede-drill-").permissions(Permissions::from_mode(0o700)).tempdir()?;
+        let folder = tempfile::Builder::new()
+            .prefix("stampede-drill-")
+            .permissions(Permissions::from_mode(0o700))
+            .tempdir()?;
         let first = issuer.create_authority(folder.path()).await?;
         let configs = watch::Sender::new(first.configs(&[&first])?);
         let certificates = Self { issuer, folder, current: Mutex::new(first.clone()), configs };
@@ -178,15 +189,23 @@ impl Certificates {
     }
 
     pub(crate) fn set_trust_of_nodes(&self, trusted: &[&Authority]) -> anyhow::Result<()> {
-        self.issuer.node_names().try_for_each(|name| replace(&self.folder.path().join(name), AUTHORITIES, &bundle(trusted)))
+        self.issuer.node_names().try_for_each(|name| {
+            replace(&self.folder.path().join(name), AUTHORITIES, &bundle(trusted))
+        })
     }
 
     pub(crate) fn install_on_nodes(&self, authority: &Authority) -> anyhow::Result<()> {
-        self.issuer.node_names().try_for_each(|name| copy_pair(&authority.folder.join(&name), &self.folder.path().join(name)))
+        self.issuer.node_names().try_for_each(|name| {
+            copy_pair(&authority.folder.join(&name), &self.folder.path().join(name))
+        })
     }
 
     /// Makes the tool's clients reconnect with the certificates of `authority`.
-    pub(crate) fn install_on_clients(&self, authority: &Authority, trusted: &[&Authority]) -> anyhow::Result<()> {
+    pub(crate) fn install_on_clients(
+        &self,
+        authority: &Authority,
+        trusted: &[&Authority],
+    ) -> anyhow::Result<()> {
         replace(&self.admin_folder(), AUTHORITIES, &bundle(trusted))?;
         copy_pair(&authority.client_folder(Role::Admin), &self.admin_folder())?;
         self.configs.send_replace(authority.configs(trusted)?);
@@ -196,7 +215,9 @@ impl Certificates {
 }
 
 fn copy_pair(from: &Path, to: &Path) -> anyhow::Result<()> {
-    ["tls.key", "tls.crt"].into_iter().try_for_each(|name| replace(to, name, &fs::read_to_string(from.join(name))?))
+    ["tls.key", "tls.crt"]
+        .into_iter()
+        .try_for_each(|name| replace(to, name, &fs::read_to_string(from.join(name))?))
 }
 
 /// Replaces a file by renaming a complete one, which only its owner can read.
@@ -204,5 +225,7 @@ fn replace(folder: &Path, name: &str, text: &str) -> anyhow::Result<()> {
     fs::create_dir_all(folder)?;
     let file = tempfile::NamedTempFile::new_in(folder)?;
     fs::write(file.path(), text)?;
-    file.persist(folder.join(name)).map(drop).with_context(|| format!("replacing {name} in {}", folder.display()))
+    file.persist(folder.join(name))
+        .map(drop)
+        .with_context(|| format!("replacing {name} in {}", folder.display()))
 }

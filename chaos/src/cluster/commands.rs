@@ -54,7 +54,11 @@ impl Runner {
     pub(super) async fn run(&self, line: &[String]) -> anyhow::Result<()> {
         let shown = line.join(" ");
         let [program, arguments @ ..] = line else { bail!("the command is empty") };
-        let printed = File::options().create(true).append(true).open(&self.output_path).context("opening commands.log")?;
+        let printed = File::options()
+            .create(true)
+            .append(true)
+            .open(&self.output_path)
+            .context("opening commands.log")?;
         let start = usize::try_from(printed.metadata()?.len())?;
         let mut child = Command::new(program)
             .args(arguments)
@@ -66,13 +70,16 @@ impl Runner {
             .kill_on_drop(true)
             .spawn()
             .with_context(|| format!("starting the command `{shown}`"))?;
-        let mut unfinished = KilledGroup(child.id().and_then(|pid| i32::try_from(pid).ok()).map(Pid::from_raw));
+        let mut unfinished =
+            KilledGroup(child.id().and_then(|pid| i32::try_from(pid).ok()).map(Pid::from_raw));
         let ended = tokio::time::timeout(limits::COMMAND_DEADLINE, child.wait()).await;
         unfinished.0.take_if(|_| ended.is_ok());
         let limit_s = limits::COMMAND_DEADLINE.as_secs();
         let log = self.output_path.display();
         let see = || format!("see {log}{}", self.last_line_after(start));
-        let status = ended.with_context(|| format!("the command `{shown}` did not finish within {limit_s} s: {}", see()))??;
+        let status = ended.with_context(|| {
+            format!("the command `{shown}` did not finish within {limit_s} s: {}", see())
+        })??;
         ensure!(status.success(), "the command `{shown}` failed with {status}: {}", see());
         Ok(())
     }
@@ -83,13 +90,19 @@ impl Runner {
         let printed = std::fs::read(&self.output_path).unwrap_or_default();
         let printed = String::from_utf8_lossy(printed.get(start..).unwrap_or_default());
         let last = printed.lines().map(str::trim).rfind(|line| !line.is_empty());
-        let quoted = |line: &str| line.replace(char::is_control, " ").chars().take(QUOTED_CHARS_MAX).collect::<String>();
+        let quoted = |line: &str| {
+            line.replace(char::is_control, " ").chars().take(QUOTED_CHARS_MAX).collect::<String>()
+        };
         last.map_or_else(String::new, |line| format!(", which ends with: {}", quoted(line)))
     }
 
     /// # Errors
     /// As [`Self::run`], or the undo journal cannot be written.
-    pub(super) async fn run_with_undo(&self, line: &[String], recall: &UndoCommand) -> anyhow::Result<()> {
+    pub(super) async fn run_with_undo(
+        &self,
+        line: &[String],
+        recall: &UndoCommand,
+    ) -> anyhow::Result<()> {
         self.mark_pending(recall)?;
         self.run(line).await
     }
@@ -141,11 +154,17 @@ impl Commands {
 
     /// The process counts as exited once the node stops responding, or a different process
     /// responds.
-    async fn terminate(&self, life: &ProcessState, name: &str, command: Option<&UndoableCommand>) -> anyhow::Result<bool> {
+    async fn terminate(
+        &self,
+        life: &ProcessState,
+        name: &str,
+        command: Option<&UndoableCommand>,
+    ) -> anyhow::Result<bool> {
         if !life.is_running() {
             return Ok(false);
         }
-        let (line, start) = command.with_context(|| format!("the cluster file has no command for {name}"))?;
+        let (line, start) =
+            command.with_context(|| format!("the cluster file has no command for {name}"))?;
         life.expect_exit(true);
         let begun = Instant::now();
         self.runner.run_with_undo(line, start).await?;
@@ -163,7 +182,8 @@ impl Commands {
         if !life.is_running() {
             return Ok(false);
         }
-        let (pause, resume) = self.pause.as_ref().context("the cluster file has no command for pause")?;
+        let (pause, resume) =
+            self.pause.as_ref().context("the cluster file has no command for pause")?;
         self.swap_paused(true);
         self.runner.run_with_undo(pause, resume).await?;
         Ok(true)
@@ -187,7 +207,9 @@ impl Node {
     /// Sends SIGTERM, or runs the `stop` command. Returns whether the node was running.
     pub(crate) async fn stop_gracefully(&self) -> anyhow::Result<bool> {
         match self.commands() {
-            Some(commands) => commands.terminate(self.state(), "stop", commands.stop.as_ref()).await,
+            Some(commands) => {
+                commands.terminate(self.state(), "stop", commands.stop.as_ref()).await
+            }
             None => self.stop(),
         }
     }
@@ -225,9 +247,13 @@ mod tests {
         let journal = Journal::create(folder.path()).unwrap();
         let runner = Runner { output_path: printed.clone(), journal };
         let recall = UndoCommand { what: "the kill of node 1".into(), command: line(&["true"]) };
-        let error = runner.run_with_undo(&line(&["sh", "-c", "echo half; exit 3"]), &recall).await.unwrap_err();
+        let error = runner
+            .run_with_undo(&line(&["sh", "-c", "echo half; exit 3"]), &recall)
+            .await
+            .unwrap_err();
         assert!(
-            error.to_string().contains("exit status: 3") && error.to_string().ends_with("commands.log, which ends with: half"),
+            error.to_string().contains("exit status: 3")
+                && error.to_string().ends_with("commands.log, which ends with: half"),
             "{error}"
         );
         assert_eq!(std::fs::read_to_string(&printed).unwrap(), "half\n");

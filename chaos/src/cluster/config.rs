@@ -71,7 +71,8 @@ impl SecretFiles {
     pub(super) fn write(folder: &Path, serial_key: &str) -> anyhow::Result<Self> {
         let write = |name: &str, secret: &str| {
             let path = folder.join(name);
-            std::fs::write(&path, format!("{secret}\n")).with_context(|| format!("writing {}", path.display()))?;
+            std::fs::write(&path, format!("{secret}\n"))
+                .with_context(|| format!("writing {}", path.display()))?;
             path.canonicalize().with_context(|| format!("resolving {}", path.display()))
         };
         let gateways = GatewaySecrets::default();
@@ -86,7 +87,8 @@ impl SecretFiles {
 /// The settings with which the nodes call the provider at `address` in place of both gateways.
 pub(super) fn provider_settings(folder: &Path, address: SocketAddr) -> anyhow::Result<Table> {
     let key_file = folder.join("xendit.key");
-    std::fs::write(&key_file, "drill-api-key\n").with_context(|| format!("writing {}", key_file.display()))?;
+    std::fs::write(&key_file, "drill-api-key\n")
+        .with_context(|| format!("writing {}", key_file.display()))?;
     let address = address.to_string();
     let key_file = key_file.display().to_string();
     let same_address = address.clone();
@@ -108,10 +110,15 @@ pub(super) fn node_file(
     secrets: &SecretFiles,
     overrides: &Table,
 ) -> anyhow::Result<String> {
-    let text = |path: &Path| path.to_str().map(str::to_owned).with_context(|| format!("{} is not valid UTF-8", path.display()));
+    let text = |path: &Path| {
+        path.to_str()
+            .map(str::to_owned)
+            .with_context(|| format!("{} is not valid UTF-8", path.display()))
+    };
     let mut file = Table::new();
     let mut section = |name: &str, keys: &[(&str, Value)]| {
-        let table: Table = keys.iter().map(|(key, value)| ((*key).to_owned(), value.clone())).collect();
+        let table: Table =
+            keys.iter().map(|(key, value)| ((*key).to_owned(), value.clone())).collect();
         file.insert(name.to_owned(), Value::Table(table));
     };
     section(
@@ -141,9 +148,15 @@ pub(super) fn node_file(
 }
 
 /// The settings that say where a node listens, and where it finds its peers.
-pub(super) fn addresses(member: &Member, members: &[Member], dial: &dyn Fn(u16) -> Option<SocketAddr>) -> Table {
-    let members: Vec<Value> = members.iter().map(|other| member_entry(other, dial(other.id))).collect();
-    let [client, admin, webhook] = [member.ports.client, member.ports.admin, member.ports.webhook].map(loopback);
+pub(super) fn addresses(
+    member: &Member,
+    members: &[Member],
+    dial: &dyn Fn(u16) -> Option<SocketAddr>,
+) -> Table {
+    let members: Vec<Value> =
+        members.iter().map(|other| member_entry(other, dial(other.id))).collect();
+    let [client, admin, webhook] =
+        [member.ports.client, member.ports.admin, member.ports.webhook].map(loopback);
     let peer = member.peer().to_string();
     let metrics = member.metrics();
     toml::toml! {
@@ -185,10 +198,16 @@ mod tests {
     #[test]
     fn only_peer_listener_uses_namespace_address() {
         let ports = Ports { client: 1, peer: 2, admin: 3, metrics: 4, webhook: 5 };
-        let members = [1, 2].map(|id: u8| Member { id: id.into(), host: Ipv4Addr::new(10, 77, 0, id), ports });
+        let members = [1, 2].map(|id: u8| Member {
+            id: id.into(),
+            host: Ipv4Addr::new(10, 77, 0, id),
+            ports,
+        });
         let folder = tempfile::tempdir().unwrap();
         let secrets = SecretFiles::write(folder.path(), "07").unwrap();
-        let text = node_file(&members[0], &members, &|_| None, Path::new("/d"), &secrets, &Table::new()).unwrap();
+        let text =
+            node_file(&members[0], &members, &|_| None, Path::new("/d"), &secrets, &Table::new())
+                .unwrap();
         let file: Table = toml::from_str(&text).unwrap();
         assert_eq!(file["listen"]["peer"].as_str(), Some("10.77.0.1:2"));
         assert_eq!(file["listen"]["admin"].as_str(), Some("127.0.0.1:3"));
@@ -200,10 +219,13 @@ mod tests {
     fn scenario_overrides_single_keys() {
         let ports = Ports { client: 1, peer: 2, admin: 3, metrics: 4, webhook: 5 };
         let members = [Member { id: 1, host: Ipv4Addr::LOCALHOST, ports }];
-        let overrides: Table = toml::from_str("raft.snapshot_after_entries = 500\nnode.worker_threads = 1").unwrap();
+        let overrides: Table =
+            toml::from_str("raft.snapshot_after_entries = 500\nnode.worker_threads = 1").unwrap();
         let folder = tempfile::tempdir().unwrap();
         let secrets = SecretFiles::write(folder.path(), "07").unwrap();
-        let text = node_file(&members[0], &members, &|_| None, Path::new("/d"), &secrets, &overrides).unwrap();
+        let text =
+            node_file(&members[0], &members, &|_| None, Path::new("/d"), &secrets, &overrides)
+                .unwrap();
         let file: Table = toml::from_str(&text).unwrap();
         assert_eq!(file["node"]["id"].as_integer(), Some(1));
         assert_eq!(file["node"]["worker_threads"].as_integer(), Some(1));

@@ -126,7 +126,8 @@ impl ClusterFile {
     /// cannot be read.
     pub fn parse(text: String, folder: &Path) -> anyhow::Result<Self> {
         let file: RawFile = toml::from_str(&text)?;
-        let secret = |key: &str, file: &Path| first_line(&folder.join(file)).with_context(|| key.to_owned());
+        let secret =
+            |key: &str, file: &Path| first_line(&folder.join(file)).with_context(|| key.to_owned());
         let gateways = match (&file.midtrans_keys_file, &file.xendit_tokens_file) {
             (Some(keys), Some(tokens)) => Some(GatewaySecrets {
                 midtrans_server_key: secret("midtrans_keys_file", keys)?,
@@ -135,7 +136,11 @@ impl ClusterFile {
             (None, None) => None,
             _ => bail!("midtrans_keys_file and xendit_tokens_file: give both or neither"),
         };
-        let serial_key = file.serial_key_file.as_ref().map(|name| secret("serial_key_file", name)).transpose()?;
+        let serial_key = file
+            .serial_key_file
+            .as_ref()
+            .map(|name| secret("serial_key_file", name))
+            .transpose()?;
         ensure!(
             serial_key.as_deref().is_none_or(|key| SerialCodes::from_hex(key).is_some()),
             "serial_key_file must hold 64 hexadecimal digits"
@@ -145,24 +150,47 @@ impl ClusterFile {
         Ok(Self { serial_key, gateways, ..Self::without_secrets(text, file, &credentials)? })
     }
 
-    fn without_secrets(text: String, file: RawFile, credentials: &Credentials) -> anyhow::Result<Self> {
+    fn without_secrets(
+        text: String,
+        file: RawFile,
+        credentials: &Credentials,
+    ) -> anyhow::Result<Self> {
         let ids: BTreeSet<u16> = file.nodes.iter().map(|node| node.id).collect();
         ensure!(ids.len() == file.nodes.len(), "nodes.id: two nodes have the same id");
         ensure!(!ids.contains(&0), "nodes.id must be 1 to {}", u16::MAX);
         let nodes = file.nodes.iter().map(|node| external_node(node, &file.commands, credentials));
         let nodes = nodes.collect::<anyhow::Result<_>>()?;
         let commands = &file.commands;
-        let cuts = link_commands(&file.nodes, ["cut", "heal"], [&commands.cut, &commands.heal], "cut")?;
-        let impairments =
-            link_commands(&file.nodes, ["impair", "restore"], [&commands.impair, &commands.restore], "impairment")?;
+        let cuts =
+            link_commands(&file.nodes, ["cut", "heal"], [&commands.cut, &commands.heal], "cut")?;
+        let impairments = link_commands(
+            &file.nodes,
+            ["impair", "restore"],
+            [&commands.impair, &commands.restore],
+            "impairment",
+        )?;
         let has_rest = file.rest != Some(false);
-        Ok(Self { text, name: file.name, serial_key: None, gateways: None, has_rest, nodes, cuts, impairments })
+        Ok(Self {
+            text,
+            name: file.name,
+            serial_key: None,
+            gateways: None,
+            has_rest,
+            nodes,
+            cuts,
+            impairments,
+        })
     }
 
     /// As [`Self::load`], without the secrets. Most of a clean-up needs no credentials either, so
     /// any that cannot be read are left out.
     pub(crate) fn load_for_clean_up(path: &Path) -> anyhow::Result<Self> {
-        let read = || Self::parse_for_clean_up(std::fs::read_to_string(path)?, path.canonicalize()?.parent().unwrap_or(path));
+        let read = || {
+            Self::parse_for_clean_up(
+                std::fs::read_to_string(path)?,
+                path.canonicalize()?.parent().unwrap_or(path),
+            )
+        };
         read().with_context(|| format!("cluster file {}", path.display()))
     }
 
@@ -221,47 +249,85 @@ impl ClusterFile {
     pub fn serves(&self, scenario: &Scenario) -> anyhow::Result<()> {
         ensure!(
             !scenario.cluster.tls || self.nodes.iter().all(|node| node.address.door.has_tls()),
-            "cluster.tls is supported only on nodes that the tool starts itself, or with tls_dir in the cluster file"
+            "cluster.tls is supported only on nodes that the tool starts itself, or with tls_dir \
+             in the cluster file"
         );
-        ensure!(scenario.traffic.bulk.is_none(), "traffic.bulk is supported only on nodes that the tool starts itself");
-        ensure!(!scenario.traffic.reconcile, "traffic.reconcile is supported only on nodes that the tool starts itself");
+        ensure!(
+            scenario.traffic.bulk.is_none(),
+            "traffic.bulk is supported only on nodes that the tool starts itself"
+        );
+        ensure!(
+            !scenario.traffic.reconcile,
+            "traffic.reconcile is supported only on nodes that the tool starts itself"
+        );
         let nodes = self.nodes.len();
         let wanted = scenario.cluster.nodes;
-        ensure!(nodes == usize::from(wanted), "the scenario is for {wanted} nodes, but this cluster file has {nodes}");
+        ensure!(
+            nodes == usize::from(wanted),
+            "the scenario is for {wanted} nodes, but this cluster file has {nodes}"
+        );
         let share = scenario.traffic.shares.through_webhook;
         // A live drill does without webhooks if it must.
         if share > Share::default() && self.serial_key.is_some() {
             ensure!(
                 self.gateways.is_some(),
-                "traffic.shares.through_webhook is {share}, but this file lacks midtrans_keys_file and xendit_tokens_file: \
-                 add them, or remove serial_key_file for a live drill"
+                "traffic.shares.through_webhook is {share}, but this file lacks \
+                 midtrans_keys_file and xendit_tokens_file: add them, or remove serial_key_file \
+                 for a live drill"
             );
-            let silent = self.nodes.iter().find(|node| node.address.webhook.is_empty()).map(|node| node.address.node);
+            let silent = self
+                .nodes
+                .iter()
+                .find(|node| node.address.webhook.is_empty())
+                .map(|node| node.address.node);
             ensure!(
                 silent.is_none(),
-                "traffic.shares.through_webhook is {share}, but node {} has no webhook address in this cluster file",
+                "traffic.shares.through_webhook is {share}, but node {} has no webhook address in \
+                 this cluster file",
                 silent.unwrap_or_default()
             );
         }
-        ensure!(scenario.refunds.is_none(), "[refunds] is supported only on nodes that the tool starts itself");
-        ensure!(scenario.documents.is_none(), "[documents] is supported only on nodes that the tool starts itself");
-        ensure!(scenario.portals.is_none(), "[portals] is supported only on nodes that the tool starts itself");
-        ensure!(scenario.disaster.is_none(), "a disaster is supported only on nodes that the tool starts itself");
+        ensure!(
+            scenario.refunds.is_none(),
+            "[refunds] is supported only on nodes that the tool starts itself"
+        );
+        ensure!(
+            scenario.documents.is_none(),
+            "[documents] is supported only on nodes that the tool starts itself"
+        );
+        ensure!(
+            scenario.portals.is_none(),
+            "[portals] is supported only on nodes that the tool starts itself"
+        );
+        ensure!(
+            scenario.disaster.is_none(),
+            "a disaster is supported only on nodes that the tool starts itself"
+        );
         scenario.faults.kinds().try_for_each(|kind| self.check_supported(kind))
     }
 
     fn check_supported(&self, kind: FaultKind) -> anyhow::Result<()> {
-        let has = |of: fn(&ExternalNode) -> &Option<UndoableCommand>| self.nodes.iter().all(|node| of(node).is_some());
+        let has = |of: fn(&ExternalNode) -> &Option<UndoableCommand>| {
+            self.nodes.iter().all(|node| of(node).is_some())
+        };
         let (is_there, commands) = match kind.effect() {
             FaultEffect::Ends if kind.is_orderly() => (has(|node| &node.stop), "stop"),
             FaultEffect::Ends => (has(|node| &node.kill), "kill and start"),
             FaultEffect::Pauses => (has(|node| &node.pause), "pause and resume"),
             FaultEffect::Cuts => (!self.cuts.is_empty(), "cut and heal"),
-            FaultEffect::Slows | FaultEffect::LosesPackets => (!self.impairments.is_empty(), "impair and restore"),
-            FaultEffect::Drains | FaultEffect::StopsNotices | FaultEffect::SlowsNotices => return Ok(()),
+            FaultEffect::Slows | FaultEffect::LosesPackets => {
+                (!self.impairments.is_empty(), "impair and restore")
+            }
+            FaultEffect::Drains | FaultEffect::StopsNotices | FaultEffect::SlowsNotices => {
+                return Ok(());
+            }
             _ => bail!("{} is supported only on nodes that the tool starts itself", kind.name()),
         };
-        ensure!(is_there, "this cluster file has no command for {commands}, which {} needs", kind.name());
+        ensure!(
+            is_there,
+            "this cluster file has no command for {commands}, which {} needs",
+            kind.name()
+        );
         Ok(())
     }
 }
@@ -275,17 +341,33 @@ struct Credentials {
 
 impl Credentials {
     fn read(file: &RawFile, folder: &Path) -> anyhow::Result<Self> {
-        let tls = file.tls_dir.as_ref().map(|name| read_tls(&folder.join(name)).context("tls_dir")).transpose()?;
-        let key = file.api_key_file.as_ref().map(|name| read_api_key(&folder.join(name)).context("api_key_file"));
-        let calls =
-            External { drill_id: None, authorization: key.transpose()?, has_plain_webhook: file.webhook_tls == Some(false) };
+        let tls = file
+            .tls_dir
+            .as_ref()
+            .map(|name| read_tls(&folder.join(name)).context("tls_dir"))
+            .transpose()?;
+        let key = file
+            .api_key_file
+            .as_ref()
+            .map(|name| read_api_key(&folder.join(name)).context("api_key_file"));
+        let calls = External {
+            drill_id: None,
+            authorization: key.transpose()?,
+            has_plain_webhook: file.webhook_tls == Some(false),
+        };
         if tls.is_none() {
             ensure!(file.webhook_tls != Some(true), "webhook_tls needs tls_dir");
-            ensure!(file.nodes.iter().all(|node| node.tls_name.is_none()), "nodes.tls_name needs tls_dir");
+            ensure!(
+                file.nodes.iter().all(|node| node.tls_name.is_none()),
+                "nodes.tls_name needs tls_dir"
+            );
             let mut addresses = file.nodes.iter().flat_map(|node| [&node.client, &node.admin]);
-            if let Some(remote) = addresses.find(|address| calls.authorization.is_some() && !is_loopback(address)) {
+            if let Some(remote) =
+                addresses.find(|address| calls.authorization.is_some() && !is_loopback(address))
+            {
                 bail!(
-                    "api_key_file: the key would travel to {remote} in plaintext; set tls_dir to a folder with the cluster's ca.crt"
+                    "api_key_file: the key would travel to {remote} in plaintext; set tls_dir to \
+                     a folder with the cluster's ca.crt"
                 );
             }
         }
@@ -294,8 +376,11 @@ impl Credentials {
 
     fn dialer(&self, node: &NodeEntry) -> anyhow::Result<Dialer> {
         let name = node.tls_name.clone().map(ServerName::try_from).transpose();
-        let name = name.with_context(|| format!("nodes.tls_name of node {} must be a DNS name or an IP address", node.id))?;
-        Ok(Dialer::external(self.calls.clone()).with_identity(self.tls.as_ref().map(|tls| Identity::fixed(tls, name))))
+        let name = name.with_context(|| {
+            format!("nodes.tls_name of node {} must be a DNS name or an IP address", node.id)
+        })?;
+        Ok(Dialer::external(self.calls.clone())
+            .with_identity(self.tls.as_ref().map(|tls| Identity::fixed(tls, name))))
     }
 }
 
@@ -314,9 +399,11 @@ fn with_absolute_credentials(text: String, folder: &Path) -> anyhow::Result<Stri
 /// With an API key, the folder needs only `ca.crt`.
 fn read_tls(folder: &Path) -> anyhow::Result<Arc<ClientConfig>> {
     let file = folder.join("ca.crt");
-    let authorities = std::fs::read_to_string(&file).with_context(|| format!("reading {}", file.display()))?;
+    let authorities =
+        std::fs::read_to_string(&file).with_context(|| format!("reading {}", file.display()))?;
     let has_own = ["tls.crt", "tls.key"].iter().any(|name| folder.join(name).exists());
-    client_config(&authorities, has_own.then_some(folder)).with_context(|| folder.display().to_string())
+    client_config(&authorities, has_own.then_some(folder))
+        .with_context(|| folder.display().to_string())
 }
 
 fn read_api_key(file: &Path) -> anyhow::Result<HeaderValue> {
@@ -327,16 +414,24 @@ fn read_api_key(file: &Path) -> anyhow::Result<HeaderValue> {
 }
 
 fn is_loopback(address: &str) -> bool {
-    address.starts_with("localhost:") || address.parse::<std::net::SocketAddr>().is_ok_and(|address| address.ip().is_loopback())
+    address.starts_with("localhost:")
+        || address.parse::<std::net::SocketAddr>().is_ok_and(|address| address.ip().is_loopback())
 }
 
-fn external_node(node: &NodeEntry, commands: &Templates, credentials: &Credentials) -> anyhow::Result<ExternalNode> {
+fn external_node(
+    node: &NodeEntry,
+    commands: &Templates,
+    credentials: &Credentials,
+) -> anyhow::Result<ExternalNode> {
     let id = node.id;
     let values = placeholders("", node);
-    let taken = |names: [&str; 2], does: &Option<Template>, undoes: &Option<Template>, what: &str| {
-        undoable_command(names, [does, undoes], &values, format!("{what} of node {id}"))
+    let taken =
+        |names: [&str; 2], does: &Option<Template>, undoes: &Option<Template>, what: &str| {
+            undoable_command(names, [does, undoes], &values, format!("{what} of node {id}"))
+        };
+    let address = |name: &str, address: &str| {
+        checked_address(address).with_context(|| format!("nodes.{name} of node {id}"))
     };
-    let address = |name: &str, address: &str| checked_address(address).with_context(|| format!("nodes.{name} of node {id}"));
     // After a kill and after a stop, the journal has the same step.
     let start = commands.stop.as_ref().and(commands.start.clone());
     Ok(ExternalNode {
@@ -344,7 +439,12 @@ fn external_node(node: &NodeEntry, commands: &Templates, credentials: &Credentia
             node: id,
             client: address("client", &node.client)?,
             admin: address("admin", &node.admin)?,
-            webhook: node.webhook.as_deref().map(|webhook| address("webhook", webhook)).transpose()?.unwrap_or_default(),
+            webhook: node
+                .webhook
+                .as_deref()
+                .map(|webhook| address("webhook", webhook))
+                .transpose()?
+                .unwrap_or_default(),
             door: credentials.dialer(node)?,
         },
         kill: taken(["kill", "start"], &commands.kill, &commands.start, "the kill")?,
@@ -364,8 +464,14 @@ fn link_commands(
         if from.id == to.id {
             continue;
         }
-        let values = [placeholders("from", from), placeholders("to", to)].into_iter().flatten().collect();
-        let taken = undoable_command(names, pair, &values, format!("the {noun} from node {} to node {}", from.id, to.id))?;
+        let values =
+            [placeholders("from", from), placeholders("to", to)].into_iter().flatten().collect();
+        let taken = undoable_command(
+            names,
+            pair,
+            &values,
+            format!("the {noun} from node {} to node {}", from.id, to.id),
+        )?;
         links.extend(taken.map(|taken| ((from.id, to.id), taken)));
     }
     Ok(links)
@@ -374,7 +480,8 @@ fn link_commands(
 /// The values of a node's placeholders. `side` is `from` or `to` in a link command, and empty
 /// otherwise.
 fn placeholders(side: &str, node: &NodeEntry) -> BTreeMap<String, String> {
-    let name = |name: &str| if side.is_empty() { name.to_owned() } else { format!("{side}.{name}") };
+    let name =
+        |name: &str| if side.is_empty() { name.to_owned() } else { format!("{side}.{name}") };
     let id = if side.is_empty() { "id".to_owned() } else { side.to_owned() };
     let variables = node.variables.iter().map(|(key, value)| (name(key), value.clone()));
     variables.chain([(id, node.id.to_string())]).collect()
@@ -396,8 +503,12 @@ fn undoable_command(
     let line = |name: &str, template: &Template| {
         ensure!(!template.is_empty(), "commands.{name} is empty");
         let kept = [NETEM, SECONDS].into_iter().filter(|_| name == "impair");
-        let values = kept.map(|it| (it.trim_matches(['{', '}']).to_owned(), it.to_owned())).chain(values.clone()).collect();
-        let words = template.iter().map(|word| expand(word, &values)).collect::<anyhow::Result<Vec<_>>>();
+        let values = kept
+            .map(|it| (it.trim_matches(['{', '}']).to_owned(), it.to_owned()))
+            .chain(values.clone())
+            .collect();
+        let words =
+            template.iter().map(|word| expand(word, &values)).collect::<anyhow::Result<Vec<_>>>();
         words.with_context(|| format!("commands.{name}, for {what}"))
     };
     let one = line(does, one)?;
@@ -417,9 +528,15 @@ fn expand(word: &str, values: &BTreeMap<String, String>) -> anyhow::Result<Strin
             continue;
         }
         let name = from.strip_prefix('{').and_then(|inner| inner.split_once('}'));
-        let (name, behind) = name.with_context(|| format!("{word:?}: unmatched brace (write {{{{ or }}}} for a brace)"))?;
+        let (name, behind) = name.with_context(|| {
+            format!("{word:?}: unmatched brace (write {{{{ or }}}} for a brace)")
+        })?;
         let known = || values.keys().map(String::as_str).collect::<Vec<_>>().join(", ");
-        whole.push_str(values.get(name).with_context(|| format!("{{{name}}} is unknown; expected one of {}", known()))?);
+        whole.push_str(
+            values
+                .get(name)
+                .with_context(|| format!("{{{name}}} is unknown; expected one of {}", known()))?,
+        );
         rest = behind;
     }
     Ok(whole + rest)
@@ -427,13 +544,16 @@ fn expand(word: &str, values: &BTreeMap<String, String>) -> anyhow::Result<Strin
 
 /// Checks only the form. A name is resolved at each connect.
 fn checked_address(address: &str) -> anyhow::Result<String> {
-    let is_valid = |parsed: Authority| parsed.port_u16().is_some() && !parsed.host().is_empty() && !address.contains('@');
+    let is_valid = |parsed: Authority| {
+        parsed.port_u16().is_some() && !parsed.host().is_empty() && !address.contains('@')
+    };
     ensure!(address.parse().is_ok_and(is_valid), "{address:?} is not of the form host:port");
     Ok(address.to_owned())
 }
 
 fn first_line(file: &Path) -> anyhow::Result<String> {
-    let text = std::fs::read_to_string(file).with_context(|| format!("reading {}", file.display()))?;
+    let text =
+        std::fs::read_to_string(file).with_context(|| format!("reading {}", file.display()))?;
     let line = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#'));
     Ok(line.with_context(|| format!("{} is empty", file.display()))?.to_owned())
 }
@@ -449,15 +569,19 @@ mod tests {
     ];
 
     /// The keys for a cluster without drill ledgers.
-    const SECRETS: &str =
-        "serial_key_file = 'serial.key'\nmidtrans_keys_file = 'midtrans.keys'\nxendit_tokens_file = 'xendit.tokens'\n";
+    const SECRETS: &str = "serial_key_file = 'serial.key'\nmidtrans_keys_file = \
+                           'midtrans.keys'\nxendit_tokens_file = 'xendit.tokens'\n";
 
     /// Loads `text` from a folder that has the files of [`SECRETS`]. The examples' certificates are
     /// left out, because only the product makes any.
     fn read(text: &str) -> anyhow::Result<ClusterFile> {
         let text = text.replace("tls_dir = \"certs/drill-weekly\"", "");
         let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join("serial.key"), format!("# of a test cluster\n{}\n", "07".repeat(32))).unwrap();
+        std::fs::write(
+            folder.path().join("serial.key"),
+            format!("# of a test cluster\n{}\n", "07".repeat(32)),
+        )
+        .unwrap();
         for name in ["midtrans.keys", "xendit.tokens"] {
             std::fs::write(folder.path().join(name), format!("{name}\n")).unwrap();
         }
@@ -491,26 +615,50 @@ mod tests {
     fn placeholders_expand_to_node_values() {
         let file = read(EXAMPLES[0].1).unwrap();
         let (kill, start) = file.nodes[1].kill.clone().unwrap();
-        assert!(words(&kill).contains("drill@10.0.0.12") && words(&start.command).contains("drill@10.0.0.12"), "{kill:?}");
+        assert!(
+            words(&kill).contains("drill@10.0.0.12")
+                && words(&start.command).contains("drill@10.0.0.12"),
+            "{kill:?}"
+        );
         assert_eq!(start.what, "the kill of node 2");
         let (cut, heal) = &file.cuts[&(1, 3)];
-        assert!(words(cut).contains("drill@10.0.0.13") && words(cut).contains("-s 10.0.0.11"), "at the receiver: {cut:?}");
+        assert!(
+            words(cut).contains("drill@10.0.0.13") && words(cut).contains("-s 10.0.0.11"),
+            "at the receiver: {cut:?}"
+        );
         assert_eq!(heal.what, "the cut from node 1 to node 3");
-        assert_eq!((file.cuts.len(), expand("{{.State}}", &BTreeMap::new()).unwrap()), (6, "{.State}".to_owned()));
-        for (word, expected) in
-            [("{hots}", "is unknown; expected one of"), ("{id", "unmatched brace"), ("}", "unmatched brace")]
-        {
-            let error = format!("{:#}", expand(word, &[("host".to_owned(), String::new())].into()).unwrap_err());
+        assert_eq!(
+            (file.cuts.len(), expand("{{.State}}", &BTreeMap::new()).unwrap()),
+            (6, "{.State}".to_owned())
+        );
+        for (word, expected) in [
+            ("{hots}", "is unknown; expected one of"),
+            ("{id", "unmatched brace"),
+            ("}", "unmatched brace"),
+        ] {
+            let error = format!(
+                "{:#}",
+                expand(word, &[("host".to_owned(), String::new())].into()).unwrap_err()
+            );
             assert!(error.contains(expected), "{error}");
         }
     }
 
     #[test]
     fn only_impair_has_the_placeholders_of_a_fault() {
-        let with_restore =
-            |word| read(&format!("{}impair = ['{{to}}: {{netem}}', '{{seconds}}']\nrestore = ['{word}']", EXAMPLES[0].1));
-        assert_eq!(with_restore("{to}").unwrap().impairments[&(1, 3)].0, ["3: {netem}", "{seconds}"]);
-        assert!(format!("{:#}", with_restore("{netem}").unwrap_err()).contains("{netem} is unknown"));
+        let with_restore = |word| {
+            read(&format!(
+                "{}impair = ['{{to}}: {{netem}}', '{{seconds}}']\nrestore = ['{word}']",
+                EXAMPLES[0].1
+            ))
+        };
+        assert_eq!(
+            with_restore("{to}").unwrap().impairments[&(1, 3)].0,
+            ["3: {netem}", "{seconds}"]
+        );
+        assert!(
+            format!("{:#}", with_restore("{netem}").unwrap_err()).contains("{netem} is unknown")
+        );
     }
 
     #[test]
@@ -529,15 +677,27 @@ mod tests {
             (with("10.0.0.12:7703", "10.0.0.12"), "nodes.admin of node 2"),
             (with("start = ", "resume = "), "duplicate key"),
             (with("start = ", "# start = "), "commands.kill and commands.start"),
-            (with(of_cut, "{host}"), "commands.cut, for the cut from node 1 to node 2: {host} is unknown"),
-            (with("midtrans_keys_file", "# midtrans_keys_file"), "midtrans_keys_file and xendit_tokens_file"),
+            (
+                with(of_cut, "{host}"),
+                "commands.cut, for the cut from node 1 to node 2: {host} is unknown",
+            ),
+            (
+                with("midtrans_keys_file", "# midtrans_keys_file"),
+                "midtrans_keys_file and xendit_tokens_file",
+            ),
             (with("serial.key", "no.key"), "serial_key_file: reading"),
             (with("serial.key", "xendit.tokens"), "serial_key_file must hold 64"),
             (with("10.0.0.12:7703", "http://b:7703"), "is not of the form host:port"),
             (with("\"certs/drill-weekly\"", "'.'"), "tls_dir: reading"),
             (with("id = 2", "id = 2\ntls_name = 'b'"), "nodes.tls_name needs tls_dir"),
-            (with("serial_key_file", "webhook_tls = true\nserial_key_file"), "webhook_tls needs tls_dir"),
-            (with("serial_key_file", "api_key_file"), "the key would travel to 10.0.0.11:7700 in plaintext"),
+            (
+                with("serial_key_file", "webhook_tls = true\nserial_key_file"),
+                "webhook_tls needs tls_dir",
+            ),
+            (
+                with("serial_key_file", "api_key_file"),
+                "the key would travel to 10.0.0.11:7700 in plaintext",
+            ),
         ] {
             let error = format!("{:#}", read(&text).expect_err(expected));
             assert!(error.contains(expected), "{error}");
@@ -546,7 +706,12 @@ mod tests {
 
     #[test]
     fn scenario_grows_to_five_nodes_only_if_its_faults_suit_any_size() {
-        let more = |id| format!("[[nodes]]\nid = {id}\nclient = 'a:1'\nadmin = 'a:2'\nwebhook = 'a:3'\nvariables.host = 'a'\n");
+        let more = |id| {
+            format!(
+                "[[nodes]]\nid = {id}\nclient = 'a:1'\nadmin = 'a:2'\nwebhook = \
+                 'a:3'\nvariables.host = 'a'\n"
+            )
+        };
         let file = read(&format!("{}{}{}", EXAMPLES[0].1, more(4), more(5))).unwrap();
         let resized = |name| file.resized(Scenario::load(name).unwrap().0);
         for name in ["leader-kill", "isolate-leader", "restart-all"] {
@@ -562,14 +727,20 @@ mod tests {
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(file.path(), EXAMPLES[0].1).unwrap();
         assert!(ClusterFile::load(file.path()).is_err());
-        assert_eq!(ClusterFile::load_confirmed(file.path()).unwrap(), read(EXAMPLES[0].1).unwrap().confirmed());
+        assert_eq!(
+            ClusterFile::load_confirmed(file.path()).unwrap(),
+            read(EXAMPLES[0].1).unwrap().confirmed()
+        );
     }
 
     #[test]
     fn unsupported_fault_is_rejected_by_name() {
         let without = |commands: &str| {
             let mut file: toml::Table = EXAMPLES[0].1.parse().unwrap();
-            file["commands"].as_table_mut().unwrap().retain(|name, _| !commands.split(' ').any(|it| it == name));
+            file["commands"]
+                .as_table_mut()
+                .unwrap()
+                .retain(|name, _| !commands.split(' ').any(|it| it == name));
             file.to_string()
         };
         let refused = |text: &str, scenario: &str| {
@@ -577,10 +748,22 @@ mod tests {
             format!("{:#}", read(text).unwrap().serves(&scenario).expect_err("it cannot"))
         };
         for (commands, scenario, expected) in [
-            ("kill stop start", "leader-kill", "no command for kill and start, which kill-leader needs"),
+            (
+                "kill stop start",
+                "leader-kill",
+                "no command for kill and start, which kill-leader needs",
+            ),
             ("stop", "rolling-restart", "no command for stop, which stop-follower needs"),
-            ("pause resume", "pause-leader", "no command for pause and resume, which pause-leader needs"),
-            ("cut heal", "isolate-leader", "no command for cut and heal, which isolate-leader needs"),
+            (
+                "pause resume",
+                "pause-leader",
+                "no command for pause and resume, which pause-leader needs",
+            ),
+            (
+                "cut heal",
+                "isolate-leader",
+                "no command for cut and heal, which isolate-leader needs",
+            ),
         ] {
             let error = refused(&without(commands), scenario);
             assert!(error.contains(expected), "{error}");
@@ -599,9 +782,15 @@ mod tests {
             let error = refused(EXAMPLES[0].1, scenario);
             assert!(error.contains(expected), "{error}");
         }
-        let silent =
-            with("midtrans_keys_file", "# midtrans_keys_file").replacen("xendit_tokens_file", "# xendit_tokens_file", 1);
+        let silent = with("midtrans_keys_file", "# midtrans_keys_file").replacen(
+            "xendit_tokens_file",
+            "# xendit_tokens_file",
+            1,
+        );
         assert!(refused(&silent, "leader-kill").contains("traffic.shares.through_webhook is"));
-        assert!(refused(&with("webhook = ", "# webhook = "), "leader-kill").contains("node 1 has no webhook address"));
+        assert!(
+            refused(&with("webhook = ", "# webhook = "), "leader-kill")
+                .contains("node 1 has no webhook address")
+        );
     }
 }

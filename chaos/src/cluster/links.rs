@@ -49,7 +49,10 @@ impl Links {
     ) -> anyhow::Result<()> {
         let netem = to_netem(impairment);
         let seconds = (lasts + limits::COMMAND_DEADLINE).as_secs().to_string();
-        self.inject(&self.impairments, directions, |word| word.replace(NETEM, &netem).replace(SECONDS, &seconds)).await
+        self.inject(&self.impairments, directions, |word| {
+            word.replace(NETEM, &netem).replace(SECONDS, &seconds)
+        })
+        .await
     }
 
     async fn inject(
@@ -60,12 +63,16 @@ impl Links {
     ) -> anyhow::Result<()> {
         let mut commands = Vec::new();
         for direction in directions {
-            let (line, undo) = of.get(direction).context("the cluster file has no commands for this fault of a link")?;
+            let (line, undo) = of
+                .get(direction)
+                .context("the cluster file has no commands for this fault of a link")?;
             if self.faulty.lock().insert(*direction, undo.clone()).is_none() {
                 commands.push((line.iter().map(&fill).collect::<Vec<_>>(), undo));
             }
         }
-        try_join_all(commands.iter().map(|(line, undo)| self.runner.run_with_undo(line, undo))).await.map(drop)
+        try_join_all(commands.iter().map(|(line, undo)| self.runner.run_with_undo(line, undo)))
+            .await
+            .map(drop)
     }
 
     /// Heals every link that is cut or impaired.
@@ -87,10 +94,14 @@ mod tests {
     async fn link_is_cut_once_and_all_cuts_are_healed() {
         let folder = tempfile::tempdir().unwrap();
         let said = folder.path().join("said");
-        let says = |word: String| vec!["sh".to_owned(), "-c".to_owned(), format!("echo {word} >> {}", said.display())];
+        let says = |word: String| {
+            vec!["sh".to_owned(), "-c".to_owned(), format!("echo {word} >> {}", said.display())]
+        };
         let command = |(from, to)| {
-            let recall =
-                UndoCommand { what: format!("the cut from {from} to {to}"), command: says(format!("join {from} {to}")) };
+            let recall = UndoCommand {
+                what: format!("the cut from {from} to {to}"),
+                command: says(format!("join {from} {to}")),
+            };
             ((from, to), (says(format!("cut {from} {to}")), recall))
         };
         let journal = Journal::create(folder.path()).unwrap();
@@ -101,7 +112,8 @@ mod tests {
         assert_eq!(pending(folder.path()).unwrap().len(), 2);
         assert!(links.cut(&[(1, 3)]).await.is_err(), "the file has no command for it");
         let links_said = || {
-            let mut lines: Vec<String> = std::fs::read_to_string(&said).unwrap().lines().map(str::to_owned).collect();
+            let mut lines: Vec<String> =
+                std::fs::read_to_string(&said).unwrap().lines().map(str::to_owned).collect();
             lines.sort();
             lines
         };

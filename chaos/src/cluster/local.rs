@@ -60,7 +60,12 @@ impl LocalProcess {
         self.files.directory.join("stderr.log")
     }
 
-    pub(super) fn start(&self, life: &ProcessState, environment: &[(&str, &str)], arguments: &[&str]) -> anyhow::Result<()> {
+    pub(super) fn start(
+        &self,
+        life: &ProcessState,
+        environment: &[(&str, &str)],
+        arguments: &[&str],
+    ) -> anyhow::Result<()> {
         tokio::spawn(self.launch(life, environment, arguments)?);
         Ok(())
     }
@@ -86,7 +91,11 @@ impl LocalProcess {
         arguments: &[&str],
     ) -> anyhow::Result<impl Future<Output = ()> + use<>> {
         let is_previous = self.has_previous_program.load(Ordering::Relaxed);
-        let mut command = if is_previous { self.binaries.previous_command() } else { self.binaries.node_command() };
+        let mut command = if is_previous {
+            self.binaries.previous_command()
+        } else {
+            self.binaries.node_command()
+        };
         command
             .envs(environment.iter().copied())
             // The node stops when the tool dies, even before the watchdog knows its process id.
@@ -105,7 +114,8 @@ impl LocalProcess {
         let child = spawn(&mut command, self.resources.namespace.as_ref())
             .with_context(|| format!("starting {}", self.binaries.node.display()))?;
         let pid = child.id().context("the process exited during start-up")?;
-        let undo = Undo::Kill(ProcessIdentity::of(pid).context("the process exited during start-up")?);
+        let undo =
+            Undo::Kill(ProcessIdentity::of(pid).context("the process exited during start-up")?);
         self.journal.will(&undo).context("writing the undo journal")?;
         if let Some(group) = &self.resources.group {
             group.take_in(pid)?;
@@ -125,7 +135,14 @@ impl LocalProcess {
 /// The addresses at which a node with this configuration listens.
 fn listen_addresses(config: &Path) -> Option<Vec<SocketAddr>> {
     let settings: toml::Table = std::fs::read_to_string(config).ok()?.parse().ok()?;
-    Some(settings.get("listen")?.as_table()?.values().filter_map(|value| value.as_str()?.parse().ok()).collect())
+    Some(
+        settings
+            .get("listen")?
+            .as_table()?
+            .values()
+            .filter_map(|value| value.as_str()?.parse().ok())
+            .collect(),
+    )
 }
 
 /// What one process adds to a file of standard error.
@@ -145,14 +162,18 @@ impl Output {
     pub(super) fn fatal_message(&self) -> Option<String> {
         let mut file = File::open(&self.path).ok()?;
         let mut tail = Vec::new();
-        let from_byte = file.metadata().ok()?.len().saturating_sub(Self::TAIL_BYTES).max(self.from_byte);
+        let from_byte =
+            file.metadata().ok()?.len().saturating_sub(Self::TAIL_BYTES).max(self.from_byte);
         file.seek(SeekFrom::Start(from_byte)).and_then(|_| file.read_to_end(&mut tail)).ok()?;
         let tail = String::from_utf8_lossy(&tail);
         let lines: Vec<&str> = tail.lines().collect();
-        let is_fatal =
-            |line: &&str| line.starts_with("error: ") || ["panicked", "error while loading"].iter().any(|it| line.contains(it));
+        let is_fatal = |line: &&str| {
+            line.starts_with("error: ")
+                || ["panicked", "error while loading"].iter().any(|it| line.contains(it))
+        };
         // The second line has the next step, or the panic's text.
-        let message = lines[lines.iter().rposition(is_fatal)?..].iter().take(2).map(|line| line.trim());
+        let message =
+            lines[lines.iter().rposition(is_fatal)?..].iter().take(2).map(|line| line.trim());
         Some(message.collect::<Vec<_>>().join("; ").replace(char::is_control, " "))
     }
 }
@@ -175,7 +196,8 @@ pub(super) fn terminate(life: &ProcessState, signal: Signal) -> anyhow::Result<(
 pub(super) fn send_signal(life: &ProcessState, signal: Signal) -> anyhow::Result<()> {
     let pid = life.pid().with_context(|| format!("node {} is not running", life.node()))?;
     let pid = Pid::from_raw(i32::try_from(pid).context("the process id exceeds 31 bits")?);
-    nix::sys::signal::kill(pid, signal).with_context(|| format!("sending {signal} to node {}", life.node()))
+    nix::sys::signal::kill(pid, signal)
+        .with_context(|| format!("sending {signal} to node {}", life.node()))
 }
 
 fn spawn(command: &mut Command, namespace: Option<&Namespace>) -> io::Result<Child> {
@@ -188,19 +210,32 @@ fn spawn(command: &mut Command, namespace: Option<&Namespace>) -> io::Result<Chi
 }
 
 pub(super) fn append_to(path: &Path) -> anyhow::Result<Stdio> {
-    let file = File::options().create(true).append(true).open(path).with_context(|| format!("opening {}", path.display()))?;
+    let file = File::options()
+        .create(true)
+        .append(true)
+        .open(path)
+        .with_context(|| format!("opening {}", path.display()))?;
     Ok(file.into())
 }
 
 /// Owns the process: when this task is dropped, the process is killed.
-async fn wait_for_exit(mut child: Child, life: ProcessState, journal: Journal, undo: Undo, on_exit: impl FnOnce()) {
+async fn wait_for_exit(
+    mut child: Child,
+    life: ProcessState,
+    journal: Journal,
+    undo: Undo,
+    on_exit: impl FnOnce(),
+) {
     // `wait` would close standard input, which stops the node.
     let lifeline = child.stdin.take();
     let status = child.wait().await.ok();
     life.mark_gone();
     on_exit();
     drop(lifeline);
-    let exit = Exit { code: status.and_then(|status| status.code()), signal: status.as_ref().and_then(ExitStatus::signal) };
+    let exit = Exit {
+        code: status.and_then(|status| status.code()),
+        signal: status.as_ref().and_then(ExitStatus::signal),
+    };
     // If the journal write fails, `heal` only tries to kill a process that is already gone.
     life.record_exit(exit, || drop(journal.done(&undo)));
 }
@@ -212,7 +247,9 @@ async fn wait_for_exit(mut child: Child, life: ProcessState, journal: Journal, u
 pub fn remove_data(folder: &RunFolder) -> io::Result<()> {
     for entry in std::fs::read_dir(folder.nodes())? {
         let directory = entry?.path();
-        for data in [config::DATA_DIRECTORY, config::SURVIVOR, config::TARGET].map(|name| directory.join(name)) {
+        for data in [config::DATA_DIRECTORY, config::SURVIVOR, config::TARGET]
+            .map(|name| directory.join(name))
+        {
             if data.is_dir() {
                 std::fs::remove_dir_all(data)?;
             }
@@ -237,7 +274,11 @@ mod tests {
         std::fs::write(&path, earlier).unwrap();
         let output = Output::from_now(path.clone());
         assert_eq!(output.fatal_message(), None);
-        std::fs::write(&path, format!("{earlier}INFO started\nerror: port 7 is in use\n next: free it\x1b\n")).unwrap();
+        std::fs::write(
+            &path,
+            format!("{earlier}INFO started\nerror: port 7 is in use\n next: free it\x1b\n"),
+        )
+        .unwrap();
         assert_eq!(output.fatal_message().unwrap(), "error: port 7 is in use; next: free it ");
     }
 }

@@ -14,7 +14,11 @@ impl Node {
     /// # Errors
     /// The node is running or external, or its directory cannot be emptied.
     pub fn lose_disk(&self) -> anyhow::Result<()> {
-        ensure!(!self.is_running(), "cannot wipe the disk of node {} while it is running", self.id());
+        ensure!(
+            !self.is_running(),
+            "cannot wipe the disk of node {} while it is running",
+            self.id()
+        );
         let local = self.local()?;
         undo::wipe(&local.files.data, &local.journal)
     }
@@ -27,8 +31,10 @@ impl Node {
         ensure!(!self.is_running(), "node {} is already running", self.id());
         let local = self.local()?;
         let path = &local.files.config;
-        let file = std::fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
-        std::fs::write(path, config::without_id(&file)?).with_context(|| format!("writing {}", path.display()))?;
+        let file =
+            std::fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
+        std::fs::write(path, config::without_id(&file)?)
+            .with_context(|| format!("writing {}", path.display()))?;
         local.start(self.state(), &[], &["--join", token])
     }
 }

@@ -45,8 +45,15 @@ struct Added {
 }
 
 impl MemberCommands {
-    pub(super) fn new(program: &Path, members: &[Member], cluster_name: &str, folder: &Path, journal: Journal) -> Self {
-        let admins: Vec<String> = members.iter().map(|member| loopback(member.ports.admin)).collect();
+    pub(super) fn new(
+        program: &Path,
+        members: &[Member],
+        cluster_name: &str,
+        folder: &Path,
+        journal: Journal,
+    ) -> Self {
+        let admins: Vec<String> =
+            members.iter().map(|member| loopback(member.ports.admin)).collect();
         let program = program.to_owned();
         let cluster_name = cluster_name.to_owned();
         let folder = folder.to_owned();
@@ -63,7 +70,8 @@ impl MemberCommands {
     /// [`NodeUnavailable`] if the command failed. Any other error means that it could not be run.
     pub async fn add(&self) -> anyhow::Result<String> {
         let printed = self.run(&["add"]).await?;
-        let added: Added = serde_json::from_slice(&printed).context("parsing the output of `stampede member add`")?;
+        let added: Added = serde_json::from_slice(&printed)
+            .context("parsing the output of `stampede member add`")?;
         Ok(added.token)
     }
 
@@ -76,25 +84,46 @@ impl MemberCommands {
         let old = old.to_string();
         let new = new.to_string();
         let wait = format!("{}s", limits::CAUGHT_UP_WITHIN.as_secs());
-        self.run(&["replace", &old, "--with", &new, "--wait", &wait, "--confirm", &self.cluster_name]).await.map(drop)
+        self.run(&[
+            "replace",
+            &old,
+            "--with",
+            &new,
+            "--wait",
+            &wait,
+            "--confirm",
+            &self.cluster_name,
+        ])
+        .await
+        .map(drop)
     }
 
     /// Runs `reconcile --apply` on a statement from Midtrans, whatever its exit code.
-    pub(crate) async fn reconcile(&self, statement: &Path, nodes: &[NodeAddress]) -> anyhow::Result<Output> {
+    pub(crate) async fn reconcile(
+        &self,
+        statement: &Path,
+        nodes: &[NodeAddress],
+    ) -> anyhow::Result<Output> {
         let servers = nodes.iter().map(|node| node.client.as_str()).collect::<Vec<_>>().join(",");
         let mut command = Command::new(&self.program);
         command.args(["reconcile", "--gateway", "midtrans"]).arg(statement);
         command.args(["--apply", "--yes", "--fee-max-idr", &limits::FEE_IDR_MAX.to_string()]);
         command.args(["--server", &servers, "--admin", &self.admins]).current_dir(&self.folder);
         command.args(tls_arguments(self.tls_dir.as_deref()));
-        run_to_end(&mut command, "stampede reconcile", &self.journal, limits::RECONCILE_DEADLINE).await
+        run_to_end(&mut command, "stampede reconcile", &self.journal, limits::RECONCILE_DEADLINE)
+            .await
     }
 
     /// Runs a `recover` subcommand against a restored cluster, whatever its exit code.
     pub(crate) async fn recover(&self, arguments: &[&str]) -> anyhow::Result<Output> {
         let shown = format!("stampede recover {}", arguments.join(" "));
         let mut command = Command::new(&self.program);
-        command.arg("recover").args(arguments).args(["--output", "json", "--admin", self.admins.as_str()]);
+        command.arg("recover").args(arguments).args([
+            "--output",
+            "json",
+            "--admin",
+            self.admins.as_str(),
+        ]);
         command.args(tls_arguments(self.tls_dir.as_deref())).current_dir(&self.folder);
         run_to_end(&mut command, &shown, &self.journal, limits::RESTORE_COMMAND_DEADLINE).await
     }
@@ -103,9 +132,20 @@ impl MemberCommands {
     async fn run(&self, arguments: &[&str]) -> anyhow::Result<Vec<u8>> {
         let shown = format!("stampede member {}", arguments.join(" "));
         let mut command = Command::new(&self.program);
-        command.arg("member").args(arguments).args(["--output", "json", "--admin", self.admins.as_str()]);
+        command.arg("member").args(arguments).args([
+            "--output",
+            "json",
+            "--admin",
+            self.admins.as_str(),
+        ]);
         command.args(tls_arguments(self.tls_dir.as_deref()));
-        run_command(command.current_dir(&self.folder), &shown, &self.journal, limits::MEMBER_COMMAND_DEADLINE).await
+        run_command(
+            command.current_dir(&self.folder),
+            &shown,
+            &self.journal,
+            limits::MEMBER_COMMAND_DEADLINE,
+        )
+        .await
     }
 }
 
@@ -127,7 +167,11 @@ pub(super) async fn run_command(
     if status.success() {
         return Ok(stdout);
     }
-    Err(NodeUnavailable(format!("`{shown}` failed with {status}: {}", String::from_utf8_lossy(&stderr).trim())).into())
+    Err(NodeUnavailable(format!(
+        "`{shown}` failed with {status}: {}",
+        String::from_utf8_lossy(&stderr).trim()
+    ))
+    .into())
 }
 
 /// As [`run_command`], but whatever its exit code.
@@ -151,10 +195,14 @@ pub(super) async fn run_to_end(
         .spawn()
         .with_context(|| format!("starting `{shown}`"))?;
     let pid = child.id().context("the new process has no id")?;
-    let undo = Undo::Kill(ProcessIdentity::of(pid).with_context(|| format!("identifying the process of `{shown}`"))?);
+    let undo = Undo::Kill(
+        ProcessIdentity::of(pid)
+            .with_context(|| format!("identifying the process of `{shown}`"))?,
+    );
     journal.will(&undo).context("writing the undo journal")?;
     let ended = timeout(deadline, child.wait_with_output()).await;
-    let late = |_| NodeUnavailable(format!("`{shown}` did not finish within {} s", deadline.as_secs()));
+    let late =
+        |_| NodeUnavailable(format!("`{shown}` did not finish within {} s", deadline.as_secs()));
     let output = ended.map_err(late)?.with_context(|| format!("waiting for `{shown}`"))?;
     journal.done(&undo).context("writing the undo journal")?;
     Ok(output)
@@ -163,9 +211,14 @@ pub(super) async fn run_to_end(
 impl Cluster {
     /// Waits until a new cluster has raised its level, so that every order counts against its
     /// quotas. Returns each name with the `Authorization` of its new key.
-    pub(crate) async fn admit_portals(&self, names: Vec<String>) -> anyhow::Result<Vec<(String, HeaderValue)>> {
+    pub(crate) async fn admit_portals(
+        &self,
+        names: Vec<String>,
+    ) -> anyhow::Result<Vec<(String, HeaderValue)>> {
         let raised = self.wait_until_all(|status, _| status.level >= PORTALS_LEVEL);
-        raised.await.with_context(|| format!("waiting for feature level {PORTALS_LEVEL}, which [portals] needs"))?;
+        raised.await.with_context(|| {
+            format!("waiting for feature level {PORTALS_LEVEL}, which [portals] needs")
+        })?;
         let mut keys = Vec::new();
         for name in names {
             let key = self.create_portal_key(&name).await?;
@@ -181,21 +234,31 @@ impl Cluster {
         let admins = self.joined_addresses(|address| address.admin);
         let tls_dir = self.certificates().map(Certificates::admin_folder);
         self.operate(&["key", "create", "portal", name], |command| {
-            command.arg("--file").arg(&file).args(["--admin", &admins]).args(tls_arguments(tls_dir.as_deref()))
+            command
+                .arg("--file")
+                .arg(&file)
+                .args(["--admin", &admins])
+                .args(tls_arguments(tls_dir.as_deref()))
         })
         .await?;
         // A node refuses the key until it has applied it.
-        let applied = self.wait_until_all(|status, first| status.applied_index == first.applied_index);
+        let applied =
+            self.wait_until_all(|status, first| status.applied_index == first.applied_index);
         applied.await.context("waiting for every node to know the portal's key")?;
         Ok(format!("Bearer {}", std::fs::read_to_string(file)?.trim()).try_into()?)
     }
 
     /// `holds` gets each node's status, and that of the first node.
-    async fn wait_until_all(&self, holds: impl Fn(&GetStatusResponse, &GetStatusResponse) -> bool) -> anyhow::Result<()> {
+    async fn wait_until_all(
+        &self,
+        holds: impl Fn(&GetStatusResponse, &GetStatusResponse) -> bool,
+    ) -> anyhow::Result<()> {
         let polling = async {
             loop {
                 let statuses = self.statuses().await;
-                if statuses.len() == self.nodes.len() && statuses.iter().all(|(_, status)| holds(status, &statuses[0].1)) {
+                if statuses.len() == self.nodes.len()
+                    && statuses.iter().all(|(_, status)| holds(status, &statuses[0].1))
+                {
                     return;
                 }
                 sleep(POLL_INTERVAL).await;
@@ -236,19 +299,23 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("member"), script).unwrap();
         let journal = Journal::create(folder.path()).unwrap();
-        let commands = MemberCommands::new(Path::new("/bin/sh"), &[], "drill", folder.path(), journal);
+        let commands =
+            MemberCommands::new(Path::new("/bin/sh"), &[], "drill", folder.path(), journal);
         (folder, commands)
     }
 
     #[tokio::test]
     async fn command_runs_with_operator_arguments_in_run_folder() {
-        let (folder, commands) = commands(r#"echo "$*" > arguments; echo '{"token": "stampede1-07", "expires_at_ms": 1}'"#);
+        let (folder, commands) = commands(
+            r#"echo "$*" > arguments; echo '{"token": "stampede1-07", "expires_at_ms": 1}'"#,
+        );
         assert_eq!(commands.add().await.unwrap(), "stampede1-07");
         let arguments = || std::fs::read_to_string(folder.path().join("arguments")).unwrap();
         assert!(arguments().starts_with("add --output json"), "{}", arguments());
         commands.replace(3, 4).await.unwrap();
         assert!(
-            arguments().starts_with("replace 3 --with 4 --wait") && arguments().contains("--confirm drill"),
+            arguments().starts_with("replace 3 --with 4 --wait")
+                && arguments().contains("--confirm drill"),
             "{}",
             arguments()
         );
@@ -260,7 +327,8 @@ mod tests {
         let (_folder, refused) = commands("echo 'error: QUORUM_AT_RISK' >&2; exit 5");
         let error = refused.replace(3, 4).await.unwrap_err();
         assert!(
-            error.is::<NodeUnavailable>() && error.to_string().contains("exit status: 5: error: QUORUM_AT_RISK"),
+            error.is::<NodeUnavailable>()
+                && error.to_string().contains("exit status: 5: error: QUORUM_AT_RISK"),
             "{error}"
         );
         let (_folder, mut gone) = commands("");

@@ -109,54 +109,86 @@ impl Cluster {
         let root = folder.root().canonicalize()?;
         let claim = ports::claim(scenario.cluster.nodes)?;
         let journal = Journal::create(&root).context("creating the undo journal")?;
-        let watchdog = Watchdog::start(&binaries.tool, &root, None).context("starting the watchdog")?;
-        let member = |(ports, id)| config::Member { id, host: network::host(scenario.network.back_end, id), ports };
-        let members: Vec<config::Member> = claim.ports.iter().copied().zip(1..).map(member).collect();
+        let watchdog =
+            Watchdog::start(&binaries.tool, &root, None).context("starting the watchdog")?;
+        let member = |(ports, id)| config::Member {
+            id,
+            host: network::host(scenario.network.back_end, id),
+            ports,
+        };
+        let members: Vec<config::Member> =
+            claim.ports.iter().copied().zip(1..).map(member).collect();
         let network = match scenario.needs_network() {
-            true => Some(make_network(scenario.network.back_end, &members, seed, &root, journal.clone()).await?),
+            true => Some(
+                make_network(scenario.network.back_end, &members, seed, &root, journal.clone())
+                    .await?,
+            ),
             false => None,
         };
         let serial_key = config::serial_key(seed);
         let secrets = config::SecretFiles::write(&folder.nodes(), &serial_key)?;
         let overrides = shared_settings(scenario, &root, &claim)?;
         let name = "drill".to_owned();
-        let certificates = Certificates::for_scenario(scenario, &binaries.node, &name, &root, &journal).await?;
+        let certificates =
+            Certificates::for_scenario(scenario, &binaries.node, &name, &root, &journal).await?;
         let admin_tls_dir = certificates.as_ref().map(Certificates::admin_folder);
 
         let mut nodes = Vec::new();
         for member in &members {
             let directory = create_node_directory(folder, member.id)?;
             let dial = |to: u16| network.as_ref()?.dial((member.id, to));
-            let namespace = network.as_ref().and_then(|network| network.namespace(member.id)).cloned();
+            let namespace =
+                network.as_ref().and_then(|network| network.namespace(member.id)).cloned();
             let disk = match scenario.faults.need_disks() {
                 true => Some(
-                    Disk::make(&directory, limits::DISK_BYTES, journal.clone(), watchdog.clone()).context("creating a disk")?,
+                    Disk::make(&directory, limits::DISK_BYTES, journal.clone(), watchdog.clone())
+                        .context("creating a disk")?,
                 ),
                 false => None,
             };
-            let data = disk.as_ref().map_or(directory.as_path(), Disk::at).join(config::DATA_DIRECTORY);
+            let data =
+                disk.as_ref().map_or(directory.as_path(), Disk::at).join(config::DATA_DIRECTORY);
             let group = match scenario.needs_groups() {
-                true => Some(ControlGroup::make(&root, member.id, scenario.cluster.cpu, journal.clone())?),
+                true => Some(ControlGroup::make(
+                    &root,
+                    member.id,
+                    scenario.cluster.cpu,
+                    journal.clone(),
+                )?),
                 false => None,
             };
-            let mut settings = certificates.as_ref().map(|tls| tls.node_settings(member.id)).transpose()?.unwrap_or_default();
+            let mut settings = certificates
+                .as_ref()
+                .map(|tls| tls.node_settings(member.id))
+                .transpose()?
+                .unwrap_or_default();
             merge(&mut settings, &overrides);
             let text = config::node_file(member, &members, &dial, &data, &secrets, &settings)?;
             let config = directory.join("node.toml");
             let admin_tls_dir = admin_tls_dir.clone();
             let files = Files { config, metrics: member.metrics(), admin_tls_dir, directory, data };
-            std::fs::write(&files.config, text).with_context(|| format!("writing {}", files.config.display()))?;
-            let dialer = Dialer::to(namespace.as_ref()).with_identity(certificates.as_ref().map(Certificates::identity));
+            std::fs::write(&files.config, text)
+                .with_context(|| format!("writing {}", files.config.display()))?;
+            let dialer = Dialer::to(namespace.as_ref())
+                .with_identity(certificates.as_ref().map(Certificates::identity));
             let address = member.address(dialer);
             let own = NodeResources { disk, namespace, group };
             let binaries = binaries.clone();
             let has_previous_program = scenario.faults.upgrade().into();
             let journal = journal.clone();
             let ports = ports::Hold::default();
-            let local = LocalProcess { binaries, files, resources: own, journal, has_previous_program, ports };
+            let local = LocalProcess {
+                binaries,
+                files,
+                resources: own,
+                journal,
+                has_previous_program,
+                ports,
+            };
             nodes.push(Node::new(address, Control::Local(local), recorder.clone()));
         }
-        let commands = MemberCommands::new(&binaries.node, &members, &name, &root, journal).with_tls_dir(admin_tls_dir);
+        let commands = MemberCommands::new(&binaries.node, &members, &name, &root, journal)
+            .with_tls_dir(admin_tls_dir);
         Ok(Self {
             nodes,
             network,
@@ -192,7 +224,11 @@ impl Cluster {
             node.wait_ready(limits::READY_DEADLINE).await?;
         }
         let first = self.nodes.first().context("the cluster has no nodes")?;
-        first.admin_api().init(InitRequest { cluster_name: self.name.clone() }).await.context("calling Init on node 1")?;
+        first
+            .admin_api()
+            .init(InitRequest { cluster_name: self.name.clone() })
+            .await
+            .context("calling Init on node 1")?;
         match tokio::time::timeout(limits::FORM_DEADLINE, self.wait_leader()).await {
             Ok(_) => Ok(()),
             Err(_) => bail!("no leader within {} s after Init", limits::FORM_DEADLINE.as_secs()),
@@ -211,13 +247,20 @@ impl Cluster {
 
     /// The node that says that it leads in the highest term, and that term.
     pub async fn leader(&self) -> Option<(u16, u64)> {
-        let leaders = self.statuses().await.into_iter().filter(|(_, status)| status.role() == WireRole::Leader);
+        let leaders = self
+            .statuses()
+            .await
+            .into_iter()
+            .filter(|(_, status)| status.role() == WireRole::Leader);
         leaders.map(|(node, status)| (node, status.term)).max_by_key(|(_, term)| *term)
     }
 
     /// The status of each node that responds.
     pub async fn statuses(&self) -> Vec<(u16, GetStatusResponse)> {
-        let answers = self.nodes.iter().map(|node| async { node.status().await.map(|status| (node.id(), status)) });
+        let answers = self
+            .nodes
+            .iter()
+            .map(|node| async { node.status().await.map(|status| (node.id(), status)) });
         futures_util::future::join_all(answers).await.into_iter().flatten().collect()
     }
 
@@ -331,7 +374,9 @@ impl Cluster {
 
     /// Makes the local nodes write their ledgers from memory to disk, by taking a snapshot.
     pub(crate) async fn flush_ledgers(&self) -> anyhow::Result<()> {
-        futures_util::future::try_join_all(self.running().map(Node::trigger_snapshot)).await.map(drop)
+        futures_util::future::try_join_all(self.running().map(Node::trigger_snapshot))
+            .await
+            .map(drop)
     }
 
     /// The local nodes that are running, spare ones included.
@@ -349,9 +394,11 @@ impl Cluster {
             node.stop().ok().filter(|is_running| *is_running)?;
             match node.wait_down(deadline).await {
                 Some(exit) if exit.is_success() => None,
-                Some(exit) => {
-                    Some(format!("node {} was stopped by SIGTERM and exited with {}", node.id(), node.describe(exit)))
-                }
+                Some(exit) => Some(format!(
+                    "node {} was stopped by SIGTERM and exited with {}",
+                    node.id(),
+                    node.describe(exit)
+                )),
                 None => Some(format!("node {} did not stop on SIGTERM and was killed", node.id())),
             }
         });
@@ -404,10 +451,17 @@ impl Cluster {
 }
 
 /// The scenario's settings for all nodes. With refunds, they call the provider.
-fn shared_settings(scenario: &Scenario, run: &Path, claim: &ports::Claim) -> anyhow::Result<toml::Table> {
+fn shared_settings(
+    scenario: &Scenario,
+    run: &Path,
+    claim: &ports::Claim,
+) -> anyhow::Result<toml::Table> {
     let mut settings = restore::node_settings(scenario, run)?;
     if scenario.refunds.is_some() {
-        merge(&mut settings, &config::provider_settings(&run.join("nodes"), claim.first.local_addr()?)?);
+        merge(
+            &mut settings,
+            &config::provider_settings(&run.join("nodes"), claim.first.local_addr()?)?,
+        );
     }
     Ok(settings)
 }
@@ -427,7 +481,10 @@ async fn make_network(
 ) -> anyhow::Result<Network> {
     let ids: Vec<u16> = members.iter().map(|member| member.id).collect();
     let made = match back_end {
-        BackEnd::Proxies => Network::proxies(&members.iter().map(|member| (member.id, member.peer())).collect()).await,
+        BackEnd::Proxies => {
+            Network::proxies(&members.iter().map(|member| (member.id, member.peer())).collect())
+                .await
+        }
         BackEnd::Switch => Network::switch(&ids, seed, run, journal),
         BackEnd::Nftables => Network::nftables(&ids, run, journal),
     };
@@ -436,7 +493,8 @@ async fn make_network(
 
 /// Requests a node's status once.
 pub(crate) async fn fetch_status(mut admin: AdminApi) -> Option<GetStatusResponse> {
-    let answer = tokio::time::timeout(limits::STATUS_DEADLINE, admin.get_status(GetStatusRequest {})).await;
+    let answer =
+        tokio::time::timeout(limits::STATUS_DEADLINE, admin.get_status(GetStatusRequest {})).await;
     answer.ok()?.ok().map(tonic::Response::into_inner)
 }
 
@@ -448,5 +506,6 @@ pub(crate) fn drill_client(address: &str, dialer: &Dialer) -> DrillClient {
 }
 
 pub(crate) fn admin_client(address: &str, dialer: &Dialer) -> AdminApi {
-    AdminServiceClient::new(channel(address, dialer)).max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
+    AdminServiceClient::new(channel(address, dialer))
+        .max_decoding_message_size(limits::MESSAGE_BYTES_MAX)
 }

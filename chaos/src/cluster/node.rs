@@ -69,7 +69,11 @@ pub struct Node {
 
 impl Node {
     /// Without a `recorder`, the node's starts and exits are not in the history.
-    pub(super) fn new(address: NodeAddress, control: Control, recorder: impl Into<Option<Recorder>>) -> Self {
+    pub(super) fn new(
+        address: NodeAddress,
+        control: Control,
+        recorder: impl Into<Option<Recorder>>,
+    ) -> Self {
         let admin = Renewing::new(&address, |address| admin_client(&address.admin, &address.door));
         let drill = Renewing::new(&address, |address| drill_client(&address.admin, &address.door));
         let life = ProcessState::new(address.node, admin, recorder.into());
@@ -153,7 +157,11 @@ impl Node {
 
     /// As [`Self::status`], but it waits for a slow node.
     pub(crate) async fn status_patiently(&self) -> Option<GetStatusResponse> {
-        let answer = tokio::time::timeout(limits::ADMIN_DEADLINE, self.admin_api().get_status(GetStatusRequest {})).await;
+        let answer = tokio::time::timeout(
+            limits::ADMIN_DEADLINE,
+            self.admin_api().get_status(GetStatusRequest {}),
+        )
+        .await;
         answer.ok()?.ok().map(tonic::Response::into_inner)
     }
 
@@ -231,17 +239,30 @@ impl Node {
         match self.state.wait_ready(deadline).await {
             Some(true) => Ok(()),
             Some(false) => {
-                let hint = self.local().map(|local| format!(": see {}", local.stderr_path().display())).unwrap_or_default();
-                let how = self.wait_down(Duration::ZERO).await.map(|exit| format!(" with {}", self.describe(exit)));
+                let hint = self
+                    .local()
+                    .map(|local| format!(": see {}", local.stderr_path().display()))
+                    .unwrap_or_default();
+                let how = self
+                    .wait_down(Duration::ZERO)
+                    .await
+                    .map(|exit| format!(" with {}", self.describe(exit)));
                 Err(NodeUnavailable(format!("node {id} exited{}{hint}", how.unwrap_or_default())))
             }
-            None => Err(NodeUnavailable(format!("node {id} did not respond within {} s", deadline.as_secs()))),
+            None => Err(NodeUnavailable(format!(
+                "node {id} did not respond within {} s",
+                deadline.as_secs()
+            ))),
         }
     }
 
     /// How long the node may take to respond after a fault has ended its process.
     pub(crate) fn restart_deadline(&self) -> Duration {
-        if self.address().door.drill_id().is_some() { limits::LIVE_RESTART_DEADLINE } else { limits::READY_DEADLINE }
+        if self.address().door.drill_id().is_some() {
+            limits::LIVE_RESTART_DEADLINE
+        } else {
+            limits::READY_DEADLINE
+        }
     }
 
     /// Sends SIGTERM without waiting. Returns whether the node was running.
@@ -325,7 +346,9 @@ impl Node {
     /// Whether the node has no descriptor left below `limit`.
     #[must_use]
     pub fn is_short_of_descriptors(&self, limit: u64) -> bool {
-        self.state.pid().is_some_and(|pid| descriptors::are_exhausted(pid, limit).unwrap_or_default())
+        self.state
+            .pid()
+            .is_some_and(|pid| descriptors::are_exhausted(pid, limit).unwrap_or_default())
     }
 
     /// Restores the descriptor limit with which the node started.
@@ -346,10 +369,14 @@ impl Node {
         let NodeAddress { client, admin, door: dialer, .. } = &self.address;
         let mut public = IssuanceServiceClient::new(channel(client, dialer));
         // The request has no serial, so a working node responds with `INVALID_ARGUMENT`.
-        let asked = tokio::time::timeout(limits::STATUS_DEADLINE, public.verify_serial(VerifySerialRequest::default()));
+        let asked = tokio::time::timeout(
+            limits::STATUS_DEADLINE,
+            public.verify_serial(VerifySerialRequest::default()),
+        );
         let is_answer = |status: &Status| status.code() == Code::InvalidArgument;
         let (clients, operators) = tokio::join!(asked, fetch_status(admin_client(admin, dialer)));
-        operators.is_some() && clients.is_ok_and(|answer| answer.as_ref().err().is_none_or(is_answer))
+        operators.is_some()
+            && clients.is_ok_and(|answer| answer.as_ref().err().is_none_or(is_answer))
     }
 
     /// Marks the next exit as expected, although no signal is sent.
@@ -374,13 +401,19 @@ impl Node {
     /// The node does not respond, or was built without `drill-controls`.
     pub async fn arm(&self, point: Option<CrashPoint>) -> Result<(), NodeUnavailable> {
         let mut drill = self.drill.get();
-        let armed = drill.arm_crash_point(ArmCrashPointRequest { point: point.map_or("", CrashPoint::name).to_owned() });
+        let armed = drill.arm_crash_point(ArmCrashPointRequest {
+            point: point.map_or("", CrashPoint::name).to_owned(),
+        });
         match tokio::time::timeout(limits::CONTROL_DEADLINE, armed).await {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(status)) => {
-                Err(NodeUnavailable(format!("node {} refused the crash point: {}", self.id(), status.message())))
+            Ok(Err(status)) => Err(NodeUnavailable(format!(
+                "node {} refused the crash point: {}",
+                self.id(),
+                status.message()
+            ))),
+            Err(_) => {
+                Err(NodeUnavailable(format!("node {} did not respond to ArmCrashPoint", self.id())))
             }
-            Err(_) => Err(NodeUnavailable(format!("node {} did not respond to ArmCrashPoint", self.id()))),
         }
     }
 
@@ -404,7 +437,10 @@ impl Node {
         let set = drill.set_clock(SetClockRequest { ahead_ms, gain_ppm });
         match tokio::time::timeout(limits::CONTROL_DEADLINE, set).await {
             Ok(Ok(_)) => Ok(()),
-            Ok(Err(status)) => Err(NodeUnavailable(format!("node {id} did not set its clock: {}", status.message()))),
+            Ok(Err(status)) => Err(NodeUnavailable(format!(
+                "node {id} did not set its clock: {}",
+                status.message()
+            ))),
             Err(_) => Err(NodeUnavailable(format!("node {id} did not respond to SetClock"))),
         }
     }

@@ -49,7 +49,11 @@ impl Hold {
             // The connections of the last process linger, so binding needs the option. Without it
             // afterwards, no other socket can listen there.
             let socket = TcpSocket::new_v4().ok()?;
-            socket.set_reuseaddr(true).and_then(|()| socket.bind(address)).and_then(|()| socket.set_reuseaddr(false)).ok()?;
+            socket
+                .set_reuseaddr(true)
+                .and_then(|()| socket.bind(address))
+                .and_then(|()| socket.set_reuseaddr(false))
+                .ok()?;
             Some(socket)
         };
         self.0.lock().extend(addresses.into_iter().filter_map(hold));
@@ -71,7 +75,9 @@ pub(super) fn claim(nodes: u16) -> anyhow::Result<Claim> {
     let start = std::process::id() % u32::from(BLOCKS);
     let blocks = (0..BLOCKS).cycle().skip(start as usize).take(usize::from(BLOCKS));
     let mut claims = blocks.filter_map(|block| claim_block(FIRST_PORT + block * PER_BLOCK, nodes));
-    claims.next().with_context(|| format!("no {PER_BLOCK} consecutive free ports between {FIRST_PORT} and {LAST_PORT}"))
+    claims.next().with_context(|| {
+        format!("no {PER_BLOCK} consecutive free ports between {FIRST_PORT} and {LAST_PORT}")
+    })
 }
 
 /// Returns `None` if another drill owns the block, or an unrelated program uses one of its ports.
@@ -83,7 +89,13 @@ fn claim_block(first: u16, nodes: u16) -> Option<Claim> {
     let _probed: Vec<TcpListener> = free.iter().map(|port| bind(*port)).collect::<Option<_>>()?;
     let ports = free
         .chunks_exact(usize::from(PER_NODE))
-        .map(|five| Ports { client: five[0], peer: five[1], admin: five[2], metrics: five[3], webhook: five[4] })
+        .map(|five| Ports {
+            client: five[0],
+            peer: five[1],
+            admin: five[2],
+            metrics: five[3],
+            webhook: five[4],
+        })
         .collect();
     Some(Claim { ports, first: claim })
 }
@@ -118,7 +130,10 @@ mod tests {
             hold.take([address]);
         }
         assert_eq!(TcpListener::bind(address).unwrap_err().kind(), std::io::ErrorKind::AddrInUse);
-        assert_eq!(std::net::TcpStream::connect(address).unwrap_err().kind(), std::io::ErrorKind::ConnectionRefused);
+        assert_eq!(
+            std::net::TcpStream::connect(address).unwrap_err().kind(),
+            std::io::ErrorKind::ConnectionRefused
+        );
         hold.release();
         TcpListener::bind(address).unwrap();
     }

@@ -144,7 +144,11 @@ impl ProcessState {
 
     /// Describes the exit of the last process, with its own message if it printed one.
     pub(super) fn describe(&self, exit: Exit) -> String {
-        self.shared.fatal_message.lock().as_ref().map_or_else(|| exit.to_string(), |message| format!("{exit} ({message})"))
+        self.shared
+            .fatal_message
+            .lock()
+            .as_ref()
+            .map_or_else(|| exit.to_string(), |message| format!("{exit} ({message})"))
     }
 
     /// Records a start. `pid` is 0 for an external process.
@@ -207,7 +211,9 @@ impl ProcessState {
     /// within `deadline`.
     pub(super) async fn wait_ready(&self, deadline: Duration) -> Option<bool> {
         let mut process = self.shared.process.subscribe();
-        let settled = process.wait_for(|process| matches!(process, Process::Down(_) | Process::Up { ready: true, .. }));
+        let settled = process.wait_for(|process| {
+            matches!(process, Process::Down(_) | Process::Up { ready: true, .. })
+        });
         let settled = tokio::time::timeout(deadline, settled).await.ok()?;
         Some(settled.is_ok_and(|process| matches!(*process, Process::Up { .. })))
     }
@@ -235,7 +241,11 @@ impl ProcessState {
 
     fn record(&self, step: ProcessStep) -> Result<(), HistoryClosed> {
         let Some(recorder) = &self.recorder else { return Ok(()) };
-        recorder.record(Record::Process(ProcessEvent { at_ns: recorder.now_ns(), node: self.node, step }))
+        recorder.record(Record::Process(ProcessEvent {
+            at_ns: recorder.now_ns(),
+            node: self.node,
+            step,
+        }))
     }
 }
 
@@ -253,6 +263,10 @@ mod tests {
     fn process_younger_than_first_response_was_restarted() {
         let answered_for = Duration::from_secs(60);
         assert!(is_younger(50_000, answered_for), "it was restarted externally");
-        assert!(!is_younger(60_000, answered_for) && !is_younger(59_500, answered_for) && !is_younger(90_000, answered_for));
+        assert!(
+            !is_younger(60_000, answered_for)
+                && !is_younger(59_500, answered_for)
+                && !is_younger(90_000, answered_for)
+        );
     }
 }

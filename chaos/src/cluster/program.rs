@@ -35,14 +35,22 @@ impl Binaries {
     /// The shell command for this tool, prefixed with the current planted bug, if any.
     #[must_use]
     pub fn tool_call(&self) -> String {
-        let bug = self.planted_bug.map(|number| number.to_string()).or_else(|| std::env::var(PLANTED_BUG_VARIABLE).ok());
-        bug.map(|bug| format!("{PLANTED_BUG_VARIABLE}={bug} ")).unwrap_or_default() + "stampede-chaos"
+        let bug = self
+            .planted_bug
+            .map(|number| number.to_string())
+            .or_else(|| std::env::var(PLANTED_BUG_VARIABLE).ok());
+        bug.map(|bug| format!("{PLANTED_BUG_VARIABLE}={bug} ")).unwrap_or_default()
+            + "stampede-chaos"
     }
 
     /// The command that repeats a run with these nodes. `scenario` is a name or a file.
     #[must_use]
     pub fn run_command(&self, scenario: impl Display, seed: u64) -> String {
-        format!("{} run {scenario} --seed {seed} --node-binary {}", self.tool_call(), self.node.display())
+        format!(
+            "{} run {scenario} --seed {seed} --node-binary {}",
+            self.tool_call(),
+            self.node.display()
+        )
     }
 
     /// A command that runs the node binary.
@@ -55,7 +63,12 @@ impl Binaries {
         let mut command = self.command_of(self.previous.as_ref().unwrap_or(&self.node));
         command.envs(self.previous.is_none().then_some(("STAMPEDE_LEVEL_CAP", "0")));
         // A node of release 0.1.0 does not start with a variable that it does not know.
-        for of_a_client in ["STAMPEDE_CONTEXT", "STAMPEDE_CONTEXTS_FILE", "STAMPEDE_TLS_DIR", "STAMPEDE_API_KEY_FILE"] {
+        for of_a_client in [
+            "STAMPEDE_CONTEXT",
+            "STAMPEDE_CONTEXTS_FILE",
+            "STAMPEDE_TLS_DIR",
+            "STAMPEDE_API_KEY_FILE",
+        ] {
             command.env_remove(of_a_client);
         }
         command
@@ -75,7 +88,8 @@ pub const DRILL_CONTROLS: &str = "DRILL-CONTROLS";
 
 /// The version text of the node binary, on one line.
 pub async fn node_version(binaries: &Binaries) -> String {
-    let asked = binaries.node_command().arg("version").stdin(Stdio::null()).kill_on_drop(true).output();
+    let asked =
+        binaries.node_command().arg("version").stdin(Stdio::null()).kill_on_drop(true).output();
     match tokio::time::timeout(limits::ADMIN_DEADLINE, asked).await {
         Ok(Ok(output)) if output.status.success() => {
             String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ")

@@ -21,7 +21,9 @@ use crate::history::{Recorder, RunFolder};
 use crate::host::undo::Journal;
 use crate::host::watchdog::Watchdog;
 use crate::limits;
-use crate::proto::admin::{GetStatusResponse, InitRequest, ListSeriesRequest, NodeRole as WireRole};
+use crate::proto::admin::{
+    GetStatusResponse, InitRequest, ListSeriesRequest, NodeRole as WireRole,
+};
 use crate::scenario::{FaultEffect, Scenario};
 
 impl Cluster {
@@ -31,7 +33,12 @@ impl Cluster {
     /// # Errors
     /// The cluster cannot be drilled with this file, a file cannot be written, or the watchdog
     /// cannot be started.
-    pub async fn connect(file: &ClusterFile, tool: &Path, folder: &RunFolder, recorder: &Recorder) -> anyhow::Result<Self> {
+    pub async fn connect(
+        file: &ClusterFile,
+        tool: &Path,
+        folder: &RunFolder,
+        recorder: &Recorder,
+    ) -> anyhow::Result<Self> {
         Self::attach_to(live::survey(file).await?.as_ref(), file, tool, folder, recorder)
     }
 
@@ -50,7 +57,9 @@ impl Cluster {
         let (serial_key, gateways) = match ledger {
             Some(ledger) => (live::public_serial_key(), ledger.gateways.clone()),
             None => (
-                file.serial_key.clone().context("a drill of the real ledger needs serial_key_file")?,
+                file.serial_key
+                    .clone()
+                    .context("a drill of the real ledger needs serial_key_file")?,
                 file.gateways.clone().unwrap_or_default(),
             ),
         };
@@ -58,13 +67,19 @@ impl Cluster {
         let copy = root.join("cluster.toml");
         std::fs::write(&copy, &file.text).context("saving a copy of the cluster file")?;
         let journal = Journal::create(&root).context("creating the undo journal")?;
-        let watchdog = Watchdog::start(tool, &root, Some(&copy)).context("starting the watchdog")?;
+        let watchdog =
+            Watchdog::start(tool, &root, Some(&copy)).context("starting the watchdog")?;
         let runner = Runner { output_path: root.join("commands.log"), journal };
         let node = |found: &ExternalNode| {
             let commands = Commands::new(runner.clone(), found);
             let dialer = &found.address.door;
-            let dialer = ledger.map_or_else(|| dialer.clone(), |ledger| dialer.in_drill(ledger.facts.drill_id));
-            Node::new(NodeAddress { door: dialer, ..found.address.clone() }, Control::Commands(commands), recorder.clone())
+            let dialer = ledger
+                .map_or_else(|| dialer.clone(), |ledger| dialer.in_drill(ledger.facts.drill_id));
+            Node::new(
+                NodeAddress { door: dialer, ..found.address.clone() },
+                Control::Commands(commands),
+                recorder.clone(),
+            )
         };
         Ok(Self {
             nodes: file.nodes.iter().map(node).collect(),
@@ -104,21 +119,37 @@ impl Cluster {
             return Ok(());
         }
         let statuses = self.statuses().await;
-        ensure!(statuses.len() == self.nodes.len(), "only {} of {} nodes respond", statuses.len(), self.nodes.len());
+        ensure!(
+            statuses.len() == self.nodes.len(),
+            "only {} of {} nodes respond",
+            statuses.len(),
+            self.nodes.len()
+        );
         for (id, status) in &statuses {
             ensure_id(*id, status)?;
         }
         let first = self.nodes.first().context("the cluster has no nodes")?;
         if statuses.iter().all(|(_, status)| status.role() == WireRole::Uninitialized) {
-            let init = first.admin_api().init(InitRequest { cluster_name: self.name.clone() }).await;
+            let init =
+                first.admin_api().init(InitRequest { cluster_name: self.name.clone() }).await;
             init.with_context(|| format!("calling Init on node {}", first.id()))?;
         }
         let led = tokio::time::timeout(limits::FORM_DEADLINE, self.wait_leader()).await;
-        let (leader, _) = led.with_context(|| format!("no leader within {} s", limits::FORM_DEADLINE.as_secs()))?;
+        let (leader, _) =
+            led.with_context(|| format!("no leader within {} s", limits::FORM_DEADLINE.as_secs()))?;
         let leader = self.node(leader);
-        let status = leader.status().await.with_context(|| format!("node {} does not respond", leader.id()))?;
-        let listed = leader.admin_api().list_series(ListSeriesRequest {}).await.context("listing the series")?.into_inner();
-        let series: Vec<String> = listed.series.into_iter().map(|series| series.series_code).collect();
+        let status = leader
+            .status()
+            .await
+            .with_context(|| format!("node {} does not respond", leader.id()))?;
+        let listed = leader
+            .admin_api()
+            .list_series(ListSeriesRequest {})
+            .await
+            .context("listing the series")?
+            .into_inner();
+        let series: Vec<String> =
+            listed.series.into_iter().map(|series| series.series_code).collect();
         ensure_members(&status, &self.nodes.iter().map(|node| u64::from(node.id())).collect())?;
         ensure_unused(&status, &series, scenario)
     }
@@ -127,34 +158,64 @@ impl Cluster {
     /// process exit, so it infers this from the uptime.
     pub async fn started_by_others(&self) -> Vec<String> {
         let statuses = self.statuses().await;
-        let another = statuses.into_iter().filter(|(id, status)| self.node(*id).was_restarted_externally(status.uptime_ms));
-        another.map(|(id, _)| format!("node {id} exited and was restarted, but not by this tool")).collect()
+        let another = statuses
+            .into_iter()
+            .filter(|(id, status)| self.node(*id).was_restarted_externally(status.uptime_ms));
+        another
+            .map(|(id, _)| format!("node {id} exited and was restarted, but not by this tool"))
+            .collect()
     }
 }
 
 pub(super) fn ensure_id(id: u16, status: &GetStatusResponse) -> anyhow::Result<()> {
-    ensure!(status.node_id == u64::from(id), "the node at the admin address of node {id} reports id {}", status.node_id);
+    ensure!(
+        status.node_id == u64::from(id),
+        "the node at the admin address of node {id} reports id {}",
+        status.node_id
+    );
     Ok(())
 }
 
 /// A member that the tool does not know would never be scanned.
-pub(super) fn ensure_members(status: &GetStatusResponse, listed: &BTreeSet<u64>) -> anyhow::Result<()> {
+pub(super) fn ensure_members(
+    status: &GetStatusResponse,
+    listed: &BTreeSet<u64>,
+) -> anyhow::Result<()> {
     let members: BTreeSet<u64> = status.members.iter().map(|member| member.node_id).collect();
-    ensure!(members == *listed, "the cluster's members are {members:?}, but the cluster file lists {listed:?}");
+    ensure!(
+        members == *listed,
+        "the cluster's members are {members:?}, but the cluster file lists {listed:?}"
+    );
     Ok(())
 }
 
-fn ensure_unused(status: &GetStatusResponse, series: &[String], scenario: &Scenario) -> anyhow::Result<()> {
-    const WHY: &str =
-        "the checker needs the whole history, so use a cluster with an empty ledger, or upgrade it for a live drill";
+fn ensure_unused(
+    status: &GetStatusResponse,
+    series: &[String],
+    scenario: &Scenario,
+) -> anyhow::Result<()> {
+    const WHY: &str = "the checker needs the whole history, so use a cluster with an empty \
+                       ledger, or upgrade it for a live drill";
     if let Some(there) = scenario.traffic.series.iter().find(|one| series.contains(&one.code)) {
         bail!("series {} of the scenario already exists: {WHY}", there.code);
     }
     ensure!(series.is_empty(), "the ledger already has series ({}): {WHY}", series.join(", "));
     let totals = status.totals.unwrap_or_default();
-    ensure!(totals.received_idr == 0, "the ledger has already received money ({} IDR): {WHY}", totals.received_idr);
-    ensure!(totals.policy_version == 0, "a policy is already set (version {}): {WHY}", totals.policy_version);
-    ensure!(status.purged_index == 0, "the log is purged up to index {}: {WHY}", status.purged_index);
+    ensure!(
+        totals.received_idr == 0,
+        "the ledger has already received money ({} IDR): {WHY}",
+        totals.received_idr
+    );
+    ensure!(
+        totals.policy_version == 0,
+        "a policy is already set (version {}): {WHY}",
+        totals.policy_version
+    );
+    ensure!(
+        status.purged_index == 0,
+        "the log is purged up to index {}: {WHY}",
+        status.purged_index
+    );
     Ok(())
 }
 
@@ -191,7 +252,10 @@ mod tests {
     #[test]
     fn member_missing_from_file_is_reported() {
         let member = |node_id| Member { node_id, ..Member::default() };
-        let status = GetStatusResponse { members: vec![member(1), member(2), member(3)], ..GetStatusResponse::default() };
+        let status = GetStatusResponse {
+            members: vec![member(1), member(2), member(3)],
+            ..GetStatusResponse::default()
+        };
         assert!(ensure_members(&status, &[1, 2, 3].into()).is_ok());
         let error = ensure_members(&status, &[1, 2].into()).unwrap_err().to_string();
         assert!(error.contains("{1, 2, 3}") && error.contains("{1, 2}"), "{error}");

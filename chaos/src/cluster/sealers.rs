@@ -70,7 +70,11 @@ impl Cluster {
 
     /// Starts the sealers of a formed cluster, and waits until they are ready. With TLS, returns
     /// the `Authorization` of the portal.
-    pub(crate) async fn start_sealers(&self, count: u16, folder: &RunFolder) -> anyhow::Result<Option<HeaderValue>> {
+    pub(crate) async fn start_sealers(
+        &self,
+        count: u16,
+        folder: &RunFolder,
+    ) -> anyhow::Result<Option<HeaderValue>> {
         let sealers = self.prepare_sealers(count, folder).await?;
         let sealers = self.sealers.get_or_init(|| sealers);
         sealers.all.iter().try_for_each(Sealer::start)?;
@@ -78,22 +82,36 @@ impl Cluster {
             sealer.wait_ready().await?;
         }
         // A sealer passes its caller's key on to the nodes, which it cannot do with a certificate.
-        OptionFuture::from(self.certificates().map(|_| self.create_portal_key(CALLER_NAME))).await.transpose()
+        OptionFuture::from(self.certificates().map(|_| self.create_portal_key(CALLER_NAME)))
+            .await
+            .transpose()
     }
 
     async fn prepare_sealers(&self, count: u16, folder: &RunFolder) -> anyhow::Result<Sealers> {
         let LocalProcess { binaries, journal, .. } = self.nodes[0].local()?;
-        let secrets =
-            tempfile::Builder::new().prefix("stampede-drill-").permissions(Permissions::from_mode(0o700)).tempdir()?;
+        let secrets = tempfile::Builder::new()
+            .prefix("stampede-drill-")
+            .permissions(Permissions::from_mode(0o700))
+            .tempdir()?;
         let signing = secrets.path().join("signing");
-        self.operate(&["cert", "signing"], |command| command.args(["--name", "Drill issuer", "--out"]).arg(&signing)).await?;
+        self.operate(&["cert", "signing"], |command| {
+            command.args(["--name", "Drill issuer", "--out"]).arg(&signing)
+        })
+        .await?;
         let certificate = signing.join("signing.crt");
         let key = signing.join("signing.key");
-        fs::copy(&certificate, folder.signing_certificate()).context("copying the signing certificate")?;
-        let tls_dir = OptionFuture::from(self.certificates().map(Certificates::issue_to_sealers)).await.transpose()?;
+        fs::copy(&certificate, folder.signing_certificate())
+            .context("copying the signing certificate")?;
+        let tls_dir = OptionFuture::from(self.certificates().map(Certificates::issue_to_sealers))
+            .await
+            .transpose()?;
         let servers = self.joined_addresses(|address| address.client);
-        let mut arguments = vec!["--signing-cert".into(), certificate.into(), "--signing-key".into(), key.into()];
-        arguments.extend(["--public-url", PUBLIC_URL, "--workers", "2", "--server", &servers].map(OsString::from));
+        let mut arguments =
+            vec!["--signing-cert".into(), certificate.into(), "--signing-key".into(), key.into()];
+        arguments.extend(
+            ["--public-url", PUBLIC_URL, "--workers", "2", "--server", &servers]
+                .map(OsString::from),
+        );
         arguments.extend(tls_arguments(tls_dir.as_deref()).map(OsString::from));
         let claim = ports::claim(count)?;
         let sealer = |(ports, number): (&ports::Ports, u16)| {
@@ -134,7 +152,14 @@ impl Sealer {
     pub(crate) fn start(&self) -> anyhow::Result<()> {
         let mut command = self.binaries.node_command();
         command
-            .args(["sealer", "--exit-with-stdin", "--listen", self.client.address(), "--metrics-listen", &self.metrics])
+            .args([
+                "sealer",
+                "--exit-with-stdin",
+                "--listen",
+                self.client.address(),
+                "--metrics-listen",
+                &self.metrics,
+            ])
             .args(&self.arguments)
             // The user's own credentials are those of another cluster.
             .env_remove("STAMPEDE_TLS_DIR")
@@ -148,7 +173,8 @@ impl Sealer {
         self.ports.release();
         let child = command.spawn().with_context(|| format!("starting sealer {}", self.number))?;
         let pid = child.id().context("the new process has no id")?;
-        let undo = Undo::Kill(ProcessIdentity::of(pid).context("the process exited during start-up")?);
+        let undo =
+            Undo::Kill(ProcessIdentity::of(pid).context("the process exited during start-up")?);
         self.journal.will(&undo).context("writing the undo journal")?;
         *self.process.lock() = Some((child, undo));
         Ok(())
@@ -172,7 +198,14 @@ impl Sealer {
         };
         let is_ready = timeout(limits::READY_DEADLINE, settled).await.is_ok() && self.is_running();
         let log = self.stderr_path();
-        ensure!(is_ready, NodeUnavailable(format!("sealer {} did not become ready: see {}", self.number, log.display())));
+        ensure!(
+            is_ready,
+            NodeUnavailable(format!(
+                "sealer {} did not become ready: see {}",
+                self.number,
+                log.display()
+            ))
+        );
         Ok(())
     }
 
@@ -183,9 +216,9 @@ impl Sealer {
 
     async fn stop(&self, deadline: Duration) -> Vec<String> {
         let unclean = match self.end(Signal::SIGTERM, deadline).await {
-            Ok(status) => {
-                status.filter(|status| !status.success()).map(|it| format!("was stopped by SIGTERM and ended with {it}"))
-            }
+            Ok(status) => status
+                .filter(|status| !status.success())
+                .map(|it| format!("was stopped by SIGTERM and ended with {it}")),
             Err(error) => Some(format!("could not be stopped: {error:#}")),
         };
         let unexpected = self.unexpected.lock();
@@ -200,13 +233,24 @@ impl Sealer {
             self.unexpected.lock().push(status);
             None
         } else {
-            let pid = child.id().and_then(|pid| i32::try_from(pid).ok()).context("the process has no id")?;
+            let pid = child
+                .id()
+                .and_then(|pid| i32::try_from(pid).ok())
+                .context("the process has no id")?;
             nix::sys::signal::kill(Pid::from_raw(pid), signal)?;
             // `wait` would close standard input, which is another way to stop it.
             let _lifeline = child.stdin.take();
-            Some(timeout(deadline, child.wait()).await.with_context(|| format!("it survived {signal}"))??)
+            Some(
+                timeout(deadline, child.wait())
+                    .await
+                    .with_context(|| format!("it survived {signal}"))??,
+            )
         };
-        self.ports.take([self.client.address(), &self.metrics].into_iter().filter_map(|address| address.parse().ok()));
+        self.ports.take(
+            [self.client.address(), &self.metrics]
+                .into_iter()
+                .filter_map(|address| address.parse().ok()),
+        );
         self.journal.done(&undo).context("writing the undo journal")?;
         Ok(status)
     }

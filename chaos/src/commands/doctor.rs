@@ -54,17 +54,24 @@ impl BackEnd {
     const fn description(self) -> &'static str {
         match self {
             Self::Signals => "kill, stop and pause processes",
-            Self::Network(scenario::BackEnd::Proxies) => "cut, delay and flap links between nodes, per direction, on loopback",
+            Self::Network(scenario::BackEnd::Proxies) => {
+                "cut, delay and flap links between nodes, per direction, on loopback"
+            }
             Self::Network(scenario::BackEnd::Switch) => {
                 "cut, delay, flap and impair links, per packet: network namespaces and TUN, as root"
             }
             Self::Network(scenario::BackEnd::Nftables) => {
                 "cut and flap links with firewall rules: network namespaces and nft, as root"
             }
-            Self::Disks => "cut power to, stall and fail disks: ext4 images on loop devices, as root",
+            Self::Disks => {
+                "cut power to, stall and fail disks: ext4 images on loop devices, as root"
+            }
             Self::Groups => "limit CPU and memory: control groups v1 or v2, as root",
             Self::Descriptors => "limit open files and connections: prlimit",
-            Self::Controls => "skew clocks and trigger crash points: needs a build with the feature drill-controls",
+            Self::Controls => {
+                "skew clocks and trigger crash points: needs a build with the feature \
+                 drill-controls"
+            }
             Self::Sealers => "run and kill sealers: needs a version of stampede that stamps PDFs",
         }
     }
@@ -98,7 +105,11 @@ impl BackEnd {
 
 /// The name and description of each back end that a scenario uses.
 pub(crate) fn back_ends_of(scenario: &Scenario) -> Vec<(&'static str, &'static str)> {
-    BackEnd::ALL.into_iter().filter(|one| one.is_used_by(scenario)).map(|one| (one.name(), one.description())).collect()
+    BackEnd::ALL
+        .into_iter()
+        .filter(|one| one.is_used_by(scenario))
+        .map(|one| (one.name(), one.description()))
+        .collect()
 }
 
 fn probe_signals() -> anyhow::Result<()> {
@@ -111,11 +122,16 @@ fn probe_network(links: scenario::BackEnd) -> anyhow::Result<()> {
 }
 
 const HOW_TO_GET_CONTROLS: &str = "To get a build for drills, run `make build` in a checkout, or \
-    `cargo install --locked --git URL --profile dev --features drill-controls --root DIR stampede` with the repository's URL. \
-    Then pass it with --node-binary";
+                                   `cargo install --locked --git URL --profile dev --features \
+                                   drill-controls --root DIR stampede` with the repository's URL. \
+                                   Then pass it with --node-binary";
 
 fn probe_controls(node: &Path) -> anyhow::Result<()> {
-    let output = Command::new(node).arg("version").stdin(Stdio::null()).output().with_context(|| node.display().to_string())?;
+    let output = Command::new(node)
+        .arg("version")
+        .stdin(Stdio::null())
+        .output()
+        .with_context(|| node.display().to_string())?;
     let text = String::from_utf8_lossy(&output.stdout);
     ensure!(
         text.contains(DRILL_CONTROLS),
@@ -128,7 +144,11 @@ fn probe_controls(node: &Path) -> anyhow::Result<()> {
 fn probe_sealers(node: &Path) -> anyhow::Result<()> {
     let help = Command::new(node).args(["sealer", "--help"]).stdin(Stdio::null()).output();
     let has_it = help.with_context(|| node.display().to_string())?.status.success();
-    ensure!(has_it, "{} has no command `sealer`. Pass a newer one with --node-binary", node.display());
+    ensure!(
+        has_it,
+        "{} has no command `sealer`. Pass a newer one with --node-binary",
+        node.display()
+    );
     Ok(())
 }
 
@@ -150,14 +170,16 @@ pub fn examine_and_print(node: &Path) -> anyhow::Result<Exit> {
     say!("back ends");
     for back_end in BackEnd::ALL {
         let probed = back_end.probe(node);
-        let works = probed.as_ref().map_or_else(|error| format!("no: {error:#}"), |()| "yes".to_owned());
+        let works =
+            probed.as_ref().map_or_else(|error| format!("no: {error:#}"), |()| "yes".to_owned());
         say!("  {:<11} {:<88} {works}", back_end.name(), back_end.description());
         missing.extend(probed.is_err().then_some(back_end));
     }
     say!("scenarios");
     for (name, text) in BUILT_IN {
         let scenario = Scenario::parse(text)?;
-        let used: Vec<_> = BackEnd::ALL.into_iter().filter(|back_end| back_end.is_used_by(&scenario)).collect();
+        let used: Vec<_> =
+            BackEnd::ALL.into_iter().filter(|back_end| back_end.is_used_by(&scenario)).collect();
         let can_run = used.iter().all(|back_end| !missing.contains(back_end));
         let names: Vec<_> = used.iter().map(|back_end| back_end.name()).collect();
         let verdict = if can_run { "can run" } else { "CANNOT RUN HERE" };
@@ -174,7 +196,11 @@ mod tests {
     fn scenario_uses_the_back_ends_of_its_faults() {
         let used = |name: &str| -> Vec<&str> {
             let (scenario, _) = Scenario::load(name).unwrap();
-            BackEnd::ALL.into_iter().filter(|back_end| back_end.is_used_by(&scenario)).map(BackEnd::name).collect()
+            BackEnd::ALL
+                .into_iter()
+                .filter(|back_end| back_end.is_used_by(&scenario))
+                .map(BackEnd::name)
+                .collect()
         };
         assert_eq!(used("leader-kill"), ["signals"]);
         assert_eq!(used("lost-disk"), ["signals"]);
@@ -200,7 +226,9 @@ mod tests {
         let text = missing(&scenario, Path::new("/bin/echo")).unwrap();
         assert!(text.contains("without the feature drill-controls"), "{text}");
         assert!(
-            text.contains("`make build`") && text.contains("--features drill-controls") && text.contains("--node-binary"),
+            text.contains("`make build`")
+                && text.contains("--features drill-controls")
+                && text.contains("--node-binary"),
             "{text}"
         );
     }

@@ -31,7 +31,9 @@ impl DrilledCluster {
     pub fn find(file: Option<&Path>, target: &Target) -> anyhow::Result<Option<Self>> {
         let discovered = target.discover_for_clean_up(&std::env::current_exe()?)?;
         let file = match &discovered {
-            Some(found) => Some(ClusterFile::parse_for_clean_up(found.text.clone(), Path::new("."))?),
+            Some(found) => {
+                Some(ClusterFile::parse_for_clean_up(found.text.clone(), Path::new("."))?)
+            }
             None => file.map(ClusterFile::load_for_clean_up).transpose()?,
         };
         Ok(file.map(|file| Self { file, discovered }))
@@ -68,7 +70,9 @@ impl DrilledCluster {
     pub fn examine(&self) -> anyhow::Result<Exit> {
         let is_drilled = self.report_lease()?;
         let leftovers: Vec<_> = self.discovered.iter().flat_map(|found| &found.leftovers).collect();
-        leftovers.iter().for_each(|leftover| say!("{:<8} {}", if is_drilled { "active" } else { "LEFT" }, leftover.what));
+        leftovers.iter().for_each(|leftover| {
+            say!("{:<8} {}", if is_drilled { "active" } else { "LEFT" }, leftover.what)
+        });
         Ok(if is_drilled {
             Exit::Inconclusive
         } else if leftovers.is_empty() {
@@ -87,7 +91,9 @@ impl DrilledCluster {
         match &holder {
             Ok(Some(held)) => say!("at work  {held}"),
             Ok(None) => {}
-            Err(error) => say!("note     a drill may be running, because the lease cannot be read: {error:#}"),
+            Err(error) => {
+                say!("note     a drill may be running, because the lease cannot be read: {error:#}")
+            }
         }
         Ok(matches!(holder, Ok(Some(_))))
     }

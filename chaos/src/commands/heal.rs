@@ -39,7 +39,10 @@ pub fn heal_and_print(folder: &Path, confirmed: &ConfirmedCommands) -> anyhow::R
     let (exit, said) = match (is_clean, at_work) {
         (false, _) => (Exit::Residue, "something is left behind: see above"),
         (true, 0) => (Exit::Held, "nothing is left behind"),
-        (true, _) => (Exit::Inconclusive, "runs in progress were skipped; they may still leave something behind"),
+        (true, _) => (
+            Exit::Inconclusive,
+            "runs in progress were skipped; they may still leave something behind",
+        ),
     };
     say!("{said}");
     Ok(exit)
@@ -47,7 +50,11 @@ pub fn heal_and_print(folder: &Path, confirmed: &ConfirmedCommands) -> anyhow::R
 
 /// Returns `None` if the run is still in progress.
 fn heal_if_idle(run: &Path, confirmed: &ConfirmedCommands) -> anyhow::Result<Option<Healed>> {
-    if undo::is_run_active(run)? { Ok(None) } else { undo::heal(run, limits::ORPHAN_WAIT, confirmed).map(Some) }
+    if undo::is_run_active(run)? {
+        Ok(None)
+    } else {
+        undo::heal(run, limits::ORPHAN_WAIT, confirmed).map(Some)
+    }
 }
 
 /// Finds the runs: the folder itself, its children, and the trials of a `shrink` in it. The default
@@ -93,7 +100,10 @@ mod tests {
         let _journal = Journal::create(&of_a_shrink).unwrap();
         assert_eq!(runs(folder.path()).unwrap().len(), 3);
         assert_eq!(runs(&folder.path().join("one")).unwrap(), [folder.path().join("one")]);
-        assert!(runs(&folder.path().join("none")).is_err(), "a mistyped name is not a clean machine");
+        assert!(
+            runs(&folder.path().join("none")).is_err(),
+            "a mistyped name is not a clean machine"
+        );
         assert_eq!(
             heal_and_print(folder.path(), &ConfirmedCommands::default()).unwrap(),
             Exit::Inconclusive,

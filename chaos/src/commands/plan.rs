@@ -33,47 +33,97 @@ pub(super) fn render(scenario: &Scenario, seed: u64, subject: Subject<'_>) -> St
 
 /// The plan that the user confirms. `aborts` are the alerts that stop the run.
 #[must_use]
-pub fn plan_on_live_cluster(scenario: &Scenario, seed: u64, cluster: &str, aborts: &[String]) -> String {
+pub fn plan_on_live_cluster(
+    scenario: &Scenario,
+    seed: u64,
+    cluster: &str,
+    aborts: &[String],
+) -> String {
     let text = render(scenario, seed, Subject::Live(cluster));
     let guards = &scenario.guards;
-    let majority = if guards.quorum_margin.is_some() { "no fault takes away the majority" } else { "THE MAJORITY MAY BE LOST" };
-    let traffic = guards.real_traffic.map(|it| format!("; stops if over {} of real calls fail for {}", it.failing, it.lasts));
+    let majority = if guards.quorum_margin.is_some() {
+        "no fault takes away the majority"
+    } else {
+        "THE MAJORITY MAY BE LOST"
+    };
+    let traffic = guards
+        .real_traffic
+        .map(|it| format!("; stops if over {} of real calls fail for {}", it.failing, it.lasts));
     let alerts = (!aborts.is_empty()).then(|| format!("; stops if {} fires", aborts.join(" or ")));
-    format!("{text}customers  {majority}{}{}", traffic.unwrap_or_default(), alerts.unwrap_or_default())
+    format!(
+        "{text}customers  {majority}{}{}",
+        traffic.unwrap_or_default(),
+        alerts.unwrap_or_default()
+    )
 }
 
 fn write_further_traffic(text: &mut String, scenario: &Scenario) -> std::fmt::Result {
-    scenario.refunds.map_or(Ok(()), |it| writeln!(text, "           the nodes pay at least {} refunds", it.at_least))?;
-    scenario.documents.map_or(Ok(()), |it| writeln!(text, "           further buyers, {}, send PDFs to sealers", it.buyers))?;
+    scenario.refunds.map_or(Ok(()), |it| {
+        writeln!(text, "           the nodes pay at least {} refunds", it.at_least)
+    })?;
+    scenario.documents.map_or(Ok(()), |it| {
+        writeln!(text, "           further buyers, {}, send PDFs to sealers", it.buyers)
+    })?;
     if let Some(portals) = scenario.portals {
-        let flood = portals.flood.map(|it| format!("; another offers {} times the capacity", it.times_capacity));
+        let flood = portals
+            .flood
+            .map(|it| format!("; another offers {} times the capacity", it.times_capacity));
         let webhooks = portals.webhooks.map_or("", |_| ", which receive webhooks");
-        writeln!(text, "           through {} portals{webhooks}{}", portals.count, flood.unwrap_or_default())?;
+        writeln!(
+            text,
+            "           through {} portals{webhooks}{}",
+            portals.count,
+            flood.unwrap_or_default()
+        )?;
     }
     Ok(())
 }
 
-fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, subject: Subject<'_>) -> std::fmt::Result {
+fn write_plan(
+    text: &mut String,
+    scenario: &Scenario,
+    seed: u64,
+    subject: Subject<'_>,
+) -> std::fmt::Result {
     let phases = &scenario.phases;
     let traffic = &scenario.traffic;
     writeln!(text, "scenario   {}, seed {seed}", scenario.name)?;
     writeln!(text, "hypothesis {}", scenario.hypothesis)?;
     write_cluster(text, scenario, subject)?;
-    writeln!(text, "traffic    {} buyers, {} on average, {:?}", scenario.buyers(), traffic.orders, traffic.arrivals)?;
+    writeln!(
+        text,
+        "traffic    {} buyers, {} on average, {:?}",
+        scenario.buyers(),
+        traffic.orders,
+        traffic.arrivals
+    )?;
     if let Some(share) = traffic.capacity_share {
         writeln!(
             text,
-            "           these are upper limits: the run first measures the cluster's capacity, and sends {share} of it"
+            "           these are upper limits: the run first measures the cluster's capacity, \
+             and sends {share} of it"
         )?;
     }
     write_further_traffic(text, scenario)?;
     if traffic.uses_rest() {
-        writeln!(text, "           {} of the unary calls go through REST", traffic.shares.through_rest)?;
+        writeln!(
+            text,
+            "           {} of the unary calls go through REST",
+            traffic.shares.through_rest
+        )?;
     }
     if let Some(bulk) = &traffic.bulk {
-        writeln!(text, "bulk       {} orders in batches of {}; the fault phase ends with the last", bulk.orders, bulk.batch)?;
+        writeln!(
+            text,
+            "bulk       {} orders in batches of {}; the fault phase ends with the last",
+            bulk.orders, bulk.batch
+        )?;
     }
-    writeln!(text, "phases     warm-up {}, faults {}, settle {}", phases.warm_up, phases.faults, phases.settle)?;
+    writeln!(
+        text,
+        "phases     warm-up {}, faults {}, settle {}",
+        phases.warm_up, phases.faults, phases.settle
+    )?;
     writeln!(text, "faults     (each targets the node that has the role when the fault fires)")?;
     let plan = faults::plan::plan(scenario, seed);
     if plan.faults.is_empty() && plan.when.is_empty() {
@@ -88,7 +138,8 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, subject: Subjec
         let apart_ms = when.apart_ms;
         writeln!(
             text,
-            "  when {}: at most {times} times (must take effect {} times), in the first {within_s} s, {apart_ms} ms apart from other faults",
+            "  when {}: at most {times} times (must take effect {} times), in the first \
+             {within_s} s, {apart_ms} ms apart from other faults",
             when.state, when.required
         )?;
         // Every round is the same except for its fault numbers.
@@ -97,10 +148,16 @@ fn write_plan(text: &mut String, scenario: &Scenario, seed: u64, subject: Subjec
         }
     }
     scenario.disaster.iter().try_for_each(|disaster| write_disaster(text, disaster))?;
-    let faults_required = scenario.required.faults.iter().map(|(kind, count)| format!("{count} {}", kind.name()));
+    let faults_required =
+        scenario.required.faults.iter().map(|(kind, count)| format!("{count} {}", kind.name()));
     let installs = Some(scenario.required.snapshot_installs).filter(|count| *count > 0);
-    let required: Vec<String> = faults_required.chain(installs.map(|count| format!("{count} snapshot installs"))).collect();
-    writeln!(text, "required   {}", if required.is_empty() { "nothing".to_owned() } else { required.join(", ") })?;
+    let required: Vec<String> =
+        faults_required.chain(installs.map(|count| format!("{count} snapshot installs"))).collect();
+    writeln!(
+        text,
+        "required   {}",
+        if required.is_empty() { "nothing".to_owned() } else { required.join(", ") }
+    )?;
     write_undo(text, scenario, subject == Subject::Local)?;
     if scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::LosesDisks) {
         writeln!(text, "           (a lost disk is not restored: its node stays a new member)")?;
@@ -125,49 +182,85 @@ fn write_cluster(text: &mut String, scenario: &Scenario, subject: Subject<'_>) -
         Subject::Test { .. } => "nodes of an external test cluster".to_owned(),
         Subject::Live(name) => format!("nodes of the live cluster {name:?}"),
     };
-    writeln!(text, "cluster    {} {kind}, a majority is {}", scenario.cluster.nodes, scenario.cluster.nodes / 2 + 1)?;
+    writeln!(
+        text,
+        "cluster    {} {kind}, a majority is {}",
+        scenario.cluster.nodes,
+        scenario.cluster.nodes / 2 + 1
+    )?;
     match subject {
         Subject::Local => {
             if scenario.needs_network() {
-                writeln!(text, "network    {}: peer traffic only; clients bypass it", scenario.network.back_end.name())?;
+                writeln!(
+                    text,
+                    "network    {}: peer traffic only; clients bypass it",
+                    scenario.network.back_end.name()
+                )?;
             }
             doctor::back_ends_of(scenario)
                 .into_iter()
                 .try_for_each(|(name, meaning)| writeln!(text, "back end   {name}: {meaning}"))
         }
         Subject::Test { has_drill_ledgers: false } => {
-            writeln!(text, "data       the orders go to the real ledger, which must be empty, and stay there")
+            writeln!(
+                text,
+                "data       the orders go to the real ledger, which must be empty, and stay there"
+            )
         }
         Subject::Test { .. } | Subject::Live(_) => {
-            writeln!(text, "data       the orders go to a new drill ledger, and stay there; the real ledger is not changed")
+            writeln!(
+                text,
+                "data       the orders go to a new drill ledger, and stay there; the real ledger \
+                 is not changed"
+            )
         }
     }
 }
 
-fn write_disaster(text: &mut String, Disaster { kind, at, lag, complication, .. }: &Disaster) -> std::fmt::Result {
-    writeln!(text, "disaster   {} at {at}, losing the writes of the last {lag}; a new cluster goes on", kind.name())?;
+fn write_disaster(
+    text: &mut String,
+    Disaster { kind, at, lag, complication, .. }: &Disaster,
+) -> std::fmt::Result {
+    writeln!(
+        text,
+        "disaster   {} at {at}, losing the writes of the last {lag}; a new cluster goes on",
+        kind.name()
+    )?;
     let Some(complication) = complication else { return Ok(()) };
-    writeln!(text, "           {} runs on spare ports, and is sent orders too", complication.cluster())
+    writeln!(
+        text,
+        "           {} runs on spare ports, and is sent orders too",
+        complication.cluster()
+    )
 }
 
 /// Overlapping faults are counted together, as `guards.quorum_margin` does. `at` labels the origin
 /// of their times.
-fn write_faults(text: &mut String, scenario: &Scenario, together: &[PlannedFault], at: &str) -> std::fmt::Result {
+fn write_faults(
+    text: &mut String,
+    scenario: &Scenario,
+    together: &[PlannedFault],
+    at: &str,
+) -> std::fmt::Result {
     let nodes = scenario.cluster.nodes;
     let (fewest, most) = faults::nodes_left(together, nodes);
     let left = if fewest == most { most.to_string() } else { format!("{fewest} to {most}") };
     let refused = match scenario.guards.nodes_left_min(nodes).map(usize::from) {
         Some(needed) if most < needed => "  (guards.quorum_margin ends the run here)",
-        Some(needed) if fewest < needed => "  (guards.quorum_margin may end the run here, depending on the leader)",
+        Some(needed) if fewest < needed => {
+            "  (guards.quorum_margin may end the run here, depending on the leader)"
+        }
         _ => "",
     };
     for fault in together {
-        let beside = fault.beside.map(|other| format!("  (during fault {other})")).unwrap_or_default();
+        let beside =
+            fault.beside.map(|other| format!("  (during fault {other})")).unwrap_or_default();
         let number = fault.number;
         let kind = fault.kind.name();
         let at_ms = fault.at_ms;
         let lasts_ms = fault.lasts_ms;
-        let planned = format!("{number:>3}  {at:>2} {at_ms:>6} ms  {kind:<16} undone after {lasts_ms:>5} ms");
+        let planned =
+            format!("{number:>3}  {at:>2} {at_ms:>6} ms  {kind:<16} undone after {lasts_ms:>5} ms");
         writeln!(text, "  {planned}  nodes unaffected: {left} of {nodes}{beside}{refused}")?;
     }
     Ok(())
@@ -183,13 +276,23 @@ fn write_undo(text: &mut String, scenario: &Scenario, is_local: bool) -> std::fm
         (scenario.faults.need_groups() || scenario.faults.need_descriptors(), "limits are lifted"),
         (has(FaultEffect::StallsDisks) || has(FaultEffect::SlowsDisks), "frozen disks are thawed"),
         (!is_local, "at the end the nodes keep running, and keep all their data"),
-        (is_local, "at the end all nodes are stopped; a run that passes removes their data, except with --keep-data"),
+        (
+            is_local,
+            "at the end all nodes are stopped; a run that passes removes their data, except with \
+             --keep-data",
+        ),
         (scenario.faults.need_disks(), "their disks are unmounted"),
-        (is_local && scenario.network.back_end != BackEnd::Proxies, "their network namespaces are removed"),
+        (
+            is_local && scenario.network.back_end != BackEnd::Proxies,
+            "their network namespaces are removed",
+        ),
         (is_local && scenario.needs_groups(), "their control groups are removed"),
     ];
     writeln!(text, "undo       every node that is down is started")?;
-    steps.iter().filter(|(is_needed, _)| *is_needed).try_for_each(|(_, step)| writeln!(text, "           {step}"))
+    steps
+        .iter()
+        .filter(|(is_needed, _)| *is_needed)
+        .try_for_each(|(_, step)| writeln!(text, "           {step}"))
 }
 
 #[cfg(test)]
@@ -223,16 +326,25 @@ mod tests {
             ("lossy-links", "namespaces are removed"),
             ("clock-jump", "back end   controls"),
         ] {
-            assert!(of(name).contains(expected) && !of("clean").contains(expected), "{name}: {expected}");
+            assert!(
+                of(name).contains(expected) && !of("clean").contains(expected),
+                "{name}: {expected}"
+            );
         }
     }
 
     #[test]
     fn plan_says_what_becomes_of_the_nodes_and_their_data() {
         let (scenario, _) = Scenario::load("lossy-links").unwrap();
-        let test_cluster = |has_drill_ledgers| render(&scenario, 7, Subject::Test { has_drill_ledgers });
-        let claims =
-            ["removes their data", "namespaces are removed", "keep all their data", "a new drill ledger", "go to the real"];
+        let test_cluster =
+            |has_drill_ledgers| render(&scenario, 7, Subject::Test { has_drill_ledgers });
+        let claims = [
+            "removes their data",
+            "namespaces are removed",
+            "keep all their data",
+            "a new drill ledger",
+            "go to the real",
+        ];
         for (text, expected) in [
             (plan(&scenario, 7), [true, true, false, false, false]),
             (test_cluster(false), [false, false, true, false, true]),
@@ -240,7 +352,11 @@ mod tests {
             (plan_on_live_cluster(&scenario, 7, "shop", &[]), [false, false, true, true, false]),
         ] {
             assert_eq!(claims.map(|claim| text.contains(claim)), expected, "{text}");
-            assert_eq!(text.contains("remove") || text.contains("stopped"), text.contains("local processes"), "{text}");
+            assert_eq!(
+                text.contains("remove") || text.contains("stopped"),
+                text.contains("local processes"),
+                "{text}"
+            );
         }
     }
 
@@ -255,14 +371,19 @@ mod tests {
         let (scenario, _) = Scenario::load("lost-disk").unwrap();
         let text = plan(&scenario, 7);
         assert_eq!(text.matches("lose-disk-follower undone after").count(), 5);
-        assert!(text.contains("nodes unaffected: 2 of 3") && text.contains("a lost disk is not restored"), "{text}");
+        assert!(
+            text.contains("nodes unaffected: 2 of 3")
+                && text.contains("a lost disk is not restored"),
+            "{text}"
+        );
     }
 
     #[test]
     fn plan_marks_overlapping_faults() {
         let (swarm, _) = Scenario::load("swarm").unwrap();
         let text = plan(&swarm, 7);
-        let beside: Vec<&str> = text.lines().filter(|line| line.contains("  (during fault ")).collect();
+        let beside: Vec<&str> =
+            text.lines().filter(|line| line.contains("  (during fault ")).collect();
         assert!(beside.len() == 3 && beside.iter().all(|line| line.contains("  kill-")), "{text}");
     }
 
@@ -271,7 +392,10 @@ mod tests {
         let (scenario, _) = Scenario::load("paid-and-paused").unwrap();
         let text = plan(&scenario, 7);
         let (_, of_condition) = text.split_once("when orders_awaiting_payment >= ").unwrap();
-        assert!(of_condition.contains("pause-leader") && of_condition.contains("mute-leader"), "{text}");
+        assert!(
+            of_condition.contains("pause-leader") && of_condition.contains("mute-leader"),
+            "{text}"
+        );
     }
 
     #[test]
@@ -280,7 +404,8 @@ mod tests {
         assert!(!plan(&scenario, 7).contains("quorum_margin"));
         scenario.guards.quorum_margin = Some(0);
         let text = plan(&scenario, 7);
-        let refused: Vec<&str> = text.lines().filter(|line| line.contains("quorum_margin")).collect();
+        let refused: Vec<&str> =
+            text.lines().filter(|line| line.contains("quorum_margin")).collect();
         assert!(refused.len() == 1 && refused[0].contains("kill-all"), "{text}");
     }
 }

@@ -69,7 +69,11 @@ fn load(named: &[String]) -> anyhow::Result<Vec<Loaded>> {
     let mut all = Vec::new();
     if named.is_empty() {
         for (name, text) in BUILT_IN {
-            all.push(Loaded { source: name.to_owned(), scenario: Scenario::parse(text)?, text: text.to_owned() });
+            all.push(Loaded {
+                source: name.to_owned(),
+                scenario: Scenario::parse(text)?,
+                text: text.to_owned(),
+            });
         }
         all.retain(|one| runs_by_default(&one.scenario));
     }
@@ -93,7 +97,11 @@ struct Done {
 ///
 /// # Errors
 /// A scenario is unknown or invalid.
-pub fn run_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
+pub fn run_failing_on(
+    fail_on: FailOn,
+    options: &Options,
+    interrupt: &Interrupt,
+) -> anyhow::Result<Exit> {
     let start = Instant::now();
     let mut can_run = Vec::new();
     let mut not_held = Vec::new();
@@ -103,11 +111,16 @@ pub fn run_failing_on(fail_on: FailOn, options: &Options, interrupt: &Interrupt)
             Some(missing) => {
                 let name = loaded.scenario.name;
                 say!("{name:<26} cannot run here: this machine lacks {missing}");
-                not_held.push(Done { what: format!("{name} cannot run here"), exit: Exit::Inconclusive, objectives: None });
+                not_held.push(Done {
+                    what: format!("{name} cannot run here"),
+                    exit: Exit::Inconclusive,
+                    objectives: None,
+                });
             }
         }
     }
-    let all = can_run.iter().flat_map(|loaded| options.seeds().map(move |seed| Planned { loaded, seed }));
+    let all =
+        can_run.iter().flat_map(|loaded| options.seeds().map(move |seed| Planned { loaded, seed }));
     let (alone, beside): (Vec<_>, Vec<_>) = all.partition(|one| one.loaded.scenario.alone);
     let one_run = |one: Planned<'_>| one_run(&one, fail_on, options, interrupt);
     let mut done = run_concurrently(beside, options.jobs, one_run);
@@ -132,7 +145,8 @@ fn runs_by_default(scenario: &Scenario) -> bool {
 
 fn print_objectives(done: &[Done]) {
     let checked = || done.iter().filter_map(|one| Some((&one.what, one.objectives?)));
-    let not_met: Vec<_> = checked().filter(|(_, objectives)| *objectives != Objectives::Met).collect();
+    let not_met: Vec<_> =
+        checked().filter(|(_, objectives)| *objectives != Objectives::Met).collect();
     say!("objectives met in {} of {} runs", checked().count() - not_met.len(), checked().count());
     for (what, objectives) in not_met {
         say!("  {what}: objectives {}", objectives.word());
@@ -151,11 +165,17 @@ fn passed(checked: &RunResult) -> String {
 
 /// The most severe exit code: a violation, then leftovers, then the lowest code.
 fn worst(exits: impl Iterator<Item = Exit>) -> Exit {
-    exits.min_by_key(|exit| (*exit != Exit::Violated, *exit != Exit::Residue, *exit as u8)).unwrap_or(Exit::Held)
+    exits
+        .min_by_key(|exit| (*exit != Exit::Violated, *exit != Exit::Residue, *exit as u8))
+        .unwrap_or(Exit::Held)
 }
 
 /// Runs `jobs` at a time, starting them in order. A worker stops after an interrupted run.
-fn run_concurrently<T: Send>(runs: Vec<T>, jobs: u16, one_run: impl Fn(T) -> Done + Sync) -> Vec<Done> {
+fn run_concurrently<T: Send>(
+    runs: Vec<T>,
+    jobs: u16,
+    one_run: impl Fn(T) -> Done + Sync,
+) -> Vec<Done> {
     let waiting = Mutex::new(runs.into_iter());
     let done = Mutex::new(Vec::new());
     // The lock is released before the run starts.
@@ -184,13 +204,24 @@ fn one_run(one: &Planned<'_>, fail_on: FailOn, options: &Options, interrupt: &In
     let scenario = scenario.clone();
     let text = text.clone();
     let nodes = Nodes::Started(options.binaries.clone());
-    let options = run::Options { scenario, text, seed, out: None, nodes, live: ProgressMode::Nothing, metrics: None, command };
+    let options = run::Options {
+        scenario,
+        text,
+        seed,
+        out: None,
+        nodes,
+        live: ProgressMode::Nothing,
+        metrics: None,
+        command,
+    };
     let result = drill_watching(None, fail_on, &options, interrupt);
-    let objectives = result.as_ref().ok().and_then(|(_, checked)| checked.verdict.as_ref()?.objectives);
+    let objectives =
+        result.as_ref().ok().and_then(|(_, checked)| checked.verdict.as_ref()?.objectives);
     let (exit, summary) = match result {
         Ok((folder, checked)) if checked.exit == Exit::Held => {
             // The nodes' data from dozens of runs would fill the disk.
-            let kept = remove_data(&folder).err().map_or_else(String::new, |error| format!(" ({error})"));
+            let kept =
+                remove_data(&folder).err().map_or_else(String::new, |error| format!(" ({error})"));
             (checked.exit, format!("{}{kept}", passed(&checked)))
         }
         Ok((_, checked)) => (checked.exit, checked.summary()),
@@ -216,8 +247,10 @@ mod tests {
     /// Two cores run one drill at a time.
     #[test]
     fn full_suite_takes_about_two_hours_on_two_cores() {
-        let scenarios = BUILT_IN.iter().map(|(_, text)| Scenario::parse(text).unwrap()).filter(runs_by_default);
-        let lengths = scenarios.map(|scenario| scenario.traffic_length() + scenario.stay_max() + RUN_OVERHEAD);
+        let scenarios =
+            BUILT_IN.iter().map(|(_, text)| Scenario::parse(text).unwrap()).filter(runs_by_default);
+        let lengths = scenarios
+            .map(|scenario| scenario.traffic_length() + scenario.stay_max() + RUN_OVERHEAD);
         let minutes = 3 * lengths.sum::<Duration>().as_secs() / 60;
         assert!(minutes < 130, "{minutes} minutes");
     }
@@ -228,21 +261,37 @@ mod tests {
             let loaded = load(&named.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>());
             loaded.map(|all| all.into_iter().map(|one| one.source).collect::<Vec<_>>())
         };
-        assert_eq!(sources(&["smoke", "casn2024-full", "smoke"]).unwrap(), ["casn2024-full", "smoke"]);
+        assert_eq!(
+            sources(&["smoke", "casn2024-full", "smoke"]).unwrap(),
+            ["casn2024-full", "smoke"]
+        );
         assert_eq!(sources(&[]).unwrap().len(), BUILT_IN.len() - 1);
-        assert!(sources(&["smoke", "smok"]).unwrap_err().to_string().starts_with("smok is neither"));
+        assert!(
+            sources(&["smoke", "smok"]).unwrap_err().to_string().starts_with("smok is neither")
+        );
     }
 
     #[test]
     fn first_seed_splits_a_range_of_seeds() {
         let binaries = Binaries::sound("stampede".into(), "stampede-chaos".into());
-        let sitting = |first_seed| Options { binaries: binaries.clone(), seeds: 25, first_seed, scenarios: vec![], jobs: 1 };
-        assert!((1..=50).eq([1, 26].into_iter().flat_map(|first_seed| sitting(first_seed).seeds())));
+        let sitting = |first_seed| Options {
+            binaries: binaries.clone(),
+            seeds: 25,
+            first_seed,
+            scenarios: vec![],
+            jobs: 1,
+        };
+        assert!(
+            (1..=50).eq([1, 26].into_iter().flat_map(|first_seed| sitting(first_seed).seeds()))
+        );
     }
 
     #[test]
     fn only_a_violation_outranks_leftovers() {
-        assert_eq!(worst([Exit::Inconclusive, Exit::Residue, Exit::ToolFailed].into_iter()), Exit::Residue);
+        assert_eq!(
+            worst([Exit::Inconclusive, Exit::Residue, Exit::ToolFailed].into_iter()),
+            Exit::Residue
+        );
         assert_eq!(worst([Exit::Residue, Exit::Violated].into_iter()), Exit::Violated);
     }
 

@@ -24,7 +24,8 @@ impl Injection<'_> {
         }
         let end = Instant::now() + self.fault.lasts();
         if self.fault.kind == FaultKind::ClockStrobeLeader {
-            let nodes: Vec<&Node> = hit.iter().map(|target| self.cluster.node(target.node)).collect();
+            let nodes: Vec<&Node> =
+                hit.iter().map(|target| self.cluster.node(target.node)).collect();
             strobe(&nodes, wrong, end).await;
         }
         sleep_until(end).await;
@@ -44,11 +45,14 @@ impl Injection<'_> {
     }
 
     fn skewed_clock(&self) -> Clock {
-        let offset_ms = i64::try_from(self.fault.parameters.offset.map_or(0, Span::ms)).unwrap_or(i64::MAX);
+        let offset_ms =
+            i64::try_from(self.fault.parameters.offset.map_or(0, Span::ms)).unwrap_or(i64::MAX);
         let lasts_ms = i64::try_from(self.fault.lasts_ms).unwrap_or(i64::MAX).max(1);
         match self.fault.kind {
             FaultKind::ClockBehindLeader => Clock { ahead_ms: -offset_ms, ..Clock::RIGHT },
-            FaultKind::ClockFastLeader => Clock { gain_ppm: offset_ms.saturating_mul(1_000_000) / lasts_ms, ..Clock::RIGHT },
+            FaultKind::ClockFastLeader => {
+                Clock { gain_ppm: offset_ms.saturating_mul(1_000_000) / lasts_ms, ..Clock::RIGHT }
+            }
             _ => Clock { ahead_ms: offset_ms, ..Clock::RIGHT },
         }
     }

@@ -15,10 +15,17 @@ impl Injection<'_> {
     /// The tool cannot see the traffic, so this takes effect when a node has lost its leader or the
     /// term has changed.
     pub(super) async fn partition_by_commands(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let links = self.cluster.links().context("the cluster file has no commands.cut and commands.heal")?;
+        let links = self
+            .cluster
+            .links()
+            .context("the cluster file has no commands.cut and commands.heal")?;
         let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
-        let directions: Vec<Direction> =
-            partitions::directions(self.fault.kind, self.fault.choice, &target::nodes(targets), &all);
+        let directions: Vec<Direction> = partitions::directions(
+            self.fault.kind,
+            self.fault.choice,
+            &target::nodes(targets),
+            &all,
+        );
         let term = targets.iter().map(|target| target.term).max().unwrap_or_default();
         links.cut(&directions).await?;
         let begun = Instant::now();
@@ -26,7 +33,10 @@ impl Injection<'_> {
         for target in targets {
             self.record_stage(FaultStage::Injected, *target)?;
         }
-        let took_effect = poll_until(lasts, || async { partition_is_visible(&self.cluster.statuses().await, term) }).await;
+        let took_effect = poll_until(lasts, || async {
+            partition_is_visible(&self.cluster.statuses().await, term)
+        })
+        .await;
         if took_effect {
             for target in targets {
                 self.record_stage(FaultStage::Effective, *target)?;
@@ -51,11 +61,20 @@ impl Injection<'_> {
     /// A node reports nothing about a slow or lossy link, so this takes effect when the commands
     /// have succeeded.
     pub(super) async fn impair_by_commands(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let links = self.cluster.links().context("the cluster file has no commands.impair and commands.restore")?;
+        let links = self
+            .cluster
+            .links()
+            .context("the cluster file has no commands.impair and commands.restore")?;
         let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
         // Either kind impairs only the links of its one target.
-        let directions = partitions::directions(FaultKind::SlowLeader, self.fault.choice, &target::nodes(targets), &all);
-        let record = |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
+        let directions = partitions::directions(
+            FaultKind::SlowLeader,
+            self.fault.choice,
+            &target::nodes(targets),
+            &all,
+        );
+        let record =
+            |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
         record(FaultStage::Injected)?;
         links.impair(&directions, &self.fault.impairment(), self.fault.lasts()).await?;
         record(FaultStage::Effective)?;
@@ -78,7 +97,9 @@ mod tests {
 
     #[test]
     fn partition_is_visible_as_lost_leader_or_new_term() {
-        let status = |hears_leader, term| (1, GetStatusResponse { hears_leader, term, ..GetStatusResponse::default() });
+        let status = |hears_leader, term| {
+            (1, GetStatusResponse { hears_leader, term, ..GetStatusResponse::default() })
+        };
         assert!(!partition_is_visible(&[status(true, 3), status(true, 3)], 3));
         assert!(partition_is_visible(&[status(true, 3), status(false, 3)], 3));
         assert!(partition_is_visible(&[status(true, 3), status(true, 4)], 3));

@@ -19,8 +19,10 @@ impl<'a> Condition<'a> {
 
     /// Evaluates the condition on the leader's current status.
     pub(super) fn is_true(&mut self, leader: &GetStatusResponse) -> bool {
-        let bounds = || self.state.0.iter().map(|(measure, threshold)| (measure.of(leader), threshold));
-        self.is_armed |= bounds().any(|(value, threshold)| threshold.again_below.is_some_and(|below| value < below));
+        let bounds =
+            || self.state.0.iter().map(|(measure, threshold)| (measure.of(leader), threshold));
+        self.is_armed |= bounds()
+            .any(|(value, threshold)| threshold.again_below.is_some_and(|below| value < below));
         self.is_armed && bounds().all(|(value, threshold)| value >= threshold.at_least)
     }
 
@@ -76,7 +78,10 @@ mod tests {
 
     #[test]
     fn all_measures_must_hold_and_any_can_rearm() {
-        let state = state(&[(Measure::OrdersAwaitingPayment, 50, Some(50)), (Measure::RefundsDue, 2, Some(2))]);
+        let state = state(&[
+            (Measure::OrdersAwaitingPayment, 50, Some(50)),
+            (Measure::RefundsDue, 2, Some(2)),
+        ]);
         let seen = [(60, 1), (40, 5), (50, 2), (50, 2), (50, 1), (50, 2)];
         assert_eq!(fires(&state, seen), [false, false, true, false, false, true]);
     }

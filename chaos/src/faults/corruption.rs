@@ -23,7 +23,11 @@ const STORAGE_CORRUPT: i32 = 21;
 impl Injection<'_> {
     /// Kills the node, corrupts its files and restarts it. Takes effect when the node refuses the
     /// files, at start-up or on reading them. Corrupt bytes that are never read were not in use.
-    pub(super) async fn corrupt(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
+    pub(super) async fn corrupt(
+        &self,
+        targets: &[Target],
+        problems: &mut Vec<String>,
+    ) -> anyhow::Result<bool> {
         let mut took_effect = false;
         for target in targets {
             let node = self.cluster.node(target.node);
@@ -41,7 +45,8 @@ impl Injection<'_> {
                 self.wait_healed(*target).await?;
                 continue;
             };
-            let file = damage.open().with_context(|| format!("opening {}", damage.file().display()))?;
+            let file =
+                damage.open().with_context(|| format!("opening {}", damage.file().display()))?;
             damage.turn_over_in(&file)?;
             self.record_stage(FaultStage::Injected, *target)?;
             match self.start_and_read_all(node, &RepairSample::of(&before).listed).await? {
@@ -60,7 +65,9 @@ impl Injection<'_> {
                         let exit = node.describe(exit);
                         let fault = self.fault.number;
                         let node = target.node;
-                        let wrong = format!("exited with {exit} on corrupt data, not with {STORAGE_CORRUPT}");
+                        let wrong = format!(
+                            "exited with {exit} on corrupt data, not with {STORAGE_CORRUPT}"
+                        );
                         problems.push(format!("fault {fault}: node {node} {wrong}"));
                     }
                     damage.turn_over_in(&file)?;
@@ -93,12 +100,17 @@ impl Injection<'_> {
             return Ok((node.data()?.join("log"), true));
         }
         let ledger = node.data()?.join("ledger");
-        let current = std::fs::read_to_string(ledger.join("CURRENT")).context("reading the ledger's current generation")?;
+        let current = std::fs::read_to_string(ledger.join("CURRENT"))
+            .context("reading the ledger's current generation")?;
         Ok((ledger.join(current.trim()), false))
     }
 
     /// Starts the node and makes it read all its data. `known` holds its earlier repairs.
-    async fn start_and_read_all(&self, node: &Node, known: &[ListedRepair]) -> anyhow::Result<Reaction> {
+    async fn start_and_read_all(
+        &self,
+        node: &Node,
+        known: &[ListedRepair],
+    ) -> anyhow::Result<Reaction> {
         node.start().await?;
         node.will_end();
         if node.wait_ready(limits::READY_DEADLINE).await.is_ok() {
@@ -110,7 +122,9 @@ impl Injection<'_> {
             if let Some(exit) = node.wait_down(limits::REPAIR_POLL_INTERVAL).await {
                 return Ok(Reaction::Exit(exit));
             }
-            let Some(status) = collect::recorded_status(node, self.recorder).await? else { continue };
+            let Some(status) = collect::recorded_status(node, self.recorder).await? else {
+                continue;
+            };
             if RepairSample::of(&status).since(known).any(|repair| !repair.is_torn_write()) {
                 return Ok(Reaction::Repair);
             }

@@ -35,8 +35,13 @@ const INSTALL_CRASH_POINTS: [CrashPoint; 3] = [
 impl Injection<'_> {
     /// Takes effect when the process aborts at the crash point. A process that does not reach it in
     /// time is killed, which does not count.
-    pub(super) async fn crash(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
-        let point = self.fault.parameters.point.context("the plan has no crash point for this fault")?;
+    pub(super) async fn crash(
+        &self,
+        targets: &[Target],
+        problems: &mut Vec<String>,
+    ) -> anyhow::Result<bool> {
+        let point =
+            self.fault.parameters.point.context("the plan has no crash point for this fault")?;
         let mut took_effect = false;
         for target in targets {
             let node = self.cluster.node(target.node);
@@ -45,7 +50,10 @@ impl Injection<'_> {
             if node.arm(Some(point)).await.is_err() && !has_aborted_at(node, point).await? {
                 node.will_go_on();
                 if !node.is_running() {
-                    problems.push(format!("node {} exited unexpectedly before its crash point could be armed", target.node));
+                    problems.push(format!(
+                        "node {} exited unexpectedly before its crash point could be armed",
+                        target.node
+                    ));
                     node.start().await?;
                 }
                 continue;
@@ -77,7 +85,9 @@ impl Injection<'_> {
                 continue;
             }
             self.record_stage(FaultStage::Injected, *target)?;
-            node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", target.node))?;
+            node.wait_down(limits::KILL_DEADLINE)
+                .await
+                .with_context(|| format!("node {} survived SIGKILL", target.node))?;
             sleep(self.fault.lasts()).await;
             let mut interrupted = self.wait_purged(status.last_log_index).await;
             for point in INSTALL_CRASH_POINTS {
@@ -115,16 +125,23 @@ impl Injection<'_> {
     pub(super) async fn kill_in_handover(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         let mut admin = node.admin_api();
-        let handing_over = tokio::spawn(async move { admin.transfer_leader(TransferLeaderRequest::default()).await });
+        let handing_over =
+            tokio::spawn(
+                async move { admin.transfer_leader(TransferLeaderRequest::default()).await },
+            );
         // The runtime's timers have millisecond resolution, and a transfer takes only a few.
-        let has_begun = block_in_place(|| self.wait_mid_handover(node, target.term, || handing_over.is_finished()))?;
+        let has_begun = block_in_place(|| {
+            self.wait_mid_handover(node, target.term, || handing_over.is_finished())
+        })?;
         let is_in_the_middle = has_begun && !handing_over.is_finished();
         handing_over.abort();
         if !node.kill().await? {
             return Ok(false);
         }
         self.record_stage(FaultStage::Injected, target)?;
-        node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", target.node))?;
+        node.wait_down(limits::KILL_DEADLINE)
+            .await
+            .with_context(|| format!("node {} survived SIGKILL", target.node))?;
         if is_in_the_middle {
             self.record_stage(FaultStage::Effective, target)?;
         }
@@ -136,7 +153,12 @@ impl Injection<'_> {
 
     /// Blocks until a random moment after the node has logged the start of the transfer. Returns
     /// false if it never did.
-    fn wait_mid_handover(&self, node: &Node, term: u64, is_answered: impl Fn() -> bool) -> anyhow::Result<bool> {
+    fn wait_mid_handover(
+        &self,
+        node: &Node,
+        term: u64,
+        is_answered: impl Fn() -> bool,
+    ) -> anyhow::Result<bool> {
         let end = Instant::now() + limits::HANDOVER_START_TIMEOUT;
         while !logged_handover_begun(&node.last_words()?, term) {
             if is_answered() || Instant::now() >= end {
@@ -161,10 +183,16 @@ impl Injection<'_> {
         let mut took_effect = false;
         while Instant::now() < end {
             node.start().await?;
-            let is_starting = node.wait_ready(rng.random_range(Duration::ZERO..limits::CRASH_LOOP_LIFE_MAX)).await.is_err();
+            let is_starting = node
+                .wait_ready(rng.random_range(Duration::ZERO..limits::CRASH_LOOP_LIFE_MAX))
+                .await
+                .is_err();
             ensure!(
                 kill(node).await?,
-                NodeUnavailable(format!("fault {}: node {} exited during start-up", self.fault.number, target.node))
+                NodeUnavailable(format!(
+                    "fault {}: node {} exited during start-up",
+                    self.fault.number, target.node
+                ))
             );
             if is_starting && !std::mem::replace(&mut took_effect, true) {
                 self.record_stage(FaultStage::Effective, target)?;
@@ -178,7 +206,8 @@ impl Injection<'_> {
 
 /// `cluster-config/monitoring/log.md` has the event.
 fn logged_handover_begun(log_tail: &str, term: u64) -> bool {
-    let mut lines = log_tail.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
+    let mut lines =
+        log_tail.lines().filter_map(|line| serde_json::from_str::<serde_json::Value>(line).ok());
     lines.any(|line| line["event"] == "hand_over_begun" && line["term"] == term)
 }
 
@@ -192,7 +221,8 @@ fn logged_crash_point(log_tail: &str, point: CrashPoint) -> bool {
 
 async fn has_aborted_at(node: &Node, point: CrashPoint) -> anyhow::Result<bool> {
     let exit = node.wait_down(limits::KILL_DEADLINE).await;
-    Ok(exit.is_some_and(|exit| exit.signal == Some(SIGABRT)) && logged_crash_point(&node.last_words()?, point))
+    Ok(exit.is_some_and(|exit| exit.signal == Some(SIGABRT))
+        && logged_crash_point(&node.last_words()?, point))
 }
 
 /// Returns whether the process aborted at `point`. The process is gone either way.
@@ -200,7 +230,11 @@ async fn wait_for_abort(node: &Node, point: CrashPoint, within: Duration) -> any
     let end = Instant::now() + within;
     while Instant::now() < end {
         match node.wait_down(POLL_INTERVAL).await {
-            Some(Exit { signal: Some(SIGABRT), .. }) if logged_crash_point(&node.last_words()?, point) => return Ok(true),
+            Some(Exit { signal: Some(SIGABRT), .. })
+                if logged_crash_point(&node.last_words()?, point) =>
+            {
+                return Ok(true);
+            }
             Some(exit) => {
                 return Err(NodeUnavailable(format!(
                     "node {} exited with {} instead of aborting at its crash point",
@@ -240,7 +274,10 @@ mod tests {
         assert!(logged_crash_point(&format!("{armed}crash point log.append.before_done\n"), point));
         assert!(!logged_crash_point(armed, point), "it was armed, and aborted for another reason");
         assert!(
-            !logged_crash_point(&format!("crash point log.append.before_done\n{started}{armed}"), point),
+            !logged_crash_point(
+                &format!("crash point log.append.before_done\n{started}{armed}"),
+                point
+            ),
             "an earlier process said it"
         );
         assert!(!logged_crash_point("crash point log.append.before_done_twice\n", point));

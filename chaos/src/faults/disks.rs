@@ -18,7 +18,8 @@ pub(super) const STORAGE_IO: i32 = 20;
 /// A leader with low disk space steps down. If all disks are low, new orders are rejected.
 fn reacted_to_low_disk(kind: FaultKind, status: &GetStatusResponse) -> bool {
     let leads = wire::node_role(status.role) == NodeRole::Leader;
-    status.disk_low && if kind == FaultKind::LowDiskAll { status.refuses_new_orders } else { !leads }
+    status.disk_low
+        && if kind == FaultKind::LowDiskAll { status.refuses_new_orders } else { !leads }
 }
 
 impl Injection<'_> {
@@ -38,7 +39,9 @@ impl Injection<'_> {
         }
         for target in targets {
             let (node, disk) = self.disk_of(*target)?;
-            node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", target.node))?;
+            node.wait_down(limits::KILL_DEADLINE)
+                .await
+                .with_context(|| format!("node {} survived SIGKILL", target.node))?;
             disk.cut_power()?;
             self.record_stage(FaultStage::Effective, *target)?;
         }
@@ -65,7 +68,8 @@ impl Injection<'_> {
 
     /// Nearly every write waits for the end of a stall.
     pub(super) async fn slow_disk(&self, target: Target) -> anyhow::Result<bool> {
-        let delay = self.fault.parameters.delay.context("the plan has no delay for this fault")?.get();
+        let delay =
+            self.fault.parameters.delay.context("the plan has no delay for this fault")?.get();
         let (_, disk) = self.disk_of(target)?;
         let end = Instant::now() + self.fault.lasts();
         self.record_stage(FaultStage::Injected, target)?;
@@ -82,7 +86,11 @@ impl Injection<'_> {
     }
 
     /// The node must detect the failure and exit by itself.
-    pub(super) async fn fail_disks(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
+    pub(super) async fn fail_disks(
+        &self,
+        targets: &[Target],
+        problems: &mut Vec<String>,
+    ) -> anyhow::Result<bool> {
         for target in targets {
             let (node, disk) = self.disk_of(*target)?;
             node.will_end();
@@ -107,7 +115,11 @@ impl Injection<'_> {
 
     /// Takes effect when the node has used up its preallocated space and exited by itself. A node
     /// that survives half of the time is asked for a snapshot, which needs more space.
-    pub(super) async fn fill_disk(&self, target: Target, problems: &mut Vec<String>) -> anyhow::Result<bool> {
+    pub(super) async fn fill_disk(
+        &self,
+        target: Target,
+        problems: &mut Vec<String>,
+    ) -> anyhow::Result<bool> {
         let (node, disk) = self.disk_of(target)?;
         node.will_end();
         disk.fill()?;
@@ -135,7 +147,11 @@ impl Injection<'_> {
     }
 
     /// No node may exit, because the remaining space suffices for the work that continues.
-    pub(super) async fn reduce_free_space(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
+    pub(super) async fn reduce_free_space(
+        &self,
+        targets: &[Target],
+        problems: &mut Vec<String>,
+    ) -> anyhow::Result<bool> {
         for target in targets {
             self.disk_of(*target)?.1.leave(limits::LOW_DISK_BYTES)?;
             self.record_stage(FaultStage::Injected, *target)?;
@@ -144,7 +160,9 @@ impl Injection<'_> {
         let mut took_effect = true;
         for target in targets {
             let node = self.cluster.node(target.node);
-            let acts = || async { node.status().await.is_some_and(|status| reacted_to_low_disk(kind, &status)) };
+            let acts = || async {
+                node.status().await.is_some_and(|status| reacted_to_low_disk(kind, &status))
+            };
             if poll_until(limits::LOW_DISK_REACTION_TIMEOUT, acts).await {
                 self.record_stage(FaultStage::Effective, *target)?;
                 continue;
@@ -152,7 +170,11 @@ impl Injection<'_> {
             took_effect = false;
             let fault = self.fault.number;
             let within = limits::LOW_DISK_REACTION_TIMEOUT;
-            problems.push(format!("fault {fault} ({}): node {} did not react within {within:?}", kind.name(), target.node));
+            problems.push(format!(
+                "fault {fault} ({}): node {} did not react within {within:?}",
+                kind.name(),
+                target.node
+            ));
         }
         sleep(self.fault.lasts()).await;
         for target in targets {

@@ -23,7 +23,11 @@ const CONFIGURATION: i32 = 9;
 impl Injection<'_> {
     /// Takes effect when the node, with an empty disk and its old configuration, takes no part and
     /// logs how to rejoin.
-    pub(super) async fn lose_disks(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
+    pub(super) async fn lose_disks(
+        &self,
+        targets: &[Target],
+        problems: &mut Vec<String>,
+    ) -> anyhow::Result<bool> {
         let mut took_effect = false;
         for target in targets {
             let node = self.cluster.node(target.node);
@@ -34,7 +38,9 @@ impl Injection<'_> {
                 continue;
             }
             self.record_stage(FaultStage::Injected, *target)?;
-            node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", target.node))?;
+            node.wait_down(limits::KILL_DEADLINE)
+                .await
+                .with_context(|| format!("node {} survived SIGKILL", target.node))?;
             node.lose_disk()?;
             sleep(self.fault.lasts()).await;
             match self.restart_unchanged(node, old).await? {
@@ -60,7 +66,9 @@ impl Injection<'_> {
         let refused = self.wait_for_refusal(node, old).await?;
         // It may already have exited.
         let _exited = node.kill().await?;
-        node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", node.id()))?;
+        node.wait_down(limits::KILL_DEADLINE)
+            .await
+            .with_context(|| format!("node {} survived SIGKILL", node.id()))?;
         Ok(refused)
     }
 
@@ -84,7 +92,9 @@ impl Injection<'_> {
             if let Some(status) = collect::recorded_status(node, self.recorder).await? {
                 if takes_part(&status) {
                     let role = wire::node_role(status.role).name();
-                    return Ok(Err(format!("node {id} lost its disk, but still takes part as a {role}")));
+                    return Ok(Err(format!(
+                        "node {id} lost its disk, but still takes part as a {role}"
+                    )));
                 }
                 if node.last_words()?.contains(&rejoin_hint) {
                     return Ok(Ok(()));
@@ -98,16 +108,24 @@ impl Injection<'_> {
 
     /// Joins the node as a learner with a token, then replaces the old member with it.
     async fn replace_member(&self, node: &Node, old: u64) -> anyhow::Result<()> {
-        let commands = self.cluster.member_commands().context("the tool did not start these nodes")?;
+        let commands =
+            self.cluster.member_commands().context("the tool did not start these nodes")?;
         let token = commands.add().await?;
         node.start_joining(&token)?;
         let is_member = |status: &GetStatusResponse| takes_part(status) && status.node_id != old;
-        let new = self.wait_for_status(node, limits::JOINED_WITHIN, is_member, "joined with its token").await?;
+        let new = self
+            .wait_for_status(node, limits::JOINED_WITHIN, is_member, "joined with its token")
+            .await?;
         commands.replace(old, new).await?;
         let has_vote = |status: &GetStatusResponse| {
-            matches!(wire::node_role(status.role), NodeRole::Follower | NodeRole::Candidate | NodeRole::Leader)
+            matches!(
+                wire::node_role(status.role),
+                NodeRole::Follower | NodeRole::Candidate | NodeRole::Leader
+            )
         };
-        self.wait_for_status(node, limits::VOTE_KNOWN_WITHIN, has_vote, "become a voter").await.map(drop)
+        self.wait_for_status(node, limits::VOTE_KNOWN_WITHIN, has_vote, "become a voter")
+            .await
+            .map(drop)
     }
 
     /// Waits for a matching status, records it in the history, and returns the node's member id.
@@ -122,19 +140,27 @@ impl Injection<'_> {
         let fault = self.fault.number;
         let end = Instant::now() + within;
         while Instant::now() < end && node.is_running() {
-            if let Some(status) = collect::recorded_status(node, self.recorder).await?.filter(&accept) {
+            if let Some(status) =
+                collect::recorded_status(node, self.recorder).await?.filter(&accept)
+            {
                 return Ok(status.node_id);
             }
             sleep(POLL_INTERVAL).await;
         }
         let within_s = within.as_secs();
-        Err(NodeUnavailable(format!("after fault {fault}: node {id} exited, or had not {what} within {within_s} s")).into())
+        Err(NodeUnavailable(format!(
+            "after fault {fault}: node {id} exited, or had not {what} within {within_s} s"
+        ))
+        .into())
     }
 }
 
 /// Whether the node belongs to a cluster, in any role.
 fn takes_part(status: &GetStatusResponse) -> bool {
-    !matches!(wire::node_role(status.role), NodeRole::Unknown | NodeRole::Uninitialized | NodeRole::Shutdown)
+    !matches!(
+        wire::node_role(status.role),
+        NodeRole::Unknown | NodeRole::Uninitialized | NodeRole::Shutdown
+    )
 }
 
 #[cfg(test)]
@@ -144,8 +170,18 @@ mod tests {
 
     #[test]
     fn uninitialised_node_takes_no_part() {
-        let says = |role: WireRole| takes_part(&GetStatusResponse { role: role.into(), ..GetStatusResponse::default() });
-        assert!([WireRole::Learner, WireRole::Follower, WireRole::Candidate, WireRole::Leader].into_iter().all(says));
-        assert!(![WireRole::Unspecified, WireRole::Uninitialized, WireRole::Shutdown].into_iter().any(says));
+        let says = |role: WireRole| {
+            takes_part(&GetStatusResponse { role: role.into(), ..GetStatusResponse::default() })
+        };
+        assert!(
+            [WireRole::Learner, WireRole::Follower, WireRole::Candidate, WireRole::Leader]
+                .into_iter()
+                .all(says)
+        );
+        assert!(
+            ![WireRole::Unspecified, WireRole::Uninitialized, WireRole::Shutdown]
+                .into_iter()
+                .any(says)
+        );
     }
 }

@@ -43,7 +43,12 @@ struct Damaged {
 impl Damaged {
     /// Must be called before the damage.
     async fn prepare(node: &Node, target: Target, lost_index: u64) -> anyhow::Result<Self> {
-        Ok(Self { target, intact: DataCopy::of(node).await?, lost_index, repairs_logged: node.times_logged(REPAIR_STARTED)? })
+        Ok(Self {
+            target,
+            intact: DataCopy::of(node).await?,
+            lost_index,
+            repairs_logged: node.times_logged(REPAIR_STARTED)?,
+        })
     }
 }
 
@@ -132,7 +137,8 @@ impl Injection<'_> {
         for running in self.cluster.nodes().iter().filter(|node| node.is_running()) {
             first = first.max(running.status_patiently().await?.last_log_index + 1);
         }
-        let has_it = || async { node.status().await.is_some_and(|status| status.applied_index >= first) };
+        let has_it =
+            || async { node.status().await.is_some_and(|status| status.applied_index >= first) };
         if !poll_until(limits::TARGET_WAIT_MAX, has_it).await {
             return None;
         }
@@ -141,7 +147,12 @@ impl Injection<'_> {
     }
 
     /// Damages a node that is down. Returns `None` if the later entries have left its log's tail.
-    async fn set_back(&self, target: Target, earlier: Earlier, lost_index: u64) -> anyhow::Result<Option<Damaged>> {
+    async fn set_back(
+        &self,
+        target: Target,
+        earlier: Earlier,
+        lost_index: u64,
+    ) -> anyhow::Result<Option<Damaged>> {
         let node = self.cluster.node(target.node);
         if let Earlier::Log(end) = &earlier
             && !end.is_in_newest(&log_of(node)?)?
@@ -166,7 +177,9 @@ impl Injection<'_> {
         let end = Instant::now() + limits::TARGET_WAIT_MAX;
         while node.is_running() && Instant::now() < end {
             let status = collect::recorded_status(node, self.recorder).await?;
-            if status.is_some_and(|status| status.repair.is_none_or(|repair| !repair.waits_for.is_empty())) {
+            if status.is_some_and(|status| {
+                status.repair.is_none_or(|repair| !repair.waits_for.is_empty())
+            }) {
                 break;
             }
             sleep(POLL_INTERVAL).await;
@@ -174,7 +187,10 @@ impl Injection<'_> {
         Ok(())
     }
 
-    async fn rejoin(&self, Damaged { target, intact, lost_index, repairs_logged }: Damaged) -> anyhow::Result<()> {
+    async fn rejoin(
+        &self,
+        Damaged { target, intact, lost_index, repairs_logged }: Damaged,
+    ) -> anyhow::Result<()> {
         let node = self.cluster.node(target.node);
         if self.wait_caught_up(node, lost_index).await?.is_some() {
             intact.put_back(node).await?;
@@ -218,11 +234,15 @@ impl Injection<'_> {
             }
         }
         let within_s = limits::REPAIRED_WITHIN.as_secs();
-        bail!(NodeUnavailable(format!("after fault {fault}: node {id} had not rejoined within {within_s} s")))
+        bail!(NodeUnavailable(format!(
+            "after fault {fault}: node {id} had not rejoined within {within_s} s"
+        )))
     }
 
     async fn kill_together(&self, targets: &[Target]) -> anyhow::Result<()> {
-        try_join_all(targets.iter().map(|target| kill(self.cluster.node(target.node)))).await.map(drop)
+        try_join_all(targets.iter().map(|target| kill(self.cluster.node(target.node))))
+            .await
+            .map(drop)
     }
 
     async fn restart(&self, targets: &[Target]) -> anyhow::Result<()> {
@@ -235,10 +255,17 @@ impl Injection<'_> {
 
 /// Splits all nodes into the follower to damage, the largest minority of followers, which will lag,
 /// and the rest, which includes the leader.
-fn outage_roles(targets: &[Target], choice: u32) -> anyhow::Result<(Target, Vec<Target>, Vec<Target>)> {
-    let leader = targets.iter().filter(|target| target.role == NodeRole::Leader).max_by_key(|target| target.term);
+fn outage_roles(
+    targets: &[Target],
+    choice: u32,
+) -> anyhow::Result<(Target, Vec<Target>, Vec<Target>)> {
+    let leader = targets
+        .iter()
+        .filter(|target| target.role == NodeRole::Leader)
+        .max_by_key(|target| target.term);
     let leader = *leader.context("this fault needs a leader")?;
-    let mut others: Vec<Target> = targets.iter().copied().filter(|target| target.node != leader.node).collect();
+    let mut others: Vec<Target> =
+        targets.iter().copied().filter(|target| target.node != leader.node).collect();
     let damaged = others.remove(choice as usize % others.len());
     let mut holders = others.split_off((targets.len() - 1) / 2);
     holders.push(leader);
@@ -264,8 +291,10 @@ impl DataCopy {
     /// The node must be paused or down.
     async fn of(node: &Node) -> anyhow::Result<Self> {
         let data = node.data()?;
-        let copy = Self(tempfile::tempdir_in(data.parent().context("the data directory has no parent")?)?);
-        run(Command::new("cp").arg("-a").arg(data).arg(copy.0.path().join(Self::NAME)), data).await?;
+        let copy =
+            Self(tempfile::tempdir_in(data.parent().context("the data directory has no parent")?)?);
+        run(Command::new("cp").arg("-a").arg(data).arg(copy.0.path().join(Self::NAME)), data)
+            .await?;
         Ok(copy)
     }
 
@@ -273,7 +302,8 @@ impl DataCopy {
     async fn put_back(self, node: &Node) -> anyhow::Result<()> {
         let data = node.data()?;
         node.lose_disk()?;
-        std::fs::rename(self.0.path().join(Self::NAME), data).with_context(|| format!("replacing {}", data.display()))?;
+        std::fs::rename(self.0.path().join(Self::NAME), data)
+            .with_context(|| format!("replacing {}", data.display()))?;
         if node.disk().is_some() {
             // Otherwise a later power cut would lose the copy.
             run(Command::new("sync").arg("--file-system").arg(data), data).await?;
@@ -297,7 +327,8 @@ mod tests {
     fn damaged_and_lagging_nodes_are_a_majority_without_the_leader() {
         let roles = |count: u16, choice| {
             let role = |node| if node == 2 { NodeRole::Leader } else { NodeRole::Follower };
-            let targets: Vec<Target> = (1..=count).map(|node| Target { node, role: role(node), term: 1 }).collect();
+            let targets: Vec<Target> =
+                (1..=count).map(|node| Target { node, role: role(node), term: 1 }).collect();
             let (damaged, lagging, holders) = outage_roles(&targets, choice).unwrap();
             (damaged.node, nodes(&lagging), nodes(&holders))
         };

@@ -17,7 +17,11 @@ use crate::scenario::{FaultKind, Guards};
 
 /// Returns the reason if the faults may not fire. A degraded cluster gets as long to recover as a
 /// fault waits for its targets.
-pub(super) async fn refusal(cluster: &Cluster, guards: &Guards, aimed: &[TargetedFault<'_>]) -> Option<String> {
+pub(super) async fn refusal(
+    cluster: &Cluster,
+    guards: &Guards,
+    aimed: &[TargetedFault<'_>],
+) -> Option<String> {
     let nodes = u16::try_from(cluster.nodes().len()).ok()?;
     let needed = guards.nodes_left_min(nodes)?;
     let until = Instant::now() + limits::TARGET_WAIT_MAX;
@@ -32,7 +36,8 @@ pub(super) async fn refusal(cluster: &Cluster, guards: &Guards, aimed: &[Targete
             let names = names.join(" and ");
             let healthy = healthy.len();
             return Some(format!(
-                "guards.quorum_margin: {names} would leave {left} of {nodes} nodes ({healthy} healthy); {needed} must remain"
+                "guards.quorum_margin: {names} would leave {left} of {nodes} nodes ({healthy} \
+                 healthy); {needed} must remain"
             ));
         }
         sleep(POLL_INTERVAL).await;
@@ -52,10 +57,17 @@ fn healthy_nodes(statuses: &[(u16, GetStatusResponse)]) -> BTreeSet<u16> {
 
 /// How many healthy nodes remain with all the faults active. In an external cluster, a node with
 /// impaired links does not count, because they may be too bad for it to take part.
-fn remaining_count(healthy: &BTreeSet<u16>, aimed: &[TargetedFault<'_>], is_external: bool) -> usize {
-    let impairs = |kind| is_external && matches!(kind, FaultKind::SlowLeader | FaultKind::LossyLinks);
-    let takes_away = aimed.iter().filter(|one| one.fault.kind.takes_away() || impairs(one.fault.kind));
-    let away: BTreeSet<u16> = takes_away.flat_map(|one| &one.targets).map(|target| target.node).collect();
+fn remaining_count(
+    healthy: &BTreeSet<u16>,
+    aimed: &[TargetedFault<'_>],
+    is_external: bool,
+) -> usize {
+    let impairs =
+        |kind| is_external && matches!(kind, FaultKind::SlowLeader | FaultKind::LossyLinks);
+    let takes_away =
+        aimed.iter().filter(|one| one.fault.kind.takes_away() || impairs(one.fault.kind));
+    let away: BTreeSet<u16> =
+        takes_away.flat_map(|one| &one.targets).map(|target| target.node).collect();
     healthy.difference(&away).count()
 }
 
@@ -69,8 +81,21 @@ mod tests {
     use crate::proto::admin::{NodeRole as WireRole, RepairStatus};
     use crate::scenario::Parameters;
 
-    fn status(node: u16, role: WireRole, hears_leader: bool, draining: bool) -> (u16, GetStatusResponse) {
-        (node, GetStatusResponse { role: role.into(), hears_leader, draining, ..GetStatusResponse::default() })
+    fn status(
+        node: u16,
+        role: WireRole,
+        hears_leader: bool,
+        draining: bool,
+    ) -> (u16, GetStatusResponse) {
+        (
+            node,
+            GetStatusResponse {
+                role: role.into(),
+                hears_leader,
+                draining,
+                ..GetStatusResponse::default()
+            },
+        )
     }
 
     #[test]
@@ -120,12 +145,24 @@ mod tests {
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[1]), (mute, &[1])]), 2, "one node, twice");
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[1]), (kill, &[2])]), 1);
         assert_eq!(left_by(&[1, 2], &[(pause, &[1])]), 1, "one is already unhealthy");
-        assert_eq!(left_by(&[1, 2], &[(FaultKind::LossyLinks, &[1])]), 1, "an external node with lossy links");
+        assert_eq!(
+            left_by(&[1, 2], &[(FaultKind::LossyLinks, &[1])]),
+            1,
+            "an external node with lossy links"
+        );
         assert_eq!(left_by(&[1, 2], &[(pause, &[3])]), 2, "and it is the one that is hit");
         assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::KillAll, &[1, 2, 3])]), 0);
         assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::LoseTailInOutage, &[1, 2, 3])]), 0);
-        assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::SlowLeader, &[1])]), 2, "an external node with slow links");
-        assert_eq!(left_by(&[1, 2, 3], &[(FaultKind::DrainLeader, &[1])]), 3, "a drained node is available");
+        assert_eq!(
+            left_by(&[1, 2, 3], &[(FaultKind::SlowLeader, &[1])]),
+            2,
+            "an external node with slow links"
+        );
+        assert_eq!(
+            left_by(&[1, 2, 3], &[(FaultKind::DrainLeader, &[1])]),
+            3,
+            "a drained node is available"
+        );
         assert_eq!(left_by(&[1, 2, 3], &[(pause, &[])]), 3, "it found no target");
     }
 }

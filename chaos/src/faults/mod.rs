@@ -74,8 +74,8 @@ pub struct InjectionReport {
 /// then runs its course.
 ///
 /// # Errors
-/// [`NodeUnavailable`] if a node does not come back. Any other error means that the tool itself failed, a
-/// process survived SIGKILL, or the history can no longer be written.
+/// [`NodeUnavailable`] if a node does not come back. Any other error means that the tool itself
+/// failed, a process survived SIGKILL, or the history can no longer be written.
 pub(crate) async fn inject_until(
     end: impl Future<Output = ()>,
     surroundings: InjectionContext<'_>,
@@ -85,9 +85,13 @@ pub(crate) async fn inject_until(
     on_effect: impl Fn(FaultKind),
 ) -> anyhow::Result<InjectionReport> {
     let InjectionContext { cluster, provider, recorder, log } = surroundings;
-    let kills = plan.faults.iter().filter(|fault| needs_snapshot_install && fault.kind == FaultKind::KillFollower);
+    let kills = plan
+        .faults
+        .iter()
+        .filter(|fault| needs_snapshot_install && fault.kind == FaultKind::KillFollower);
     let lasts_until_purged = kills.map(|fault| fault.number).next();
-    let injection = |fault| Injection { cluster, provider, recorder, log, fault, lasts_until_purged };
+    let injection =
+        |fault| Injection { cluster, provider, recorder, log, fault, lasts_until_purged };
     let mut injected = InjectionReport::default();
     let mut schedule = Schedule::new(plan, phase_start);
     let mut end = std::pin::pin!(end);
@@ -155,7 +159,11 @@ impl Injection<'_> {
 
     /// Fires the fault, waits for its effect and its duration, and undoes it. Returns whether it
     /// took effect.
-    async fn execute(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
+    async fn execute(
+        &self,
+        targets: &[Target],
+        problems: &mut Vec<String>,
+    ) -> anyhow::Result<bool> {
         match self.fault.kind.effect() {
             FaultEffect::Ends => self.terminate(targets, problems).await,
             FaultEffect::Pauses => self.pause(single_target(targets)?).await,
@@ -166,49 +174,86 @@ impl Injection<'_> {
             FaultEffect::LowersDisks => self.reduce_free_space(targets, problems).await,
             FaultEffect::Damages => self.corrupt(targets, problems).await,
             FaultEffect::LosesDisks => self.lose_disks(targets, problems).await,
-            FaultEffect::LosesWrites if self.fault.kind.is_in_outage() => self.lose_writes_in_outage(targets).await,
+            FaultEffect::LosesWrites if self.fault.kind.is_in_outage() => {
+                self.lose_writes_in_outage(targets).await
+            }
             FaultEffect::LosesWrites => self.lose_writes(single_target(targets)?).await,
             FaultEffect::Crashes => self.crash(targets, problems).await,
             FaultEffect::InterruptsInstalls => self.interrupt_install(targets).await,
             FaultEffect::EndsHandovers => self.kill_in_handover(single_target(targets)?).await,
             FaultEffect::SlowsDisks => self.slow_disk(single_target(targets)?).await,
-            FaultEffect::TearsLogs if self.fault.kind.tears_page() => self.tear_pages(targets).await,
+            FaultEffect::TearsLogs if self.fault.kind.tears_page() => {
+                self.tear_pages(targets).await
+            }
             FaultEffect::TearsLogs => self.tear_log(single_target(targets)?).await,
             FaultEffect::EndsStarts => self.crash_loop(single_target(targets)?).await,
             FaultEffect::Drains => self.drain(single_target(targets)?, problems).await,
             FaultEffect::StartsWrongly => self.start_misconfigured(single_target(targets)?).await,
-            FaultEffect::ChangesPrograms => self.change_program(single_target(targets)?, problems).await,
+            FaultEffect::ChangesPrograms => {
+                self.change_program(single_target(targets)?, problems).await
+            }
             FaultEffect::RaisesLevel => self.finalize_upgrade(single_target(targets)?).await,
             FaultEffect::ReplacesCertificates => self.rotate_certificates(targets, problems).await,
-            FaultEffect::StopsNotices | FaultEffect::SlowsNotices => self.withhold_notifications(targets).await,
+            FaultEffect::StopsNotices | FaultEffect::SlowsNotices => {
+                self.withhold_notifications(targets).await
+            }
             FaultEffect::EndsSealers => self.kill_sealer(targets).await,
             FaultEffect::WrongsClocks => self.skew_clocks(targets).await,
             FaultEffect::LimitsCpu => self.limit_cpu(targets).await,
             FaultEffect::LimitsMemory => self.limit_memory(targets, problems).await,
             FaultEffect::LimitsDescriptors => self.limit_descriptors(targets, problems).await,
-            FaultEffect::Cuts if self.cluster.links().is_some() => self.partition_by_commands(targets).await,
+            FaultEffect::Cuts if self.cluster.links().is_some() => {
+                self.partition_by_commands(targets).await
+            }
             FaultEffect::Slows | FaultEffect::LosesPackets if self.cluster.links().is_some() => {
                 self.impair_by_commands(targets).await
             }
-            FaultEffect::Cuts => self.change_network(targets, LinkState::Cut, LinkEffect::Cut).await,
-            FaultEffect::Resets => self.change_network(targets, LinkState::Reset, LinkEffect::Reset).await,
+            FaultEffect::Cuts => {
+                self.change_network(targets, LinkState::Cut, LinkEffect::Cut).await
+            }
+            FaultEffect::Resets => {
+                self.change_network(targets, LinkState::Reset, LinkEffect::Reset).await
+            }
             FaultEffect::Slows => {
-                self.change_network(targets, LinkState::Impaired(self.fault.impairment()), LinkEffect::Late).await
+                self.change_network(
+                    targets,
+                    LinkState::Impaired(self.fault.impairment()),
+                    LinkEffect::Late,
+                )
+                .await
             }
             FaultEffect::LosesPackets => {
-                self.change_network(targets, LinkState::Impaired(self.fault.impairment()), LinkEffect::Lost).await
+                self.change_network(
+                    targets,
+                    LinkState::Impaired(self.fault.impairment()),
+                    LinkEffect::Lost,
+                )
+                .await
             }
             FaultEffect::CorruptsPackets => {
-                self.change_network(targets, LinkState::Impaired(self.fault.impairment()), LinkEffect::Corrupted).await
+                self.change_network(
+                    targets,
+                    LinkState::Impaired(self.fault.impairment()),
+                    LinkEffect::Corrupted,
+                )
+                .await
             }
         }
     }
 
-    async fn terminate(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
+    async fn terminate(
+        &self,
+        targets: &[Target],
+        problems: &mut Vec<String>,
+    ) -> anyhow::Result<bool> {
         let mut hit = Vec::new();
         for target in targets {
             let node = self.cluster.node(target.node);
-            let was_running = if self.fault.kind.is_orderly() { node.stop_gracefully().await? } else { node.kill().await? };
+            let was_running = if self.fault.kind.is_orderly() {
+                node.stop_gracefully().await?
+            } else {
+                node.kill().await?
+            };
             // A node that has just exited by itself does not count.
             if was_running {
                 self.record_stage(FaultStage::Injected, *target)?;
@@ -217,16 +262,21 @@ impl Injection<'_> {
         }
         let mut took_effect = false;
         for target in &hit {
-            let Termination { by_fault, problem } = wait_for_exit(self.cluster.node(target.node), self.fault.kind).await?;
+            let Termination { by_fault, problem } =
+                wait_for_exit(self.cluster.node(target.node), self.fault.kind).await?;
             if by_fault {
                 self.record_stage(FaultStage::Effective, *target)?;
             }
             took_effect |= by_fault;
-            problems.extend(problem.map(|problem| format!("fault {}: {problem}", self.fault.number)));
+            problems
+                .extend(problem.map(|problem| format!("fault {}: {problem}", self.fault.number)));
         }
         let lasts = sleep(self.fault.lasts());
-        if self.lasts_until_purged == Some(self.fault.number) && self.cluster.nodes().iter().all(Node::is_local) {
-            let last_index = self.cluster.statuses().await.iter().map(|(_, status)| status.last_log_index).max();
+        if self.lasts_until_purged == Some(self.fault.number)
+            && self.cluster.nodes().iter().all(Node::is_local)
+        {
+            let last_index =
+                self.cluster.statuses().await.iter().map(|(_, status)| status.last_log_index).max();
             lasts.await;
             // V20 reports a failure.
             self.wait_purged(last_index.unwrap_or_default()).await;
@@ -250,7 +300,9 @@ impl Injection<'_> {
         if node.pause().await? {
             self.record_stage(FaultStage::Injected, target)?;
             let effect = async {
-                let is_silent = poll_until(limits::KILL_DEADLINE, || async { node.status().await.is_none() }).await;
+                let is_silent =
+                    poll_until(limits::KILL_DEADLINE, || async { node.status().await.is_none() })
+                        .await;
                 if is_silent {
                     self.record_stage(FaultStage::Effective, target)?;
                 }
@@ -264,11 +316,21 @@ impl Injection<'_> {
     }
 
     /// Takes effect when `hit` has happened to traffic on one of the links.
-    async fn change_network(&self, targets: &[Target], link_state: LinkState, hit: LinkEffect) -> anyhow::Result<bool> {
-        let network = self.cluster.network().context("this fault needs a network that the tool controls")?;
+    async fn change_network(
+        &self,
+        targets: &[Target],
+        link_state: LinkState,
+        hit: LinkEffect,
+    ) -> anyhow::Result<bool> {
+        let network =
+            self.cluster.network().context("this fault needs a network that the tool controls")?;
         let all: Vec<u16> = self.cluster.nodes().iter().map(Node::id).collect();
-        let directions: Vec<Direction> =
-            partitions::directions(self.fault.kind, self.fault.choice, &target::nodes(targets), &all);
+        let directions: Vec<Direction> = partitions::directions(
+            self.fault.kind,
+            self.fault.choice,
+            &target::nodes(targets),
+            &all,
+        );
         let begun = Instant::now();
         network.set(directions.iter().copied(), link_state)?;
         for target in targets {
@@ -287,7 +349,10 @@ impl Injection<'_> {
             let mut link_states = [LinkState::Free, link_state].into_iter().cycle();
             while begun.elapsed() + limits::FLAP_INTERVAL < lasts {
                 sleep(limits::FLAP_INTERVAL).await;
-                network.set(directions.iter().copied(), link_states.next().expect("a cycle has no end"))?;
+                network.set(
+                    directions.iter().copied(),
+                    link_states.next().expect("a cycle has no end"),
+                )?;
             }
         }
         sleep_until(begun + lasts).await;
@@ -303,7 +368,8 @@ impl Injection<'_> {
         let note = |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
         let begun = Instant::now();
         let lasts = self.fault.lasts();
-        let trouble = self.provider.trouble(self.fault.parameters.delay.map_or(Duration::MAX, Span::get));
+        let trouble =
+            self.provider.trouble(self.fault.parameters.delay.map_or(Duration::MAX, Span::get));
         note(FaultStage::Injected)?;
         let took_effect = poll_until(lasts, || async { trouble.keeps_one_back() }).await;
         if took_effect {
@@ -318,10 +384,14 @@ impl Injection<'_> {
     async fn wait_healed(&self, target: Target) -> anyhow::Result<()> {
         let node = self.cluster.node(target.node);
         // If the node has exited meanwhile, the supervisor restarts it.
-        let answers = poll_until(node.restart_deadline(), || async { node.status().await.is_some() }).await;
+        let answers =
+            poll_until(node.restart_deadline(), || async { node.status().await.is_some() }).await;
         let fault = self.fault.number;
         let node_id = target.node;
-        ensure!(answers, NodeUnavailable(format!("after fault {fault}: node {node_id} does not respond")));
+        ensure!(
+            answers,
+            NodeUnavailable(format!("after fault {fault}: node {node_id} does not respond"))
+        );
         node.wait_ready(node.restart_deadline()).await?;
         if self.fault.kind.ends() {
             self.wait_repaired(node).await?;
@@ -338,7 +408,9 @@ fn single_target(targets: &[Target]) -> anyhow::Result<Target> {
 /// Sends SIGKILL and waits for the process to exit. Returns false if it had already exited.
 async fn kill(node: &Node) -> anyhow::Result<bool> {
     let was_running = node.kill().await?;
-    node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", node.id()))?;
+    node.wait_down(limits::KILL_DEADLINE)
+        .await
+        .with_context(|| format!("node {} survived SIGKILL", node.id()))?;
     Ok(was_running)
 }
 
@@ -367,13 +439,15 @@ async fn wait_for_exit(node: &Node, kind: FaultKind) -> anyhow::Result<Terminati
     if let Some(exit) = node.wait_down(limits::STOP_DEADLINE).await {
         // The exit code of an external node is unknown.
         let is_disorderly = kind.is_orderly() && node.is_local() && !exit.is_success();
-        let problem =
-            is_disorderly.then(|| format!("node {id} was stopped by SIGTERM and exited with {}", node.describe(exit)));
+        let problem = is_disorderly.then(|| {
+            format!("node {id} was stopped by SIGTERM and exited with {}", node.describe(exit))
+        });
         return Ok(Termination { by_fault: true, problem });
     }
     // It may have exited just now.
     kill(node).await?;
     let waited_s = limits::STOP_DEADLINE.as_secs();
-    let problem = format!("node {id} did not exit within {waited_s} s of its signal and was killed");
+    let problem =
+        format!("node {id} did not exit within {waited_s} s of its signal and was killed");
     Ok(Termination { by_fault: false, problem: Some(problem) })
 }

@@ -10,11 +10,19 @@ use crate::scenario::FaultKind;
 
 impl Injection<'_> {
     /// Takes effect when the node follows another leader.
-    pub(super) async fn drain(&self, target: Target, problems: &mut Vec<String>) -> anyhow::Result<bool> {
+    pub(super) async fn drain(
+        &self,
+        target: Target,
+        problems: &mut Vec<String>,
+    ) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         node.set_drained(true).await?;
         self.record_stage(FaultStage::Injected, target)?;
-        let follows = || async { node.status().await.is_some_and(|status| wire::node_role(status.role) == NodeRole::Follower) };
+        let follows = || async {
+            node.status()
+                .await
+                .is_some_and(|status| wire::node_role(status.role) == NodeRole::Follower)
+        };
         let took_effect = poll_until(limits::DRAINED_WITHIN, follows).await;
         if took_effect {
             self.record_stage(FaultStage::Effective, target)?;
@@ -34,7 +42,12 @@ impl Injection<'_> {
     /// exits.
     pub(super) async fn start_misconfigured(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
-        let other = self.cluster.nodes().iter().find(|other| other.id() != node.id()).context("there is no other node")?;
+        let other = self
+            .cluster
+            .nodes()
+            .iter()
+            .find(|other| other.id() != node.id())
+            .context("there is no other node")?;
         let mistake = match self.fault.kind {
             FaultKind::WrongIdFollower => format!("node.id={}", other.id()),
             _ => format!("node.data_dir={}", other.data()?.display()),

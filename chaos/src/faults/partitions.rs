@@ -5,15 +5,27 @@ use crate::scenario::FaultKind;
 
 /// `choice` selects a follower where the kind needs one. `all` is in id order, which is also the
 /// order of the ring.
-pub(super) fn directions(kind: FaultKind, choice: u32, targets: &[u16], all: &[u16]) -> Vec<Direction> {
-    let pairs = all.iter().flat_map(|from| all.iter().map(|to| (*from, *to))).filter(|(from, to)| from != to);
+pub(super) fn directions(
+    kind: FaultKind,
+    choice: u32,
+    targets: &[u16],
+    all: &[u16],
+) -> Vec<Direction> {
+    let pairs = all
+        .iter()
+        .flat_map(|from| all.iter().map(|to| (*from, *to)))
+        .filter(|(from, to)| from != to);
     let others: Vec<u16> = all.iter().copied().filter(|one| !targets.contains(one)).collect();
     let is_hit = |(from, to): &Direction| match kind {
         FaultKind::MuteLeader => targets.contains(from),
-        FaultKind::MuteLeaderToOne => targets.contains(from) && *to == others[choice as usize % others.len()],
+        FaultKind::MuteLeaderToOne => {
+            targets.contains(from) && *to == others[choice as usize % others.len()]
+        }
         FaultKind::DeafenLeader => targets.contains(to),
         FaultKind::Bridge => {
-            let half = |one: &u16| others.iter().position(|other| other == one).map(|at| at < others.len() / 2);
+            let half = |one: &u16| {
+                others.iter().position(|other| other == one).map(|at| at < others.len() / 2)
+            };
             half(from).zip(half(to)).is_some_and(|(one, other)| one != other)
         }
         FaultKind::LossyLinks | FaultKind::CorruptLinks => true,
@@ -26,7 +38,8 @@ pub(super) fn directions(kind: FaultKind, choice: u32, targets: &[u16], all: &[u
 
 /// The shortest distance along the ring.
 fn distance(one: u16, other: u16, all: &[u16]) -> usize {
-    let at = |node| all.iter().position(|there| *there == node).expect("the node is in the cluster");
+    let at =
+        |node| all.iter().position(|there| *there == node).expect("the node is in the cluster");
     let apart = at(one).abs_diff(at(other));
     apart.min(all.len() - apart)
 }
@@ -39,7 +52,9 @@ mod tests {
 
     /// The nodes that `node` can reach in both directions.
     fn reachable_from(node: u16, cut: &[Direction]) -> Vec<u16> {
-        let open = |other: &u16| *other != node && !cut.contains(&(node, *other)) && !cut.contains(&(*other, node));
+        let open = |other: &u16| {
+            *other != node && !cut.contains(&(node, *other)) && !cut.contains(&(*other, node))
+        };
         FIVE.into_iter().filter(open).collect()
     }
 
@@ -53,7 +68,8 @@ mod tests {
 
     #[test]
     fn link_from_leader_to_chosen_follower_is_cut() {
-        let cut = [0, 1, 2].map(|choice| directions(FaultKind::MuteLeaderToOne, choice, &[2], &[1, 2, 3]));
+        let cut = [0, 1, 2]
+            .map(|choice| directions(FaultKind::MuteLeaderToOne, choice, &[2], &[1, 2, 3]));
         assert_eq!(cut.concat(), [(2, 1), (2, 3), (2, 1)]);
     }
 
@@ -89,8 +105,12 @@ mod tests {
             let cut = directions(FaultKind::MajoritiesRing, 0, &all, &all);
             let mut majorities = Vec::new();
             for node in &all {
-                let heard: Vec<u16> = all.iter().copied().filter(|other| !cut.contains(&(*node, *other))).collect();
-                assert!(heard.len() > all.len() / 2 && heard.len() < all.len(), "{node} of {nodes}: {heard:?}");
+                let heard: Vec<u16> =
+                    all.iter().copied().filter(|other| !cut.contains(&(*node, *other))).collect();
+                assert!(
+                    heard.len() > all.len() / 2 && heard.len() < all.len(),
+                    "{node} of {nodes}: {heard:?}"
+                );
                 majorities.push(heard);
             }
             majorities.sort();

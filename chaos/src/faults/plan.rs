@@ -13,7 +13,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::history::RequiredFault;
 use crate::host::network::Impairment;
-use crate::scenario::{FaultKind, FaultWhen, FaultsWhen, Packets, Parameters, RandomFaults, Scenario, Span, State};
+use crate::scenario::{
+    FaultKind, FaultWhen, FaultsWhen, Packets, Parameters, RandomFaults, Scenario, Span, State,
+};
 
 /// A separate random stream, so that faults and buyers draw independently.
 const FAULTS_STREAM: u64 = u64::MAX;
@@ -65,7 +67,12 @@ pub struct PlannedWhen {
 pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     rng.set_stream(FAULTS_STREAM);
-    let mut kinds: Vec<_> = scenario.faults.random.iter().flat_map(|faults| (0..faults.count).map(move |_| faults)).collect();
+    let mut kinds: Vec<_> = scenario
+        .faults
+        .random
+        .iter()
+        .flat_map(|faults| (0..faults.count).map(move |_| faults))
+        .collect();
     kinds.shuffle(&mut rng);
     let (beside, alone): (Vec<_>, Vec<_>) = kinds.into_iter().partition(|faults| faults.beside);
 
@@ -88,16 +95,33 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
         let at_ms = host.at_ms + rng.random_range(lasts_ms / 4..=lasts_ms / 2);
         drawn.push(DrawnFault::draw(faults, at_ms, &mut rng));
     }
-    for (one, at_ms) in scenario.faults.at.iter().flat_map(|one| repeat(one).zip(one.times_ms(scenario.phases.faults))) {
+    for (one, at_ms) in scenario
+        .faults
+        .at
+        .iter()
+        .flat_map(|one| repeat(one).zip(one.times_ms(scenario.phases.faults)))
+    {
         let choice = one.choice.unwrap_or(choice_for(one.kind, rng.random()));
         let lasts_ms = one.lasts.ms();
         let parameters = one.parameters();
-        let fault = PlannedFault { number: 0, kind: one.kind, at_ms, lasts_ms, parameters, choice, beside: None };
+        let fault = PlannedFault {
+            number: 0,
+            kind: one.kind,
+            at_ms,
+            lasts_ms,
+            parameters,
+            choice,
+            beside: None,
+        };
         drawn.push(DrawnFault { fault, may_be_beside: one.beside });
     }
     let mut numbers = 1..;
     let faults = number_in_time_order(drawn, &mut numbers);
-    let when = scenario.faults.when.iter().map(|when| planned_when(when, scenario.phases.faults, &mut numbers, &mut rng));
+    let when = scenario
+        .faults
+        .when
+        .iter()
+        .map(|when| planned_when(when, scenario.phases.faults, &mut numbers, &mut rng));
     let when = when.collect();
     Plan { faults, when }
 }
@@ -114,14 +138,18 @@ impl DrawnFault {
         let parameters = faults.parameters();
         let lasts_ms = rng.random_range(faults.lasts_min.ms()..=faults.lasts_max.ms());
         let choice = choice_for(kind, rng.random());
-        let fault = PlannedFault { number: 0, kind, at_ms, lasts_ms, parameters, choice, beside: None };
+        let fault =
+            PlannedFault { number: 0, kind, at_ms, lasts_ms, parameters, choice, beside: None };
         Self { fault, may_be_beside: faults.beside }
     }
 }
 
 /// Numbers the faults in time order. A `beside` fault overlaps with the preceding one if that is
 /// still active, and if it is compatible with all active faults.
-fn number_in_time_order(mut drawn: Vec<DrawnFault>, numbers: &mut impl Iterator<Item = u32>) -> Vec<PlannedFault> {
+fn number_in_time_order(
+    mut drawn: Vec<DrawnFault>,
+    numbers: &mut impl Iterator<Item = u32>,
+) -> Vec<PlannedFault> {
     drawn.sort_by_key(|one| one.fault.at_ms);
     let mut faults: Vec<PlannedFault> = Vec::new();
     let mut first_on = 0;
@@ -133,7 +161,11 @@ fn number_in_time_order(mut drawn: Vec<DrawnFault>, numbers: &mut impl Iterator<
         let on = &faults[first_on..];
         let suits = |other: &PlannedFault| fault.kind.can_be_beside(other.kind);
         match on.first() {
-            Some(host) if may_be_beside && fault.at_ms < host.at_ms + host.lasts_ms && on.iter().all(suits) => {
+            Some(host)
+                if may_be_beside
+                    && fault.at_ms < host.at_ms + host.lasts_ms
+                    && on.iter().all(suits) =>
+            {
                 fault.beside = Some(host.number);
             }
             _ => first_on = faults.len(),
@@ -151,7 +183,12 @@ fn choice_for(kind: FaultKind, drawn: u32) -> u32 {
     if kind == FaultKind::StopFollower { ROUND_ROBIN } else { drawn }
 }
 
-fn planned_when(when: &FaultsWhen, phase: Span, numbers: &mut impl Iterator<Item = u32>, rng: &mut ChaCha8Rng) -> PlannedWhen {
+fn planned_when(
+    when: &FaultsWhen,
+    phase: Span,
+    numbers: &mut impl Iterator<Item = u32>,
+    rng: &mut ChaCha8Rng,
+) -> PlannedWhen {
     let mut round = || -> Vec<PlannedFault> {
         // One choice for the whole round, so that two follower faults hit the same follower.
         let choice = rng.random();
@@ -183,7 +220,11 @@ impl Plan {
             kind: format!("what fires when {}", when.state),
             at_least: when.required,
             role: String::new(),
-            rounds: when.rounds.iter().map(|round| round.iter().map(|fault| fault.number).collect()).collect(),
+            rounds: when
+                .rounds
+                .iter()
+                .map(|round| round.iter().map(|fault| fault.number).collect())
+                .collect(),
         };
         self.when.iter().map(required).collect()
     }
@@ -203,7 +244,8 @@ impl PlannedFault {
     /// The impairment of links that stay connected.
     pub(super) fn impairment(&self) -> Impairment {
         let delay = self.parameters.delay.unwrap_or_default().get();
-        let Packets { loss, reorder, duplicate, corrupt, bytes_per_s } = self.parameters.packets.unwrap_or_default();
+        let Packets { loss, reorder, duplicate, corrupt, bytes_per_s } =
+            self.parameters.packets.unwrap_or_default();
         Impairment { delay, jitter: delay / 2, loss, reorder, duplicate, corrupt, bytes_per_s }
     }
 }
@@ -229,8 +271,12 @@ mod tests {
         scenario.faults.at = rush().faults.at;
         let plan = plan(&scenario, 7);
         let behind_timed = plan.faults.last().expect("the rush has some").number + 1;
-        let numbers: Vec<u32> =
-            plan.when.iter().flat_map(|when| when.rounds.iter().flatten()).map(|fault| fault.number).collect();
+        let numbers: Vec<u32> = plan
+            .when
+            .iter()
+            .flat_map(|when| when.rounds.iter().flatten())
+            .map(|fault| fault.number)
+            .collect();
         assert!(numbers.iter().copied().eq((behind_timed..).take(numbers.len())), "{numbers:?}");
         let required = &plan.required_by_conditions()[0];
         assert_eq!(required.rounds.concat().first(), numbers.first());
@@ -240,12 +286,16 @@ mod tests {
     #[test]
     fn beside_fault_fires_during_compatible_host() {
         let (swarm, _) = Scenario::load("swarm").expect("built in");
-        let wanted: u32 = swarm.faults.random.iter().filter(|one| one.beside).map(|one| one.count).sum();
+        let wanted: u32 =
+            swarm.faults.random.iter().filter(|one| one.beside).map(|one| one.count).sum();
         assert!(wanted > 0);
         for seed in 0..200 {
             let faults = plan(&swarm, seed).faults;
             let hosts: Vec<u32> = faults.iter().filter_map(|fault| fault.beside).collect();
-            assert!(hosts.len() == wanted as usize && hosts.is_sorted_by(|a, b| a < b), "seed {seed}: each has its own");
+            assert!(
+                hosts.len() == wanted as usize && hosts.is_sorted_by(|a, b| a < b),
+                "seed {seed}: each has its own"
+            );
             for fault in faults.iter().filter(|fault| fault.beside.is_some()) {
                 let host = &faults[fault.number as usize - 2];
                 assert_eq!((fault.beside, host.beside), (Some(host.number), None), "seed {seed}");
@@ -267,7 +317,9 @@ mod tests {
         follower.kind = FaultKind::IsolateFollower;
         follower.beside = true;
         all.beside = true;
-        let beside = |scenario: &Scenario| plan(scenario, 1).faults.iter().map(|fault| fault.beside).collect::<Vec<_>>();
+        let beside = |scenario: &Scenario| {
+            plan(scenario, 1).faults.iter().map(|fault| fault.beside).collect::<Vec<_>>()
+        };
         assert_eq!(beside(&scenario), [None, Some(1), Some(1)]);
         scenario.faults.at[2].kind = FaultKind::SlowLeader;
         assert_eq!(beside(&scenario), [None, Some(1), None], "two of links");
@@ -295,10 +347,14 @@ mod tests {
             let (scenario, _) = Scenario::load(name).expect("built in");
             for seed in 0..20 {
                 // Overlapping faults leave no gap by design.
-                let faults = plan(&scenario, seed).faults.into_iter().filter(|fault| fault.beside.is_none());
+                let faults =
+                    plan(&scenario, seed).faults.into_iter().filter(|fault| fault.beside.is_none());
                 let at: Vec<u64> = faults.map(|fault| fault.at_ms).collect();
                 let gaps = at.windows(2).map(|pair| pair[1] - pair[0]);
-                assert!(gaps.min().is_none_or(|gap| gap >= scenario.bounds.first_success.ms()), "{name}, seed {seed}: {at:?}");
+                assert!(
+                    gaps.min().is_none_or(|gap| gap >= scenario.bounds.first_success.ms()),
+                    "{name}, seed {seed}: {at:?}"
+                );
             }
         }
     }
@@ -321,8 +377,14 @@ mod tests {
             for seed in 0..200 {
                 let faults = plan(&scenario, seed).faults;
                 let ends = faults.iter().skip(1).map(|next| next.at_ms).chain([end_ms]);
-                let mut left = faults.iter().zip(ends).map(|(fault, end)| end.saturating_sub(fault.at_ms + down_ms(fault)));
-                assert!(left.any(|left_ms| left_ms >= scenario.bounds.p99_back.ms()), "{name}, seed {seed}: {faults:?}");
+                let mut left = faults
+                    .iter()
+                    .zip(ends)
+                    .map(|(fault, end)| end.saturating_sub(fault.at_ms + down_ms(fault)));
+                assert!(
+                    left.any(|left_ms| left_ms >= scenario.bounds.p99_back.ms()),
+                    "{name}, seed {seed}: {faults:?}"
+                );
             }
         }
     }

@@ -29,7 +29,9 @@ impl Injection<'_> {
 
     /// Takes effect when the kernel has throttled the node.
     pub(super) async fn limit_cpu(&self, targets: &[Target]) -> anyhow::Result<bool> {
-        let Some(Limit::Cpu(share)) = self.fault.parameters.limit else { bail!("the plan has no CPU limit") };
+        let Some(Limit::Cpu(share)) = self.fault.parameters.limit else {
+            bail!("the plan has no CPU limit")
+        };
         let end = Instant::now() + self.fault.lasts();
         let mut took_effect = false;
         for target in targets {
@@ -37,7 +39,11 @@ impl Injection<'_> {
             let before = group.times_throttled()?;
             group.limit_cpu(Some(share))?;
             self.record_stage(FaultStage::Injected, *target)?;
-            if poll_until(self.fault.lasts(), || async { group.times_throttled().is_ok_and(|times| times > before) }).await {
+            if poll_until(self.fault.lasts(), || async {
+                group.times_throttled().is_ok_and(|times| times > before)
+            })
+            .await
+            {
                 self.record_stage(FaultStage::Effective, *target)?;
                 took_effect = true;
             }
@@ -54,8 +60,14 @@ impl Injection<'_> {
 
     /// Takes effect when the node has reached the limit. It survives on what the kernel reclaims,
     /// or is killed.
-    pub(super) async fn limit_memory(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
-        let Some(Limit::Memory(most)) = self.fault.parameters.limit else { bail!("the plan has no memory limit") };
+    pub(super) async fn limit_memory(
+        &self,
+        targets: &[Target],
+        problems: &mut Vec<String>,
+    ) -> anyhow::Result<bool> {
+        let Some(Limit::Memory(most)) = self.fault.parameters.limit else {
+            bail!("the plan has no memory limit")
+        };
         let end = Instant::now() + self.fault.lasts();
         let mut took_effect = false;
         for target in targets {
@@ -81,15 +93,22 @@ impl Injection<'_> {
             let (node, group) = self.group_of(*target)?;
             group.limit_memory(None)?;
             let is_expected = |exit: Exit| exit.signal == Some(SIGKILL);
-            self.restart_if_exited(node, *target, is_expected, "by the kernel's SIGKILL", problems).await?;
+            self.restart_if_exited(node, *target, is_expected, "by the kernel's SIGKILL", problems)
+                .await?;
         }
         Ok(took_effect)
     }
 
     /// Takes effect when the node has no descriptor left. Idle connections use up the spare ones,
     /// and any that it closes meanwhile.
-    pub(super) async fn limit_descriptors(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
-        let Some(Limit::Descriptors(spare)) = self.fault.parameters.limit else { bail!("the plan has no descriptor limit") };
+    pub(super) async fn limit_descriptors(
+        &self,
+        targets: &[Target],
+        problems: &mut Vec<String>,
+    ) -> anyhow::Result<bool> {
+        let Some(Limit::Descriptors(spare)) = self.fault.parameters.limit else {
+            bail!("the plan has no descriptor limit")
+        };
         let end = Instant::now() + self.fault.lasts();
         let mut took_effect = false;
         let mut callers = Vec::new();
@@ -105,7 +124,9 @@ impl Injection<'_> {
                     self.record_stage(FaultStage::Effective, *target)?;
                     is_short = true;
                 }
-                if callers.len() < limits::IDLE_CONNECTIONS_MAX && !node.is_short_of_descriptors(limit) {
+                if callers.len() < limits::IDLE_CONNECTIONS_MAX
+                    && !node.is_short_of_descriptors(limit)
+                {
                     callers.extend(open_idle_connections(node).await);
                 }
                 sleep(POLL_INTERVAL).await;
@@ -119,12 +140,15 @@ impl Injection<'_> {
         for target in targets {
             let node = self.cluster.node(target.node);
             let is_expected = |exit: Exit| exit.code == Some(STORAGE_IO);
-            self.restart_if_exited(node, *target, is_expected, "with exit code 20", problems).await?;
+            self.restart_if_exited(node, *target, is_expected, "with exit code 20", problems)
+                .await?;
             let fault = self.fault.number;
             let id = node.id();
             ensure!(
                 poll_until(limits::READY_DEADLINE, || node.answers_newcomers()).await,
-                NodeUnavailable(format!("after fault {fault}: node {id} does not accept new connections"))
+                NodeUnavailable(format!(
+                    "after fault {fault}: node {id} does not accept new connections"
+                ))
             );
         }
         Ok(took_effect)
@@ -142,12 +166,18 @@ impl Injection<'_> {
         if node.is_running() {
             node.will_go_on();
         } else {
-            let exit = node.wait_down(limits::KILL_DEADLINE).await.context("the stopped process has no exit status")?;
+            let exit = node
+                .wait_down(limits::KILL_DEADLINE)
+                .await
+                .context("the stopped process has no exit status")?;
             if !is_expected(exit) {
                 let fault = self.fault.number;
                 let kind = self.fault.kind.name();
                 let id = node.id();
-                problems.push(format!("fault {fault} ({kind}): node {id} exited with {}, not {expected}", node.describe(exit)));
+                problems.push(format!(
+                    "fault {fault} ({kind}): node {id} exited with {}, not {expected}",
+                    node.describe(exit)
+                ));
             }
             node.start().await?;
         }

@@ -21,7 +21,11 @@ struct StepMissed(String);
 
 impl Injection<'_> {
     /// Takes effect when the old CA is of no use on any node, and no node has restarted.
-    pub(super) async fn rotate_certificates(&self, targets: &[Target], problems: &mut Vec<String>) -> anyhow::Result<bool> {
+    pub(super) async fn rotate_certificates(
+        &self,
+        targets: &[Target],
+        problems: &mut Vec<String>,
+    ) -> anyhow::Result<bool> {
         let certificates = self.cluster.certificates().context("this fault needs cluster.tls")?;
         let old = certificates.current();
         let new = certificates.create_authority().await?;
@@ -32,7 +36,9 @@ impl Injection<'_> {
         };
         match &missed {
             Some(missed) => problems.push(format!("fault {}: {missed}", self.fault.number)),
-            None => targets.iter().try_for_each(|target| self.record_stage(FaultStage::Effective, *target))?,
+            None => targets
+                .iter()
+                .try_for_each(|target| self.record_stage(FaultStage::Effective, *target))?,
         }
         for target in targets {
             self.wait_healed(*target).await?;
@@ -40,24 +46,36 @@ impl Injection<'_> {
         Ok(missed.is_none())
     }
 
-    async fn rotate(&self, certificates: &Certificates, old: &Authority, new: &Authority) -> anyhow::Result<()> {
+    async fn rotate(
+        &self,
+        certificates: &Certificates,
+        old: &Authority,
+        new: &Authority,
+    ) -> anyhow::Result<()> {
         let nodes = self.cluster.nodes();
         let both = [old, new];
         let processes: Vec<_> = nodes.iter().map(Node::pid).collect();
         let old_admin = old.admin(&both)?;
         let new_admin = new.admin(&both)?;
         let strict_admin = new.admin(&[new])?;
-        let connect = |node: &Node, identity| admin_client(&node.address().admin, &dialer(node, identity));
+        let connect =
+            |node: &Node, identity| admin_client(&node.address().admin, &dialer(node, identity));
 
         certificates.install_on_clients(old, &both)?;
         certificates.set_trust_of_nodes(&both)?;
         for node in nodes {
-            wait_until(node, "accept a client of the new CA", || is_served(connect(node, &new_admin))).await?;
+            wait_until(node, "accept a client of the new CA", || {
+                is_served(connect(node, &new_admin))
+            })
+            .await?;
         }
 
         certificates.install_on_nodes(new)?;
         for node in nodes {
-            wait_until(node, "present its new certificate", || is_trusted_on_every_port(node, &strict_admin)).await?;
+            wait_until(node, "present its new certificate", || {
+                is_trusted_on_every_port(node, &strict_admin)
+            })
+            .await?;
         }
 
         certificates.install_on_clients(new, &both)?;
@@ -65,31 +83,47 @@ impl Injection<'_> {
         // These clients do not reconnect, so the nodes must close their connections.
         let stragglers: Vec<_> = nodes.iter().map(|node| connect(node, &old_admin)).collect();
         for (node, straggler) in nodes.iter().zip(&stragglers) {
-            wait_until(node, "serve a client of the old CA while it trusted both", || is_served(straggler.clone())).await?;
+            wait_until(node, "serve a client of the old CA while it trusted both", || {
+                is_served(straggler.clone())
+            })
+            .await?;
         }
 
         certificates.set_trust_of_nodes(&[new])?;
         certificates.install_on_clients(new, &[new])?;
         for node in nodes {
-            wait_until(node, "refuse a client of the old CA", || is_refused_on_every_port(node, &old_admin)).await?;
+            wait_until(node, "refuse a client of the old CA", || {
+                is_refused_on_every_port(node, &old_admin)
+            })
+            .await?;
         }
         // The connections stay idle meanwhile, and not even their first call may be served.
         sleep(limits::DISTRUSTED_WITHIN).await;
         for (node, straggler) in nodes.iter().zip(stragglers) {
             if timeout(limits::ROTATION_STEP_DEADLINE, is_served(straggler)).await != Ok(false) {
-                return Err(StepMissed(format!("node {} did not close a connection of the old CA", node.id())).into());
+                return Err(StepMissed(format!(
+                    "node {} did not close a connection of the old CA",
+                    node.id()
+                ))
+                .into());
             }
         }
 
         match nodes.iter().zip(processes).find(|(node, before)| node.pid() != *before) {
-            Some((node, _)) => Err(StepMissed(format!("node {} restarted during the rotation", node.id())).into()),
+            Some((node, _)) => {
+                Err(StepMissed(format!("node {} restarted during the rotation", node.id())).into())
+            }
             None => Ok(()),
         }
     }
 }
 
 /// Polls `is_taken`. A probe that times out proves nothing.
-async fn wait_until<F: Future<Output = bool>>(node: &Node, step: &str, is_taken: impl Fn() -> F) -> Result<(), StepMissed> {
+async fn wait_until<F: Future<Output = bool>>(
+    node: &Node,
+    step: &str,
+    is_taken: impl Fn() -> F,
+) -> Result<(), StepMissed> {
     let probe = || async {
         sleep(limits::ROTATION_PROBE_INTERVAL).await;
         timeout(limits::CONTROL_DEADLINE, is_taken()).await.unwrap_or_default()
@@ -97,7 +131,11 @@ async fn wait_until<F: Future<Output = bool>>(node: &Node, step: &str, is_taken:
     if poll_until(limits::ROTATION_STEP_DEADLINE, probe).await {
         return Ok(());
     }
-    Err(StepMissed(format!("node {} did not {step} within {} s", node.id(), limits::ROTATION_STEP_DEADLINE.as_secs())))
+    Err(StepMissed(format!(
+        "node {} did not {step} within {} s",
+        node.id(),
+        limits::ROTATION_STEP_DEADLINE.as_secs()
+    )))
 }
 
 async fn is_served(mut admin: AdminApi) -> bool {

@@ -33,7 +33,8 @@ pub(super) struct Schedule<'a> {
 
 impl<'a> Schedule<'a> {
     pub(super) fn new(plan: &'a Plan, phase_start: Instant) -> Self {
-        let conditional = plan.when.iter().map(|when| Conditional::new(when, phase_start)).collect();
+        let conditional =
+            plan.when.iter().map(|when| Conditional::new(when, phase_start)).collect();
         Self { phase_start, timed: &plan.faults, conditional, undone: None }
     }
 
@@ -67,19 +68,26 @@ impl<'a> Schedule<'a> {
     /// Takes the next timed fault, and those that overlap it.
     fn take_overlapping(&mut self) -> &'a [PlannedFault] {
         let alone = self.timed.iter().skip(1).position(|fault| fault.beside.is_none());
-        let (together, rest) = self.timed.split_at(alone.map_or(self.timed.len(), |alone| alone + 1));
+        let (together, rest) =
+            self.timed.split_at(alone.map_or(self.timed.len(), |alone| alone + 1));
         self.timed = rest;
         together
     }
 
     /// Fires the first condition that is true. All targets are chosen at once, so each fault hits
     /// the node that leads now, even if leadership changes before it fires.
-    fn fire_condition(&mut self, statuses: &[(u16, GetStatusResponse)], now: Instant) -> Option<Vec<TargetedFault<'a>>> {
+    fn fire_condition(
+        &mut self,
+        statuses: &[(u16, GetStatusResponse)],
+        now: Instant,
+    ) -> Option<Vec<TargetedFault<'a>>> {
         let leader = target::leader(statuses)?;
         let is_apart = |apart: Duration| self.undone.is_none_or(|undone| now >= undone + apart);
         let mut open = self.conditional.iter_mut().filter(|one| one.is_open(now));
         // Evaluate a condition even while it may not fire, so that it can rearm meanwhile.
-        let fires = open.find_map(|one| (one.condition.is_true(leader) && is_apart(one.apart)).then_some(one))?;
+        let fires = open.find_map(|one| {
+            (one.condition.is_true(leader) && is_apart(one.apart)).then_some(one)
+        })?;
         let round = &fires.rounds[fires.fired];
         fires.fired += 1;
         fires.condition.fire();
@@ -149,7 +157,15 @@ mod tests {
         let status = |node: u16| {
             let role = if node == leader { WireRole::Leader } else { WireRole::Follower };
             let totals = Some(Totals { orders_awaiting_payment, ..Totals::default() });
-            (node, GetStatusResponse { role: role.into(), node_id: node.into(), totals, ..GetStatusResponse::default() })
+            (
+                node,
+                GetStatusResponse {
+                    role: role.into(),
+                    node_id: node.into(),
+                    totals,
+                    ..GetStatusResponse::default()
+                },
+            )
         };
         (1..=3).map(status).collect()
     }
@@ -189,7 +205,10 @@ mod tests {
         let mut came_out = Vec::new();
         while !schedule.timed.is_empty() {
             let together = schedule.take_overlapping();
-            assert!(together.iter().skip(1).all(|fault| fault.beside == Some(together[0].number)), "{together:?}");
+            assert!(
+                together.iter().skip(1).all(|fault| fault.beside == Some(together[0].number)),
+                "{together:?}"
+            );
             assert!(together[0].beside.is_none());
             came_out.extend_from_slice(together);
         }
@@ -201,16 +220,21 @@ mod tests {
         let plan = twice();
         let start = Instant::now();
         let mut schedule = Schedule::new(&plan, start);
-        let mut fires = |orders, ms| schedule.fire_condition(&statuses(1, orders), at(ms, start)).is_some();
+        let mut fires =
+            |orders, ms| schedule.fire_condition(&statuses(1, orders), at(ms, start)).is_some();
         assert!(fires(50, 0));
         schedule.undone(at(1_000, start));
-        let mut fires = |orders, ms| schedule.fire_condition(&statuses(1, orders), at(ms, start)).is_some();
+        let mut fires =
+            |orders, ms| schedule.fire_condition(&statuses(1, orders), at(ms, start)).is_some();
         assert!(!fires(0, 1_500), "it has gone, and may become true again");
         assert!(!fires(50, 1_999) && fires(50, 2_000), "a second after the last was undone");
         assert!(!fires(0, 8_000) && !fires(50, 8_100), "twice is all");
 
         let mut schedule = Schedule::new(&plan, start);
-        assert!(schedule.fire_condition(&statuses(1, 50), at(9_001, start)).is_none(), "it is too late");
+        assert!(
+            schedule.fire_condition(&statuses(1, 50), at(9_001, start)).is_none(),
+            "it is too late"
+        );
         assert!(schedule.fire_condition(&statuses(1, 50), at(9_000, start)).is_some());
     }
 
@@ -222,8 +246,15 @@ mod tests {
             schedule.conditional[0].fired = fired;
             schedule.missed().map(|fault| fault.number).collect()
         };
-        assert_eq!((missed(&plan, 0), missed(&plan, 1), missed(&plan, 2)), (vec![1, 2, 3, 4], vec![3, 4], vec![]));
+        assert_eq!(
+            (missed(&plan, 0), missed(&plan, 1), missed(&plan, 2)),
+            (vec![1, 2, 3, 4], vec![3, 4], vec![])
+        );
         plan.when[0].required = 0;
-        assert_eq!((missed(&plan, 0), missed(&plan, 1)), (vec![1, 2], vec![]), "a condition that never fired is reported too");
+        assert_eq!(
+            (missed(&plan, 0), missed(&plan, 1)),
+            (vec![1, 2], vec![]),
+            "a condition that never fired is reported too"
+        );
     }
 }

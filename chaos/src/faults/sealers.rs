@@ -14,15 +14,21 @@ impl Injection<'_> {
         let note = |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
         let sealers = self.cluster.sealers();
         let choice = self.fault.choice;
-        let sealer = &sealers[(choice as usize / 100).checked_rem(sealers.len()).context("the run has no sealers")?];
-        if timeout(limits::TARGET_WAIT_MAX, sealer.client.wait_mid_request(choice % 100)).await.is_err() {
+        let sealer = &sealers[(choice as usize / 100)
+            .checked_rem(sealers.len())
+            .context("the run has no sealers")?];
+        if timeout(limits::TARGET_WAIT_MAX, sealer.client.wait_mid_request(choice % 100))
+            .await
+            .is_err()
+        {
             return Ok(false);
         }
         let broken = sealer.client.broken();
         note(FaultStage::Injected)?;
         let was_running = sealer.kill().await?;
         let has_broken_one = || async { sealer.client.broken() > broken };
-        let took_effect = was_running && poll_until(limits::BROKEN_UPLOAD_WAIT, has_broken_one).await;
+        let took_effect =
+            was_running && poll_until(limits::BROKEN_UPLOAD_WAIT, has_broken_one).await;
         if took_effect {
             note(FaultStage::Effective)?;
         }

@@ -39,7 +39,8 @@ pub(super) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<
     let until = Instant::now() + limits::TARGET_WAIT_MAX;
     loop {
         if let Some(statuses) = all_statuses(cluster).await {
-            let targets: Vec<Vec<Target>> = faults.iter().map(|fault| choose_in(cluster, fault, &statuses)).collect();
+            let targets: Vec<Vec<Target>> =
+                faults.iter().map(|fault| choose_in(cluster, fault, &statuses)).collect();
             if targets.iter().all(|targets| !targets.is_empty()) {
                 return targets;
             }
@@ -53,7 +54,11 @@ pub(super) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<
 
 /// Like [`choose`], but a change of program goes to a node that has the other one, the leader last.
 /// In an external cluster only the leader's links are lossy, so that a majority keeps sound ones.
-fn choose_in(cluster: &Cluster, fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]) -> Vec<Target> {
+fn choose_in(
+    cluster: &Cluster,
+    fault: &PlannedFault,
+    statuses: &[(u16, GetStatusResponse)],
+) -> Vec<Target> {
     if fault.kind == FaultKind::LossyLinks && cluster.links().is_some() {
         return choose(&PlannedFault { kind: FaultKind::SlowLeader, ..*fault }, statuses);
     }
@@ -61,8 +66,14 @@ fn choose_in(cluster: &Cluster, fault: &PlannedFault, statuses: &[(u16, GetStatu
         return choose(fault, statuses);
     }
     let is_upgrade = fault.kind == FaultKind::UpgradeNode;
-    let eligible = statuses.iter().filter(|(node, _)| cluster.node(*node).has_previous_program() == is_upgrade);
-    eligible.map(Target::of).min_by_key(|target| target.role == NodeRole::Leader).into_iter().collect()
+    let eligible = statuses
+        .iter()
+        .filter(|(node, _)| cluster.node(*node).has_previous_program() == is_upgrade);
+    eligible
+        .map(Target::of)
+        .min_by_key(|target| target.role == NodeRole::Leader)
+        .into_iter()
+        .collect()
 }
 
 /// The status of every node, or `None` if one does not respond.
@@ -82,7 +93,9 @@ pub(super) fn leader(statuses: &[(u16, GetStatusResponse)]) -> Option<&GetStatus
 pub(super) fn choose(fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]) -> Vec<Target> {
     let all: Vec<Target> = statuses.iter().map(Target::of).collect();
     let leads = |target: &&Target| target.role == NodeRole::Leader;
-    let Some(leader) = all.iter().filter(leads).max_by_key(|target| target.term) else { return Vec::new() };
+    let Some(leader) = all.iter().filter(leads).max_by_key(|target| target.term) else {
+        return Vec::new();
+    };
     let among: Vec<Target> = match fault.kind.role() {
         "leader" => return vec![*leader],
         "follower" => all.into_iter().filter(|target| target.role == NodeRole::Follower).collect(),
@@ -91,7 +104,8 @@ pub(super) fn choose(fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]
     let hit = fault.kind.nodes_hit(u16::try_from(statuses.len()).unwrap_or(u16::MAX));
     let first = (fault.choice as usize).checked_rem(among.len()).unwrap_or_default();
     // Adjacent nodes, wrapping around.
-    let mut targets: Vec<Target> = among.iter().copied().cycle().skip(first).take(hit.into()).collect();
+    let mut targets: Vec<Target> =
+        among.iter().copied().cycle().skip(first).take(hit.into()).collect();
     targets.sort_by_key(|target| target.node);
     targets
 }
@@ -101,13 +115,20 @@ pub(super) fn choose(fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]
 pub(crate) fn nodes_left(together: &[PlannedFault], nodes: u16) -> (usize, usize) {
     let left_under = |leader: u16| {
         let role = |node: u16| if node == leader { WireRole::Leader } else { WireRole::Follower };
-        let status = |node: u16| (node, GetStatusResponse { role: role(node).into(), ..GetStatusResponse::default() });
+        let status = |node: u16| {
+            (node, GetStatusResponse { role: role(node).into(), ..GetStatusResponse::default() })
+        };
         let statuses: Vec<_> = (1..=nodes).map(status).collect();
         let takes_away = together.iter().filter(|fault| fault.kind.takes_away());
-        let away: BTreeSet<u16> = takes_away.flat_map(|fault| choose(fault, &statuses)).map(|target| target.node).collect();
+        let away: BTreeSet<u16> = takes_away
+            .flat_map(|fault| choose(fault, &statuses))
+            .map(|target| target.node)
+            .collect();
         statuses.len() - away.len()
     };
-    (1..=nodes).map(left_under).fold((usize::from(nodes), 0), |(fewest, most), left| (left.min(fewest), left.max(most)))
+    (1..=nodes)
+        .map(left_under)
+        .fold((usize::from(nodes), 0), |(fewest, most), left| (left.min(fewest), left.max(most)))
 }
 
 #[cfg(test)]
@@ -120,14 +141,25 @@ mod tests {
     }
 
     fn nodes_of(kind: FaultKind, statuses: &[(u16, GetStatusResponse)]) -> Vec<u16> {
-        let fault =
-            PlannedFault { number: 1, kind, at_ms: 0, lasts_ms: 0, parameters: Parameters::default(), choice: 5, beside: None };
+        let fault = PlannedFault {
+            number: 1,
+            kind,
+            at_ms: 0,
+            lasts_ms: 0,
+            parameters: Parameters::default(),
+            choice: 5,
+            beside: None,
+        };
         choose(&fault, statuses).iter().map(|target| target.node).collect()
     }
 
     #[test]
     fn leader_has_highest_term() {
-        let statuses = [status(1, WireRole::Leader, 4), status(2, WireRole::Leader, 5), status(3, WireRole::Follower, 5)];
+        let statuses = [
+            status(1, WireRole::Leader, 4),
+            status(2, WireRole::Leader, 5),
+            status(3, WireRole::Follower, 5),
+        ];
         assert_eq!(nodes_of(FaultKind::KillLeader, &statuses), [2]);
         assert_eq!(nodes_of(FaultKind::KillFollower, &statuses), [3]);
         assert_eq!(nodes_of(FaultKind::KillAll, &statuses), [1, 2, 3]);
@@ -135,14 +167,22 @@ mod tests {
 
     #[test]
     fn minority_keeps_quorum_and_majority_breaks_it() {
-        let statuses: Vec<_> =
-            (1..=7).map(|node| status(node, if node == 3 { WireRole::Leader } else { WireRole::Follower }, 4)).collect();
+        let statuses: Vec<_> = (1..=7)
+            .map(|node| {
+                status(node, if node == 3 { WireRole::Leader } else { WireRole::Follower }, 4)
+            })
+            .collect();
         for (kind, of_five, of_seven) in [
             (FaultKind::KillMinority, vec![1, 2], vec![1, 6, 7]),
             (FaultKind::IsolateMinority, vec![1, 2], vec![1, 6, 7]),
             (FaultKind::KillMajority, vec![1, 2, 3], vec![1, 2, 6, 7]),
         ] {
-            assert_eq!((nodes_of(kind, &statuses[..5]), nodes_of(kind, &statuses)), (of_five, of_seven), "{}", kind.name());
+            assert_eq!(
+                (nodes_of(kind, &statuses[..5]), nodes_of(kind, &statuses)),
+                (of_five, of_seven),
+                "{}",
+                kind.name()
+            );
         }
     }
 

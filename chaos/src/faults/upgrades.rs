@@ -12,7 +12,11 @@ use crate::scenario::FaultKind;
 
 impl Injection<'_> {
     /// Takes effect when the node has stopped, if it then starts with another program.
-    pub(super) async fn change_program(&self, target: Target, problems: &mut Vec<String>) -> anyhow::Result<bool> {
+    pub(super) async fn change_program(
+        &self,
+        target: Target,
+        problems: &mut Vec<String>,
+    ) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         let previous = self.fault.kind == FaultKind::RollBackNode;
         if node.has_previous_program() == previous {
@@ -27,7 +31,9 @@ impl Injection<'_> {
         let address = self.cluster.node(target.node).address();
         let mut members = MemberServiceClient::new(channel(&address.admin, &address.door));
         self.record_stage(FaultStage::Injected, target)?;
-        let finalized = timeout(limits::ADMIN_DEADLINE, members.finalize_upgrade(FinalizeUpgradeRequest {})).await;
+        let finalized =
+            timeout(limits::ADMIN_DEADLINE, members.finalize_upgrade(FinalizeUpgradeRequest {}))
+                .await;
         let has_risen = matches!(finalized, Ok(Ok(levels)) if levels.get_ref().level > levels.get_ref().previous_level);
         if has_risen {
             self.record_stage(FaultStage::Effective, target)?;

@@ -114,7 +114,13 @@ pub enum Query {
 impl Query {
     /// Whether the protocol gives each of its responses a read index.
     pub(crate) const fn has_read_index(&self) -> bool {
-        !matches!(self, Self::CheckStamp { .. } | Self::GetStampQr { .. } | Self::ListEvents { .. } | Self::GetSales)
+        !matches!(
+            self,
+            Self::CheckStamp { .. }
+                | Self::GetStampQr { .. }
+                | Self::ListEvents { .. }
+                | Self::GetSales
+        )
     }
 
     pub(crate) const fn is_stale(&self) -> bool {

@@ -32,7 +32,8 @@ impl ActiveFaults {
             }
             FaultStage::Effective => {
                 faults.effective.insert(event.fault);
-                faults.on.entry(place).or_insert_with(|| event.clone()).stage = FaultStage::Effective;
+                faults.on.entry(place).or_insert_with(|| event.clone()).stage =
+                    FaultStage::Effective;
             }
             FaultStage::Healed => drop(faults.on.remove(&place)),
         }
@@ -82,7 +83,11 @@ mod tests {
             faults.note(&step(1, node, FaultStage::Effective));
         }
         let first = &faults.now()[0];
-        assert_eq!((first.stage, first.at_ns), (FaultStage::Effective, FaultStage::Injected as u64), "since its firing");
+        assert_eq!(
+            (first.stage, first.at_ns),
+            (FaultStage::Effective, FaultStage::Injected as u64),
+            "since its firing"
+        );
         faults.note(&step(1, 1, FaultStage::Healed));
         assert_eq!((on(), faults.effective_count()), (vec![(1, 2)], 1), "two nodes, and one fault");
         faults.note(&step(1, 2, FaultStage::Healed));

@@ -3,21 +3,28 @@
 
 use prost::Message;
 
-use super::accounts::{DocumentCall, EventSeen, Query, Report, SalesSeen, SeriesSeen, StampSeen, StockSeen};
-use super::cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
+use super::accounts::{
+    DocumentCall, EventSeen, Query, Report, SalesSeen, SeriesSeen, StampSeen, StockSeen,
+};
+use super::cluster::{
+    Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep,
+    StatusSample,
+};
 use super::coded::{Coded, Decoded, Malformed, get_bytes, take_optional_group};
 use super::lists::{OrderList, PaymentList, PaymentState, Period};
 use super::live::RealTotals;
 use super::observed::{
-    CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen, RefundReason, RefundSeen,
-    SerialsSeen, SettlementSeen, StampingSeen,
+    CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen,
+    RefundReason, RefundSeen, SerialsSeen, SettlementSeen, StampingSeen,
 };
 use super::payments::{
-    CorrectionSeen, PaymentDetails, PaymentReversed, ReversalEffect, ReversalKind, ReversalSeen, ReversedAmount,
+    CorrectionSeen, PaymentDetails, PaymentReversed, ReversalEffect, ReversalKind, ReversalSeen,
+    ReversedAmount,
 };
 use super::record::{
-    Consistency, Invoke, MachineSync, OpId, OrderId, Outcome, PaymentName, Place, ProviderEvent, ProviderStep, Purpose, Read,
-    ReadAnswer, Receipt, Record, Request, Return, WriteAnswer, Written,
+    Consistency, Invoke, MachineSync, OpId, OrderId, Outcome, PaymentName, Place, ProviderEvent,
+    ProviderStep, Purpose, Read, ReadAnswer, Receipt, Record, Request, Return, WriteAnswer,
+    Written,
 };
 use super::refunds::{AttemptSeen, FailureSeen, PartSeen, PayoutSeen, RefundStep, TransferFailed};
 use super::wire::json::{record_enum, record_struct};
@@ -277,7 +284,8 @@ mod tests {
     use crate::history::cluster::repair::{ListedRepair, RepairSample};
 
     fn a_paid_order() -> [Record; 2] {
-        let payment = PaymentName { gateway: "midtrans".into(), payment_id: "pay-0000000123".into() };
+        let payment =
+            PaymentName { gateway: "midtrans".into(), payment_id: "pay-0000000123".into() };
         let op = OpId(123_456);
         let invoke = Invoke {
             op,
@@ -288,11 +296,23 @@ mod tests {
             purpose: Purpose::Traffic,
             through_rest: false,
             batch: 0,
-            request: Request::RecordPayment { payment, order: [7; 16], amount_idr: 20_000, details: None },
+            request: Request::RecordPayment {
+                payment,
+                order: [7; 16],
+                amount_idr: 20_000,
+                details: None,
+            },
         };
-        let serials = SerialsSeen { series: *b"A24", first_number: 240_001, quantity: 2, codes: CodesSeen::of(["one", "two"]) };
-        let receipt = Receipt { place: Place { log_index: 40_321, offset: 17 }, replayed: false, term: 9 };
-        let answer = WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials: Some(serials) };
+        let serials = SerialsSeen {
+            series: *b"A24",
+            first_number: 240_001,
+            quantity: 2,
+            codes: CodesSeen::of(["one", "two"]),
+        };
+        let receipt =
+            Receipt { place: Place { log_index: 40_321, offset: 17 }, replayed: false, term: 9 };
+        let answer =
+            WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials: Some(serials) };
         let outcome = Outcome::Written(Written { receipt, answer });
         [Record::Invoke(invoke), Record::Return(Return { op, at_ns: 31_004_000_000, outcome })]
     }
@@ -307,11 +327,17 @@ mod tests {
             due,
             due_at_ms: 1,
             returned_idr: 2_500,
-            payout: Some(Box::new(PayoutSeen { claim: Some(("b".into(), 7_500, 3)), ..PayoutSeen::default() })),
+            payout: Some(Box::new(PayoutSeen {
+                claim: Some(("b".into(), 7_500, 3)),
+                ..PayoutSeen::default()
+            })),
             settled,
         };
         let settled = SettlementSeen { reference: "back-1".into(), place: due, settled_at_ms: 2 };
-        let answer = ReadAnswer::RefundsDue { refunds: vec![refund(None), refund(Some(settled))], next_page_token: "x".into() };
+        let answer = ReadAnswer::RefundsDue {
+            refunds: vec![refund(None), refund(Some(settled))],
+            next_page_token: "x".into(),
+        };
         Outcome::Read(Read { read_index: Some(8), ledger_time_ms: 3, answer })
     }
 
@@ -332,7 +358,12 @@ mod tests {
         };
         let exited = ProcessStep::Exited { code: None, signal: Some(9) };
         let mut records = a_paid_order().to_vec();
-        let listed = vec![ListedRepair { number: 2, started_at_ms: 5, cause: "old_copy".into(), is_finished: false }];
+        let listed = vec![ListedRepair {
+            number: 2,
+            started_at_ms: 5,
+            cause: "old_copy".into(),
+            is_finished: false,
+        }];
         let repair = RepairSample {
             cause: "old_copy".into(),
             waits_for: vec![3],
@@ -345,12 +376,22 @@ mod tests {
         records.push(Record::Status(Box::new(status)));
         records.push(Record::Process(ProcessEvent { at_ns: u64::MAX, node: 3, step: exited }));
         records.push(Record::MachineSync(MachineSync { at_ns: 7, took_ns: 250_000 }));
-        let taken =
-            Footprint { pid: 1, resident_bytes: 2, resident_bytes_max: 6, descriptors: 3, log_bytes: 4, ledger_bytes: 5 };
+        let taken = Footprint {
+            pid: 1,
+            resident_bytes: 2,
+            resident_bytes_max: 6,
+            descriptors: 3,
+            log_bytes: 4,
+            ledger_bytes: 5,
+        };
         records.push(Record::Footprint { at_ns: 8, node: 2, taken });
         let state = PresentState { read_index: 9, ..PresentState::default() };
         records.push(Record::Present { at_ns: 8, first: Place { log_index: 7, offset: 1 }, state });
-        records.push(Record::Return(Return { op: OpId(9), at_ns: 5, outcome: a_page_of_refunds() }));
+        records.push(Record::Return(Return {
+            op: OpId(9),
+            at_ns: 5,
+            outcome: a_page_of_refunds(),
+        }));
         for record in records {
             assert_eq!(decode(&encoded(&record)), Ok(record));
         }
@@ -361,9 +402,13 @@ mod tests {
         let [Record::Invoke(plain), _] = a_paid_order() else { unreachable!() };
         let mut detailed = plain.clone();
         let Request::RecordPayment { details, .. } = &mut detailed.request else { unreachable!() };
-        *details =
-            PaymentDetails { fee_idr: 4_440, other_ids: vec!["p-2".into()], exclusive_id: None, method: Some("qris".into()) }
-                .stated();
+        *details = PaymentDetails {
+            fee_idr: 4_440,
+            other_ids: vec!["p-2".into()],
+            exclusive_id: None,
+            method: Some("qris".into()),
+        }
+        .stated();
         let [plain, detailed] = [plain, detailed].map(Record::Invoke);
         assert!(encoded(&plain).ends_with(&[7, 7, 0xc0, 0xb8, 2]), "the amount follows the order");
         assert_eq!(decode(&encoded(&detailed)), Ok(detailed));
@@ -372,7 +417,9 @@ mod tests {
     #[test]
     fn payment_is_found_in_a_call_through_either_protocol() {
         let [Record::Invoke(grpc), _] = a_paid_order() else { unreachable!() };
-        let Request::RecordPayment { payment, order, .. } = grpc.request.clone() else { unreachable!() };
+        let Request::RecordPayment { payment, order, .. } = grpc.request.clone() else {
+            unreachable!()
+        };
         for record in [Invoke { through_rest: true, ..grpc.clone() }, grpc].map(Record::Invoke) {
             assert_eq!(recorded_payment(&encoded(&record)), Ok(Some((payment.clone(), order))));
             assert_eq!(decode(&encoded(&record)), Ok(record));
@@ -381,7 +428,10 @@ mod tests {
 
     #[test]
     fn call_and_response_fit_in_128_bytes() {
-        let bytes: usize = a_paid_order().iter().map(|record| encoded(record).len() + super::super::writer::FRAME_BYTES).sum();
+        let bytes: usize = a_paid_order()
+            .iter()
+            .map(|record| encoded(record).len() + super::super::writer::FRAME_BYTES)
+            .sum();
         assert!((64..=128).contains(&bytes), "{bytes} bytes");
     }
 

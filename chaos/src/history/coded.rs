@@ -183,8 +183,9 @@ impl<T: Coded> Coded for Vec<T> {
 
     fn get(input: &mut &[u8]) -> Decoded<Self> {
         let count = u64::get(input)?;
-        let mut values =
-            Self::with_capacity(usize::try_from(count).map_or(PREALLOCATED_MAX, |count| count.min(PREALLOCATED_MAX)));
+        let mut values = Self::with_capacity(
+            usize::try_from(count).map_or(PREALLOCATED_MAX, |count| count.min(PREALLOCATED_MAX)),
+        );
         for _ in 0..count {
             values.push(T::get(input)?);
         }
@@ -332,7 +333,8 @@ mod tests {
 
     #[test]
     fn integer_is_read_whole_or_not_at_all() {
-        for value in (0..u64::BITS).flat_map(|bits| [(1 << bits) - 1, 1 << bits, u64::MAX >> bits]) {
+        for value in (0..u64::BITS).flat_map(|bits| [(1 << bits) - 1, 1 << bits, u64::MAX >> bits])
+        {
             let mut bytes = Vec::new();
             value.put(&mut bytes);
             assert!(u64::get(&mut &bytes[..bytes.len() - 1]).is_err(), "{value}, cut");
@@ -341,7 +343,10 @@ mod tests {
             assert_eq!((u64::get(&mut input), input), (Ok(value), &[0xff][..]));
         }
         for tenth in [2, 0x80] {
-            assert!(u64::get(&mut [&[0xff; 9][..], &[tenth, 0]].concat().as_slice()).is_err(), "more than 64 bits");
+            assert!(
+                u64::get(&mut [&[0xff; 9][..], &[tenth, 0]].concat().as_slice()).is_err(),
+                "more than 64 bits"
+            );
         }
     }
 }

@@ -28,7 +28,11 @@ impl DelimitedWriter {
     /// The file cannot be created.
     pub fn create(path: &Path) -> io::Result<Self> {
         let unfinished = path.with_extension("unfinished");
-        Ok(Self { file: BufWriter::with_capacity(BUFFER_BYTES, File::create(&unfinished)?), unfinished, path: path.to_owned() })
+        Ok(Self {
+            file: BufWriter::with_capacity(BUFFER_BYTES, File::create(&unfinished)?),
+            unfinished,
+            path: path.to_owned(),
+        })
     }
 
     /// # Errors
@@ -101,11 +105,16 @@ impl<M: Message + Default> DelimitedReader<M> {
     fn read_one(&mut self) -> io::Result<Option<M>> {
         let Some(bytes) = self.read_length()? else { return Ok(None) };
         if bytes > MESSAGE_BYTES_MAX {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, format!("a message of {bytes} bytes")));
+            return Err(io::Error::new(
+                io::ErrorKind::InvalidData,
+                format!("a message of {bytes} bytes"),
+            ));
         }
         self.buffer.resize(usize::try_from(bytes).expect("bounded above"), 0);
         self.file.read_exact(&mut self.buffer)?;
-        M::decode(self.buffer.as_slice()).map(Some).map_err(|cause| io::Error::new(io::ErrorKind::InvalidData, cause))
+        M::decode(self.buffer.as_slice())
+            .map(Some)
+            .map_err(|cause| io::Error::new(io::ErrorKind::InvalidData, cause))
     }
 
     /// Returns `None` at the end of the file, which is valid only between messages.
@@ -114,7 +123,11 @@ impl<M: Message + Default> DelimitedReader<M> {
         for shift in (0..63).step_by(7) {
             let mut byte = [0];
             if self.file.read(&mut byte)? == 0 {
-                return if shift == 0 { Ok(None) } else { Err(io::ErrorKind::UnexpectedEof.into()) };
+                return if shift == 0 {
+                    Ok(None)
+                } else {
+                    Err(io::ErrorKind::UnexpectedEof.into())
+                };
             }
             length |= u64::from(byte[0] & 0x7f) << shift;
             if byte[0] & 0x80 == 0 {
@@ -154,7 +167,10 @@ mod tests {
         assert!(!path.exists(), "an unfinished file has no name");
         writer.finish().unwrap();
 
-        let whole: Vec<_> = DelimitedReader::<ExportLogResponse>::open(&path).unwrap().collect::<Result<_, _>>().unwrap();
+        let whole: Vec<_> = DelimitedReader::<ExportLogResponse>::open(&path)
+            .unwrap()
+            .collect::<Result<_, _>>()
+            .unwrap();
         assert_eq!(whole.iter().map(|entry| entry.log_index).collect::<Vec<_>>(), [300, 301, 302]);
 
         let bytes = std::fs::read(&path).unwrap();

@@ -52,7 +52,8 @@ impl RunFolder {
     pub fn open(root: &Path) -> io::Result<Self> {
         let folder = Self { root: root.to_owned() };
         if !folder.facts().is_file() {
-            let message = format!("{} is not the folder of a run: it has no run.json", root.display());
+            let message =
+                format!("{} is not the folder of a run: it has no run.json", root.display());
             return Err(io::Error::new(io::ErrorKind::NotFound, message));
         }
         Ok(folder)
@@ -287,7 +288,11 @@ impl fmt::Display for Sizing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { capacity_per_s, orders_per_s, orders_per_s_max } = *self;
         let percent = (f64::from(orders_per_s) * 100.0 / f64::from(capacity_per_s.max(1))).round();
-        write!(f, "{orders_per_s} orders/s on average, {percent} % of the measured capacity of {capacity_per_s} orders/s")?;
+        write!(
+            f,
+            "{orders_per_s} orders/s on average, {percent} % of the measured capacity of \
+             {capacity_per_s} orders/s"
+        )?;
         write!(f, " (the scenario allows up to {orders_per_s_max})")
     }
 }
@@ -309,9 +314,11 @@ impl RunFacts {
     /// # Errors
     /// The file cannot be read, is damaged, or was written by a newer tool.
     pub fn read(folder: &RunFolder) -> io::Result<Self> {
-        let facts: Self = serde_json::from_str(&std::fs::read_to_string(folder.facts())?).map_err(io::Error::other)?;
+        let facts: Self = serde_json::from_str(&std::fs::read_to_string(folder.facts())?)
+            .map_err(io::Error::other)?;
         if facts.schema > RUN_SCHEMA {
-            let message = format!("run.json has schema {}, this tool reads up to {RUN_SCHEMA}", facts.schema);
+            let message =
+                format!("run.json has schema {}, this tool reads up to {RUN_SCHEMA}", facts.schema);
             return Err(io::Error::new(io::ErrorKind::Unsupported, message));
         }
         Ok(facts)

@@ -25,26 +25,35 @@ mod values;
 pub mod wire;
 pub mod writer;
 
-pub(crate) use accounts::{DocumentCall, EventSeen, Query, Report, SalesSeen, SeriesSeen, StampSeen, StockSeen};
+pub(crate) use accounts::{
+    DocumentCall, EventSeen, Query, Report, SalesSeen, SeriesSeen, StampSeen, StockSeen,
+};
 pub use active_faults::ActiveFaults;
-pub use cluster::{Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep, StatusSample};
+pub use cluster::{
+    Appended, FaultEvent, FaultStage, Footprint, NodeRole, Phase, ProcessEvent, ProcessStep,
+    StatusSample,
+};
 pub use delimited::{DelimitedReader, DelimitedWriter};
 pub use folder::{Bounds, BulkFacts, ReconcileRun, RequiredFault, RunFacts, RunFolder, Sizing};
 pub use lists::{OrderList, PaymentList, PaymentState, Period};
 pub use live::{EarlierRun, LiveFacts, RealTotals, Retried};
 pub use observed::{
-    CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen, RefundReason, RefundSeen,
-    SerialsSeen, SettlementSeen, StampingSeen,
+    CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen,
+    RefundReason, RefundSeen, SerialsSeen, SettlementSeen, StampingSeen,
 };
 pub use payments::{
-    CorrectionSeen, PaymentDetails, PaymentReversed, ReversalEffect, ReversalKind, ReversalSeen, ReversedAmount, withdrawn_idr,
+    CorrectionSeen, PaymentDetails, PaymentReversed, ReversalEffect, ReversalKind, ReversalSeen,
+    ReversedAmount, withdrawn_idr,
 };
 pub use reader::{HistoryError, HistoryReader};
 pub use record::{
-    Consistency, Digest, Invoke, MachineSync, OpId, OrderId, Outcome, PaymentName, Place, ProviderEvent, ProviderStep, Purpose,
-    Read, ReadAnswer, Receipt, Record, Request, Return, SeriesCode, Text, WriteAnswer, Written,
+    Consistency, Digest, Invoke, MachineSync, OpId, OrderId, Outcome, PaymentName, Place,
+    ProviderEvent, ProviderStep, Purpose, Read, ReadAnswer, Receipt, Record, Request, Return,
+    SeriesCode, Text, WriteAnswer, Written,
 };
-pub(crate) use refunds::{AttemptSeen, FailureSeen, PartSeen, PayoutSeen, RefundStep, TransferFailed, undone_reversals};
+pub(crate) use refunds::{
+    AttemptSeen, FailureSeen, PartSeen, PayoutSeen, RefundStep, TransferFailed, undone_reversals,
+};
 pub use restore::{AnnouncedGap, Announcement, CursorRefusal, RestoreFacts};
 pub use values::{PaymentId, order_id, order_text, series_code, series_text};
 pub use writer::{HistoryClosed, HistoryWriter, Recorder, RunClock};

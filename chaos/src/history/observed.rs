@@ -249,8 +249,15 @@ impl LedgerTotals {
     /// 0. The totals are untrusted, so the result can have any size and sign.
     #[must_use]
     pub fn unaccounted_idr(&self) -> i128 {
-        let spent =
-            [self.issued_value_idr, self.fees_idr, self.held_idr, self.refund_due_idr, self.refunded_idr, self.reversed_idr];
-        i128::from(self.received_idr) + i128::from(self.lost_idr) - spent.into_iter().map(i128::from).sum::<i128>()
+        let spent = [
+            self.issued_value_idr,
+            self.fees_idr,
+            self.held_idr,
+            self.refund_due_idr,
+            self.refunded_idr,
+            self.reversed_idr,
+        ];
+        i128::from(self.received_idr) + i128::from(self.lost_idr)
+            - spent.into_iter().map(i128::from).sum::<i128>()
     }
 }

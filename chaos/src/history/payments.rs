@@ -83,7 +83,9 @@ pub struct ReversalEffect {
 /// The money that `reversals` took back without it having been owed.
 #[must_use]
 pub fn withdrawn_idr<'a>(reversals: impl IntoIterator<Item = &'a ReversalSeen>) -> i64 {
-    let beyond_refund = |reversal: &ReversalSeen| reversal.effect.amount_idr.wrapping_sub(reversal.effect.refund_part_idr);
+    let beyond_refund = |reversal: &ReversalSeen| {
+        reversal.effect.amount_idr.wrapping_sub(reversal.effect.refund_part_idr)
+    };
     reversals.into_iter().map(beyond_refund).fold(0, i64::wrapping_add)
 }
 

@@ -84,9 +84,12 @@ impl<R: Read> HistoryReader<R> {
     ///
     /// # Errors
     /// The same as the iterator's.
-    pub fn next_recorded_payment(&mut self) -> Result<Option<(PaymentName, OrderId)>, HistoryError> {
+    pub fn next_recorded_payment(
+        &mut self,
+    ) -> Result<Option<(PaymentName, OrderId)>, HistoryError> {
         while let Some(checksum) = self.read_body()? {
-            let found = codec::recorded_payment(self.body()).map_err(|Malformed(what)| self.damaged(what))?;
+            let found = codec::recorded_payment(self.body())
+                .map_err(|Malformed(what)| self.damaged(what))?;
             if found.is_some() {
                 self.verify(checksum)?;
                 self.step();
@@ -134,7 +137,11 @@ impl<R: Read> HistoryReader<R> {
     }
 
     fn verify(&self, checksum: u32) -> Result<(), HistoryError> {
-        if crc32fast::hash(self.body()) == checksum { Ok(()) } else { Err(self.damaged("its checksum differs")) }
+        if crc32fast::hash(self.body()) == checksum {
+            Ok(())
+        } else {
+            Err(self.damaged("its checksum differs"))
+        }
     }
 
     /// Advances past the current record.
@@ -224,7 +231,10 @@ mod tests {
             let is_whole = (length - MAGIC.len()).is_multiple_of(frame);
             assert_eq!(read.iter().all(Result::is_ok), is_whole, "cut at {length}");
             if !is_whole {
-                assert!(matches!(read.last(), Some(Err(HistoryError::Torn { .. }))), "cut at {length}");
+                assert!(
+                    matches!(read.last(), Some(Err(HistoryError::Torn { .. }))),
+                    "cut at {length}"
+                );
             }
         }
     }
@@ -232,7 +242,12 @@ mod tests {
     #[test]
     fn bit_flip_never_assigns_a_payment_to_another_order() {
         let payment = PaymentName { gateway: "xendit".into(), payment_id: "p-1".into() };
-        let request = Request::RecordPayment { payment: payment.clone(), order: [7; 16], amount_idr: 10_000, details: None };
+        let request = Request::RecordPayment {
+            payment: payment.clone(),
+            order: [7; 16],
+            amount_idr: 10_000,
+            details: None,
+        };
         let purpose = Purpose::Traffic;
         let invoke = Invoke {
             op: OpId(1),
@@ -246,7 +261,9 @@ mod tests {
             request,
         };
         let clean = written([Record::Invoke(invoke)]);
-        let found = |bytes: &[u8]| HistoryReader::new(bytes).unwrap().next_recorded_payment().ok().flatten();
+        let found = |bytes: &[u8]| {
+            HistoryReader::new(bytes).unwrap().next_recorded_payment().ok().flatten()
+        };
         assert_eq!(found(&clean), Some((payment, [7; 16])));
         for position in MAGIC.len()..clean.len() {
             let mut bytes = clean.clone();
@@ -275,6 +292,9 @@ mod tests {
         let whole = a_history_of(2).len();
         let longer = a_history_of(3);
         let tear = HistoryReader::new(&longer[..=whole]).unwrap().find_map(Result::err).unwrap();
-        assert_eq!(tear.to_string(), format!("the history is torn after record 2, at byte {whole}"));
+        assert_eq!(
+            tear.to_string(),
+            format!("the history is torn after record 2, at byte {whole}")
+        );
     }
 }

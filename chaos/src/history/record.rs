@@ -9,8 +9,12 @@ pub use super::books::{ProviderEvent, ProviderStep};
 use super::cluster::{FaultEvent, Footprint, Phase, ProcessEvent, StatusSample};
 use super::lists::{OrderList, PaymentList};
 use super::live::RealTotals;
-use super::observed::{OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, RefundSeen, SerialsSeen};
-use super::payments::{CorrectionSeen, PaymentDetails, PaymentReversed, ReversalEffect, ReversalKind, ReversedAmount};
+use super::observed::{
+    OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, RefundSeen, SerialsSeen,
+};
+use super::payments::{
+    CorrectionSeen, PaymentDetails, PaymentReversed, ReversalEffect, ReversalKind, ReversedAmount,
+};
 use super::refunds::{RefundStep, TransferFailed};
 pub use super::values::{Consistency, Digest, OpId, OrderId, PaymentName, Place, SeriesCode, Text};
 use crate::proto::admin::RefundPolicy;
@@ -270,7 +274,9 @@ impl Request {
             Self::Query(query) => !query.is_stale(),
             Self::GetOrder { consistency, .. }
             | Self::GetPayment { consistency, .. }
-            | Self::VerifySerial { consistency, .. } => matches!(consistency, Consistency::Linearizable),
+            | Self::VerifySerial { consistency, .. } => {
+                matches!(consistency, Consistency::Linearizable)
+            }
             _ => true,
         }
     }

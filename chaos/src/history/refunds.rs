@@ -13,7 +13,12 @@ impl RefundStep {
     pub(crate) const fn is_of_leader(&self) -> bool {
         matches!(
             self,
-            Self::Defer(_) | Self::Start(_) | Self::Resend(_) | Self::Accept(_) | Self::Fail(_) | Self::RecordPayout(_)
+            Self::Defer(_)
+                | Self::Start(_)
+                | Self::Resend(_)
+                | Self::Accept(_)
+                | Self::Fail(_)
+                | Self::RecordPayout(_)
         )
     }
 

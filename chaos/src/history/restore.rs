@@ -112,7 +112,10 @@ impl RestoreFacts {
     /// # Errors
     /// The file cannot be written.
     pub fn write(&self, folder: &RunFolder) -> io::Result<()> {
-        std::fs::write(folder.restore(), serde_json::to_string_pretty(self).map_err(io::Error::other)?)
+        std::fs::write(
+            folder.restore(),
+            serde_json::to_string_pretty(self).map_err(io::Error::other)?,
+        )
     }
 }
 
@@ -192,7 +195,8 @@ impl RecoveryFacts {
             #[serde(flatten)]
             recovery: &'a RecoveryFacts,
         }
-        let text = serde_json::to_string_pretty(&Both { restore, recovery: self }).map_err(io::Error::other)?;
+        let text = serde_json::to_string_pretty(&Both { restore, recovery: self })
+            .map_err(io::Error::other)?;
         std::fs::write(folder.restore(), text)
     }
 
@@ -234,7 +238,8 @@ mod tests {
         restore.write(&folder).unwrap();
         assert_eq!(RecoveryFacts::read(&folder).unwrap(), RecoveryFacts::default());
 
-        let mut recovery = RecoveryFacts { refused_beside_old: Some(true), ..RecoveryFacts::default() };
+        let mut recovery =
+            RecoveryFacts { refused_beside_old: Some(true), ..RecoveryFacts::default() };
         recovery.note_ceiling("EM1".into(), 900);
         recovery.note_ceiling("EM1".into(), 500);
         recovery.write_with(&restore, &folder).unwrap();

@@ -122,9 +122,15 @@ impl HistoryWriter {
         let mut file = File::create_new(path)?;
         file.write_all(MAGIC)?;
         let (queue, records) = sync_channel(QUEUE_RECORDS_MAX);
-        let thread = std::thread::Builder::new().name("history".into()).spawn(move || write_all(&records, file))?;
-        let recorder =
-            Recorder { queue: queue.clone(), next_op: Arc::new(AtomicU64::new(1)), clock, faults: ActiveFaults::default() };
+        let thread = std::thread::Builder::new()
+            .name("history".into())
+            .spawn(move || write_all(&records, file))?;
+        let recorder = Recorder {
+            queue: queue.clone(),
+            next_op: Arc::new(AtomicU64::new(1)),
+            clock,
+            faults: ActiveFaults::default(),
+        };
         Ok((Self { queue, thread }, recorder))
     }
 

@@ -52,7 +52,8 @@ impl BitFlips {
         for entry in fs::read_dir(database)? {
             let entry = entry?;
             let name = entry.file_name().into_string().unwrap_or_default();
-            let is_journal = name.starts_with("MANIFEST-") || (wal_is_synced && name.ends_with(".log"));
+            let is_journal =
+                name.starts_with("MANIFEST-") || (wal_is_synced && name.ends_with(".log"));
             if is_journal || name.ends_with(".sst") || name.ends_with(".blob") {
                 let tail = if is_journal { TAIL_BYTES } else { 0 };
                 files.push((name, entry.metadata()?.len().saturating_sub(tail)));
@@ -140,12 +141,17 @@ mod tests {
 
     #[test]
     fn journal_is_torn_once_at_any_block_offset() {
-        for (left, choice) in [0, 3, 7, 8, 500].into_iter().flat_map(|left| [0, 6, 498, u32::MAX].map(|choice| (left, choice)))
+        for (left, choice) in [0, 3, 7, 8, 500]
+            .into_iter()
+            .flat_map(|left| [0, 6, 498, u32::MAX].map(|choice| (left, choice)))
         {
             let mut journal = vec![1; BLOCK_BYTES - left];
             journal[4..6].copy_from_slice(&(BLOCK_BYTES - left - HEADER_BYTES).to_le_bytes()[..2]);
             let end = torn_end(&journal, choice);
-            assert!(!end.is_empty() && torn_end(&[journal, end].concat(), choice).is_empty(), "{left} {choice}");
+            assert!(
+                !end.is_empty() && torn_end(&[journal, end].concat(), choice).is_empty(),
+                "{left} {choice}"
+            );
         }
     }
 
@@ -179,7 +185,8 @@ mod tests {
     #[test]
     fn tables_and_blobs_are_chosen_by_size() {
         let folder = folder(&[("000011.sst", 2_000), ("000012.blob", 18_000), ("000013.log", 0)]);
-        let draws = (0..1_000).map(|choice| BitFlips::draw(folder.path(), true, choice).unwrap().unwrap());
+        let draws =
+            (0..1_000).map(|choice| BitFlips::draw(folder.path(), true, choice).unwrap().unwrap());
         let blobs = draws.filter(|damage| damage.file().ends_with("000012.blob")).count();
         assert!((850..950).contains(&blobs), "{blobs}");
     }
@@ -203,7 +210,12 @@ mod tests {
 
     #[test]
     fn small_and_non_data_files_are_skipped() {
-        let folder = folder(&[("LOG", 90_000), ("CURRENT", 16), ("000003.sst", 100), ("000004.log", 60_000)]);
+        let folder = folder(&[
+            ("LOG", 90_000),
+            ("CURRENT", 16),
+            ("000003.sst", 100),
+            ("000004.log", 60_000),
+        ]);
         assert_eq!(BitFlips::draw(folder.path(), true, 3).unwrap(), None);
     }
 }

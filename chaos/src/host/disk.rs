@@ -48,7 +48,12 @@ impl Disk {
     /// # Errors
     /// The process is not root, `mkfs.ext4` is missing, or there is no free loop device or disk
     /// space.
-    pub fn make(directory: &Path, bytes: u64, journal: Journal, watchdog: Watchdog) -> anyhow::Result<Self> {
+    pub fn make(
+        directory: &Path,
+        bytes: u64,
+        journal: Journal,
+        watchdog: Watchdog,
+    ) -> anyhow::Result<Self> {
         let disk = Self {
             image: directory.join(Self::IMAGE),
             at: directory.join("disk"),
@@ -57,11 +62,16 @@ impl Disk {
             journal,
             watchdog,
         };
-        File::create(&disk.image).and_then(|file| file.set_len(bytes)).context("creating the disk image")?;
+        File::create(&disk.image)
+            .and_then(|file| file.set_len(bytes))
+            .context("creating the disk image")?;
         std::fs::create_dir(&disk.at).context("creating the mount point")?;
         // Disable lazy initialisation, so that no kernel thread writes during a measured run.
         let whole = "lazy_itable_init=0,lazy_journal_init=0";
-        command("mkfs.ext4", &[&"-q", &"-F", &"-m", &"0", &"-N", &"16384", &"-E", &whole, &disk.image])?;
+        command(
+            "mkfs.ext4",
+            &[&"-q", &"-F", &"-m", &"0", &"-N", &"16384", &"-E", &whole, &disk.image],
+        )?;
         disk.mount()?;
         Ok(disk)
     }
@@ -83,8 +93,12 @@ impl Disk {
         // If the old file system is still in use anywhere, the kernel mounts it again in its
         // shut-down state, and the node would be blamed for the errors.
         let synced = File::open(&self.at).and_then(|root| root.sync_all());
-        synced
-            .with_context(|| format!("{} is still dead (shut down): check which process keeps it in use", self.at.display()))?;
+        synced.with_context(|| {
+            format!(
+                "{} is still dead (shut down): check which process keeps it in use",
+                self.at.display()
+            )
+        })?;
         self.is_dead.store(false, Ordering::SeqCst);
         Ok(())
     }
@@ -151,7 +165,8 @@ impl Disk {
 
     fn shut_down(&self, kept: Kept) -> anyhow::Result<()> {
         self.is_dead.store(true, Ordering::SeqCst);
-        ioctl::shut_down(&self.at, kept).with_context(|| format!("shutting down {}", self.at.display()))
+        ioctl::shut_down(&self.at, kept)
+            .with_context(|| format!("shutting down {}", self.at.display()))
     }
 
     /// Allocates space until at most `bytes` bytes are free.
@@ -174,7 +189,11 @@ impl Disk {
     /// The system refuses.
     pub fn fill(&self) -> anyhow::Result<()> {
         // A repeated call takes the space that was freed in the meantime.
-        let filler = File::options().create(true).append(true).open(self.filler()).context("filling a disk")?;
+        let filler = File::options()
+            .create(true)
+            .append(true)
+            .open(self.filler())
+            .context("filling a disk")?;
         let mut filled = filler.metadata()?.len().try_into()?;
         // The last chunk size is the file system's block size.
         for chunk in [64 << 20, 1 << 20, 4 << 10] {
@@ -195,7 +214,9 @@ impl Disk {
     /// The system refuses.
     pub fn make_room(&self) -> anyhow::Result<()> {
         match std::fs::remove_file(self.filler()) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error).context("freeing disk space"),
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                Err(error).context("freeing disk space")
+            }
             _ => Ok(()),
         }
     }
@@ -210,7 +231,9 @@ impl Disk {
     /// The system call fails, or the watchdog has exited.
     pub fn freeze(&self, lasts: Duration) -> anyhow::Result<()> {
         self.journal.will(&self.undo_freeze()).context("writing the undo journal")?;
-        self.watchdog.will_freeze(&self.at, lasts + limits::FREEZE_SLACK).context("notifying the watchdog")?;
+        self.watchdog
+            .will_freeze(&self.at, lasts + limits::FREEZE_SLACK)
+            .context("notifying the watchdog")?;
         ioctl::freeze(&self.at).with_context(|| format!("freezing {}", self.at.display()))
     }
 

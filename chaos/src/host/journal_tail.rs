@@ -58,7 +58,12 @@ impl JournalEnd {
         let journal = fs::read(&self.file)?;
         let ends = batch_ends(&journal);
         let kept = ends.partition_point(|end| *end <= self.offset);
-        ensure!(kept < ends.len(), "{} has no write after offset {}", self.file.display(), self.offset);
+        ensure!(
+            kept < ends.len(),
+            "{} has no write after offset {}",
+            self.file.display(),
+            self.offset
+        );
         let from = kept.checked_sub(1).map_or(0, |last| ends[last]);
         let mut rng = ChaCha8Rng::seed_from_u64(choice.into());
         // The low bits of the choice select the target.
@@ -84,7 +89,8 @@ pub(crate) fn tear_page(database: &Path, choice: u32) -> anyhow::Result<()> {
     let last = (end + tail.len() - 1) / PAGE_BYTES;
     // The first and the last page have the headers that say where the batch starts and ends.
     let page = [first, last, rng.random_range(first..=last)][rng.random_range(0..3)];
-    let lost = (page * PAGE_BYTES).saturating_sub(end)..((page + 1) * PAGE_BYTES - end).min(tail.len());
+    let lost =
+        (page * PAGE_BYTES).saturating_sub(end)..((page + 1) * PAGE_BYTES - end).min(tail.len());
     tail[lost].fill(0);
     replace_tail(&file, end, &tail)
 }
@@ -107,7 +113,10 @@ const fn fragment_start(offset: usize) -> usize {
 
 /// RocksDB stores a checksum rotated, and with a constant added (`util/crc32c.h`).
 fn checksum(kind: u8, payload: &[u8]) -> [u8; 4] {
-    crc32c::crc32c_append(crc32c::crc32c(&[kind]), payload).rotate_right(15).wrapping_add(0xa282_ead8).to_le_bytes()
+    crc32c::crc32c_append(crc32c::crc32c(&[kind]), payload)
+        .rotate_right(15)
+        .wrapping_add(0xa282_ead8)
+        .to_le_bytes()
 }
 
 /// Each batch and the offset of its end, up to the first that is not intact.
@@ -117,9 +126,14 @@ fn batches(journal: &[u8]) -> impl Iterator<Item = (Vec<u8>, usize)> {
         let mut batch = Vec::new();
         loop {
             let start = fragment_start(end);
-            let [sum @ .., low, high, kind] = *journal.get(start..)?.first_chunk::<HEADER_BYTES>()?;
+            let [sum @ .., low, high, kind] =
+                *journal.get(start..)?.first_chunk::<HEADER_BYTES>()?;
             end = start + HEADER_BYTES + usize::from(u16::from_le_bytes([low, high]));
-            batch.extend(journal.get(start + HEADER_BYTES..end).filter(|payload| checksum(kind, payload) == sum)?);
+            batch.extend(
+                journal
+                    .get(start + HEADER_BYTES..end)
+                    .filter(|payload| checksum(kind, payload) == sum)?,
+            );
             if matches!(kind, FULL | LAST) {
                 return Some((batch, end));
             }
@@ -164,7 +178,10 @@ fn fragments(offset: usize, batch: &[u8]) -> Vec<u8> {
             (false, false) => MIDDLE,
             (false, true) => LAST,
         };
-        stored.extend([&checksum(kind, payload), &payload.len().to_le_bytes()[..2], &[kind], payload].concat());
+        stored.extend(
+            [&checksum(kind, payload), &payload.len().to_le_bytes()[..2], &[kind], payload]
+                .concat(),
+        );
         rest = behind;
         is_first = false;
     }
@@ -209,18 +226,26 @@ mod tests {
         let kept = journal(&[100, 200]);
         let shape = |choice| {
             // The end was taken in the middle of a write.
-            let end = |database: &Path| JournalEnd { file: newest(database).unwrap(), offset: kept.len() + 9 };
+            let end = |database: &Path| JournalEnd {
+                file: newest(database).unwrap(),
+                offset: kept.len() + 9,
+            };
             let left = damaged(&whole, |database| end(database).lose_later_writes(choice).unwrap());
             assert!(left.starts_with(&kept) && batch_ends(&left).len() == 2, "{choice}");
             (left.len() == kept.len(), left.len() == whole.len())
         };
-        assert_eq!((0..20).map(shape).collect::<BTreeSet<_>>(), [(false, false), (false, true), (true, false)].into());
+        assert_eq!(
+            (0..20).map(shape).collect::<BTreeSet<_>>(),
+            [(false, false), (false, true), (true, false)].into()
+        );
     }
 
     #[test]
     fn journal_without_later_writes_is_left_alone() {
         let whole = journal(&[100]);
-        let left = damaged(&whole, |database| assert!(JournalEnd::of(database).unwrap().lose_later_writes(1).is_err()));
+        let left = damaged(&whole, |database| {
+            assert!(JournalEnd::of(database).unwrap().lose_later_writes(1).is_err())
+        });
         assert_eq!(left, whole);
     }
 
@@ -231,11 +256,17 @@ mod tests {
             let torn = damaged(&whole, |database| tear_page(database, choice).unwrap());
             assert!(torn.starts_with(&whole) && batch_ends(&torn).len() == 2, "{choice}");
             let (first, rest) = torn[whole.len()..].split_at(PAGE_BYTES - whole.len() % PAGE_BYTES);
-            let are_zero: Vec<bool> =
-                [first].into_iter().chain(rest.chunks(PAGE_BYTES)).map(|page| page.iter().all(|byte| *byte == 0)).collect();
+            let are_zero: Vec<bool> = [first]
+                .into_iter()
+                .chain(rest.chunks(PAGE_BYTES))
+                .map(|page| page.iter().all(|byte| *byte == 0))
+                .collect();
             assert_eq!(are_zero.iter().filter(|is_zero| **is_zero).count(), 1, "{choice}");
             (are_zero[0], are_zero[are_zero.len() - 1])
         };
-        assert_eq!((0..30).map(lost_page).collect::<BTreeSet<_>>(), [(false, false), (false, true), (true, false)].into());
+        assert_eq!(
+            (0..30).map(lost_page).collect::<BTreeSet<_>>(),
+            [(false, false), (false, true), (true, false)].into()
+        );
     }
 }

@@ -118,19 +118,26 @@ pub fn run(
 ) -> anyhow::Result<()> {
     // A write fails only if the tool has exited, and then the pipe is closed too.
     let mut answer = |answer| drop(answers.write_all(&[answer]).and_then(|()| answers.flush()));
-    let ignored = [Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP].into_iter().collect::<SigSet>().thread_block();
+    let ignored = [Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP]
+        .into_iter()
+        .collect::<SigSet>()
+        .thread_block();
     answer(if ignored.is_ok() { DONE } else { FAILED });
     let mut frozen = BTreeMap::new();
     // An unreadable line also means that the tool has exited.
-    for word in pipe.lines().map_while(Result::ok).map_while(|line| serde_json::from_str(&line).ok()) {
+    for word in
+        pipe.lines().map_while(Result::ok).map_while(|line| serde_json::from_str(&line).ok())
+    {
         match word {
-            Request::WillFreeze { at, at_most_ms } => match ThawTimer::after(&at, Duration::from_millis(at_most_ms)) {
-                Ok(thaw) => {
-                    drop(frozen.insert(at, thaw));
-                    answer(DONE);
+            Request::WillFreeze { at, at_most_ms } => {
+                match ThawTimer::after(&at, Duration::from_millis(at_most_ms)) {
+                    Ok(thaw) => {
+                        drop(frozen.insert(at, thaw));
+                        answer(DONE);
+                    }
+                    Err(_) => answer(FAILED),
                 }
-                Err(_) => answer(FAILED),
-            },
+            }
             Request::Thawed { at } => {
                 drop(frozen.remove(&at));
                 answer(DONE);
@@ -184,7 +191,8 @@ mod tests {
     #[test]
     fn unguardable_freeze_is_reported_and_run_is_still_healed() {
         let folder = tempfile::tempdir().unwrap();
-        let mut orphan = Command::new("sleep").arg("600").current_dir(folder.path()).spawn().unwrap();
+        let mut orphan =
+            Command::new("sleep").arg("600").current_dir(folder.path()).spawn().unwrap();
         let journal = Journal::create(folder.path()).unwrap();
         journal.will(&Undo::Kill(ProcessIdentity::of(orphan.id()).unwrap())).unwrap();
         let word = Request::WillFreeze { at: folder.path().join("no-disk"), at_most_ms: 1 };

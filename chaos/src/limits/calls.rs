@@ -14,7 +14,8 @@ pub(crate) const RETRY_DEADLINE_MAX: Duration = Duration::from_secs(3);
 pub(crate) const ACCOUNT_BUYERS_PER_S_MAX: u32 = 200;
 /// Pages of an account's list. It has at most four items, and a page may be empty.
 pub(crate) const ACCOUNT_PAGES_MAX: usize = 16;
-/// A buyer's calls for one report of the console: its pages, or attempts while a node counts its sales.
+/// A buyer's calls for one report of the console: its pages, or attempts while a node counts its
+/// sales.
 pub(crate) const CONSOLE_READS_MAX: usize = 4;
 pub(crate) const SALES_COUNT_PAUSE: Duration = Duration::from_millis(250);
 /// Events in the page that an account buyer reads.

@@ -4,7 +4,9 @@
 use super::ledger::{FIRST_POLICY, Issued, Ledger, Order, Policy, Refund, Settled};
 use super::recovery::Stamping;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
-use crate::history::{Digest, OrderId, OrderState, PartSeen, PaymentName, Place, RefundReason, Text, withdrawn_idr};
+use crate::history::{
+    Digest, OrderId, OrderState, PartSeen, PaymentName, Place, RefundReason, Text, withdrawn_idr,
+};
 use crate::proto::admin::RefundPolicy;
 
 impl Ledger {
@@ -21,15 +23,23 @@ impl Ledger {
 
     /// `reason` says whose void it is: the buyer's or the seller's.
     pub(super) fn void_order(&mut self, place: Place, id: OrderId, reason: RefundReason) -> Reply {
-        let Some(order) = self.orders.get(&id) else { return refused(place, "ORDER_UNKNOWN", vec![]) };
-        let Some(Issued { paid_by, at_ms, documents, revoked, .. }) = order.issued.as_deref() else {
+        let Some(order) = self.orders.get(&id) else {
+            return refused(place, "ORDER_UNKNOWN", vec![]);
+        };
+        let Some(Issued { paid_by, at_ms, documents, revoked, .. }) = order.issued.as_deref()
+        else {
             return refused(place, "ORDER_NOT_ISSUED", vec![]);
         };
         if let (OrderState::Voided, Some(voided)) = (order.state, order.settled) {
             // A buyer's void owes nothing if the gateway has already returned its share.
-            let owed = self.refunds.get(paid_by).filter(|refund| refund.reason != RefundReason::ReversalUndone);
-            let (voided_for, total_idr) = owed.map_or((RefundReason::Void, 0), |refund| (refund.reason, refund.total_idr()));
-            let for_reversals_idr: i64 = self.failures(paid_by).iter().map(|failure| failure.newly_owed_idr).sum();
+            let owed = self
+                .refunds
+                .get(paid_by)
+                .filter(|refund| refund.reason != RefundReason::ReversalUndone);
+            let (voided_for, total_idr) =
+                owed.map_or((RefundReason::Void, 0), |refund| (refund.reason, refund.total_idr()));
+            let for_reversals_idr: i64 =
+                self.failures(paid_by).iter().map(|failure| failure.newly_owed_idr).sum();
             let refund_idr = (total_idr - for_reversals_idr).max(0);
             if *revoked == order.quantity || voided_for != reason {
                 return refused(place, "ORDER_VOIDED", vec![]);
@@ -44,7 +54,10 @@ impl Ledger {
             return refused(place, "RECOVERY_OPEN", vec![]);
         }
         // The window includes its last millisecond.
-        if is_buyers && self.now_ms > self.void_window_start_ms(*at_ms).saturating_add(self.policy().1.void_window_ms) {
+        if is_buyers
+            && self.now_ms
+                > self.void_window_start_ms(*at_ms).saturating_add(self.policy().1.void_window_ms)
+        {
             return refused(place, "VOID_WINDOW_CLOSED", vec![]);
         }
         executed(place, self.void(place, id, reason))
@@ -55,16 +68,22 @@ impl Ledger {
         let name = &order.issued.as_ref().expect("the caller has seen that it is issued").paid_by;
         let payment = &self.payments[name];
         let share_idr = match reason {
-            RefundReason::Void => refund_amount(order.amount_idr, self.policy().1.void_refund_percent),
+            RefundReason::Void => {
+                refund_amount(order.amount_idr, self.policy().1.void_refund_percent)
+            }
             _ => payment.amount_idr,
         };
-        (share_idr - withdrawn_idr(&payment.reversals) - self.refunds.get(name).map_or(0, Refund::total_idr)).max(0)
+        (share_idr
+            - withdrawn_idr(&payment.reversals)
+            - self.refunds.get(name).map_or(0, Refund::total_idr))
+        .max(0)
     }
 
     /// Voids an order that is issued and unused.
     pub(super) fn void(&mut self, place: Place, id: OrderId, reason: RefundReason) -> Answer {
         let order = &self.orders[&id];
-        let paid_by = order.issued.as_ref().expect("the caller has seen that it is issued").paid_by.clone();
+        let paid_by =
+            order.issued.as_ref().expect("the caller has seen that it is issued").paid_by.clone();
         let refund_idr = self.void_refund_idr(order, reason);
         let before = self.balance(&paid_by);
         self.count_as_void(id, order.valid_stamps());
@@ -88,8 +107,22 @@ impl Ledger {
         Answer::Voided { refund_idr }
     }
 
-    pub(super) fn owe(&mut self, place: Place, payment: &PaymentName, order: OrderId, amount_idr: i64, reason: RefundReason) {
-        let refund = Refund { order, amount_idr, reason, due: self.now(place), settled: None, returned_idr: 0 };
+    pub(super) fn owe(
+        &mut self,
+        place: Place,
+        payment: &PaymentName,
+        order: OrderId,
+        amount_idr: i64,
+        reason: RefundReason,
+    ) {
+        let refund = Refund {
+            order,
+            amount_idr,
+            reason,
+            due: self.now(place),
+            settled: None,
+            returned_idr: 0,
+        };
         self.refunds.insert(payment.clone(), refund);
         self.refunds_due.insert(place, payment.clone());
         self.totals.refunds_due += 1;
@@ -97,11 +130,15 @@ impl Ledger {
     }
 
     pub(super) fn stamp_document(&mut self, place: Place, id: OrderId, document: Digest) -> Reply {
-        let earlier = self.stamping(id, &document).or_else(|| self.stamping_under_any_reference(id, document));
+        let earlier = self
+            .stamping(id, &document)
+            .or_else(|| self.stamping_under_any_reference(id, document));
         if let Some(Stamping { serial: (series, number), stamped, .. }) = earlier {
             return replay(stamped.place, Answer::Stamped { series, number });
         }
-        let Some(order) = self.orders.get(&id) else { return refused(place, "ORDER_UNKNOWN", vec![]) };
+        let Some(order) = self.orders.get(&id) else {
+            return refused(place, "ORDER_UNKNOWN", vec![]);
+        };
         let Some(issued) = &order.issued else { return refused(place, "ORDER_NOT_ISSUED", vec![]) };
         if order.state == OrderState::Voided {
             return refused(place, "ORDER_VOIDED", vec![]);
@@ -113,28 +150,41 @@ impl Ledger {
         if self.is_unconfirmed(order) {
             return self.stamp_with_replacement(place, id, document);
         }
-        let answer = Answer::Stamped { series: order.series, number: issued.first_number + next as u64 };
+        let answer =
+            Answer::Stamped { series: order.series, number: issued.first_number + next as u64 };
         let now = self.now(place);
         self.orders[&id].issued.as_mut().expect("found above").documents.push((document, now));
         self.totals.stampings += 1;
         executed(place, answer)
     }
 
-    pub(super) fn settle_refund(&mut self, place: Place, payment: &PaymentName, amount_idr: i64, reference: &Text) -> Reply {
-        let Some(due_idr) = self.refunds.get(payment).map(Refund::due_idr).filter(|due_idr| *due_idr > 0) else {
+    pub(super) fn settle_refund(
+        &mut self,
+        place: Place,
+        payment: &PaymentName,
+        amount_idr: i64,
+        reference: &Text,
+    ) -> Reply {
+        let Some(due_idr) =
+            self.refunds.get(payment).map(Refund::due_idr).filter(|due_idr| *due_idr > 0)
+        else {
             return self.settle_refund_now(place, payment, amount_idr, reference);
         };
         if let Some(reply) = self.repeated_settlement(place, payment, amount_idr, reference) {
             return reply;
         }
         let progress = self.progress(payment);
-        if let Some(reason) =
-            progress.open_attempt().map(|_| "ATTEMPT_OPEN").or(self.is_recovery_open().then_some("RECOVERY_OPEN"))
+        if let Some(reason) = progress
+            .open_attempt()
+            .map(|_| "ATTEMPT_OPEN")
+            .or(self.is_recovery_open().then_some("RECOVERY_OPEN"))
         {
             return refused(place, reason, vec![]);
         }
         // More may have fallen due since the clerk claimed it.
-        if amount_idr < due_idr && progress.claim.as_ref().is_some_and(|claim| claim.amount_idr == amount_idr) {
+        if amount_idr < due_idr
+            && progress.claim.as_ref().is_some_and(|claim| claim.amount_idr == amount_idr)
+        {
             self.change_progress(payment, |progress| progress.claim = None);
             self.settle_part(place, payment, reference, amount_idr);
             return executed(place, Answer::RefundSettled);
@@ -153,7 +203,8 @@ impl Ledger {
         if self.failure(payment, reference).is_some() {
             return Some(refused(place, "TRANSFER_FAILED", vec![]));
         }
-        let known = self.settlements(payment).into_iter().find(|part| part.reference == *reference)?;
+        let known =
+            self.settlements(payment).into_iter().find(|part| part.reference == *reference)?;
         let differs = differing(&[("amount_idr", known.amount_idr != amount_idr)]);
         Some(if differs.is_empty() {
             replay(known.place, Answer::RefundSettled)
@@ -170,12 +221,17 @@ impl Ledger {
         amount_idr: i64,
         reference: &Text,
     ) -> Reply {
-        let Some(refund) = self.refunds.get(payment) else { return refused(place, "REFUND_UNKNOWN", vec![]) };
+        let Some(refund) = self.refunds.get(payment) else {
+            return refused(place, "REFUND_UNKNOWN", vec![]);
+        };
         if let Some(reply) = self.repeated_settlement(place, payment, amount_idr, reference) {
             return reply;
         }
         if let Some((there, settled)) = &refund.settled {
-            let differs = differing(&[("amount_idr", refund.amount_idr != amount_idr), ("reference", there != reference)]);
+            let differs = differing(&[
+                ("amount_idr", refund.amount_idr != amount_idr),
+                ("reference", there != reference),
+            ]);
             return if differs.is_empty() {
                 replay(settled.place, Answer::RefundSettled)
             } else {
@@ -203,8 +259,19 @@ impl Ledger {
     }
 
     /// As [`Self::pay_part`], for a transfer that is not a reversal.
-    pub(super) fn settle_part(&mut self, place: Place, payment: &PaymentName, reference: &Text, amount_idr: i64) {
-        let part = PartSeen { reference: reference.clone(), amount_idr, place, settled_at_ms: self.now_ms };
+    pub(super) fn settle_part(
+        &mut self,
+        place: Place,
+        payment: &PaymentName,
+        reference: &Text,
+        amount_idr: i64,
+    ) {
+        let part = PartSeen {
+            reference: reference.clone(),
+            amount_idr,
+            place,
+            settled_at_ms: self.now_ms,
+        };
         self.change_progress(payment, |progress| progress.parts.push(part));
         self.pay_part(payment, amount_idr);
     }
@@ -224,7 +291,9 @@ impl Ledger {
 
     /// No drill opens a series after a rotation, so only the rotations themselves depend on it.
     pub(super) fn rotate_serial_key(&mut self, place: Place, from: &Text, to: &Text) -> Reply {
-        if let Some((.., first)) = self.key_rotations.iter().find(|(old, new, _)| (old, new) == (from, to)) {
+        if let Some((.., first)) =
+            self.key_rotations.iter().find(|(old, new, _)| (old, new) == (from, to))
+        {
             return replay(*first, Answer::StepTaken);
         }
         if from == to || self.key_rotations.iter().any(|(old, new, _)| old == to || new == to) {
@@ -237,7 +306,13 @@ impl Ledger {
         executed(place, Answer::StepTaken)
     }
 
-    pub(super) fn set_policy(&mut self, place: Place, version: u32, percent: u32, window_ms: i64) -> Reply {
+    pub(super) fn set_policy(
+        &mut self,
+        place: Place,
+        version: u32,
+        percent: u32,
+        window_ms: i64,
+    ) -> Reply {
         let known = version.checked_sub(1).and_then(|at| self.policies.get(at as usize));
         if let Some(Policy { void_refund_percent, void_window_ms, set: Some(set) }) = known {
             let differs = differing(&[
@@ -277,12 +352,19 @@ mod tests {
     }
 
     fn stamp(order: u8, document: u8) -> LoggedCommand {
-        LoggedCommand::Client(Request::StampDocument { order: [order; 16], document: [document; 32] })
+        LoggedCommand::Client(Request::StampDocument {
+            order: [order; 16],
+            document: [document; 32],
+        })
     }
 
     fn settle(name: &str, amount_idr: i64, reference: &str) -> LoggedCommand {
         let payment = PaymentName { gateway: "g".into(), payment_id: name.into() };
-        LoggedCommand::Client(Request::SettleRefund { payment, amount_idr, reference: reference.into() })
+        LoggedCommand::Client(Request::SettleRefund {
+            payment,
+            amount_idr,
+            reference: reference.into(),
+        })
     }
 
     fn policy(version: u32, void_refund_percent: u32, void_window_ms: i64) -> LoggedCommand {
@@ -320,9 +402,16 @@ mod tests {
             "STOCK_EXHAUSTED",
         ];
         assert_eq!(outcomes(&replies), expected);
-        assert_eq!(ledger.orders[&[2; 16]].issued.as_ref().map(|issued| issued.first_number), Some(102));
-        let LedgerTotals { received_idr, issued_value_idr, refund_due_idr, held_idr, .. } = ledger.totals;
-        assert_eq!((received_idr, issued_value_idr, refund_due_idr, held_idr), (70_000, 30_000, 35_000, 5_000));
+        assert_eq!(
+            ledger.orders[&[2; 16]].issued.as_ref().map(|issued| issued.first_number),
+            Some(102)
+        );
+        let LedgerTotals { received_idr, issued_value_idr, refund_due_idr, held_idr, .. } =
+            ledger.totals;
+        assert_eq!(
+            (received_idr, issued_value_idr, refund_due_idr, held_idr),
+            (70_000, 30_000, 35_000, 5_000)
+        );
     }
 
     #[test]
@@ -412,12 +501,16 @@ mod tests {
         ];
         assert_eq!(outcomes(&replies), expected);
         assert!(ledger.refunds_due.is_empty());
-        let LedgerTotals { refunds_due, refunds_settled, refund_due_idr, refunded_idr, .. } = ledger.totals;
+        let LedgerTotals { refunds_due, refunds_settled, refund_due_idr, refunded_idr, .. } =
+            ledger.totals;
         assert_eq!((refunds_due, refunds_settled, refund_due_idr, refunded_idr), (0, 1, 0, 10_001));
     }
 
     #[test]
     fn fractional_rupiah_is_rounded_up() {
-        assert_eq!([refund_amount(10_001, 33), refund_amount(10_000, 33), refund_amount(1, 1)], [3_301, 3_300, 1]);
+        assert_eq!(
+            [refund_amount(10_001, 33), refund_amount(10_000, 33), refund_amount(1, 1)],
+            [3_301, 3_300, 1]
+        );
     }
 }

@@ -18,14 +18,17 @@ impl Ledger {
     /// The order that this payment issued.
     pub(super) fn issued_by(&self, name: &PaymentName) -> Option<(OrderId, &Order)> {
         let payment = &self.payments[name];
-        (payment.outcome == PaymentOutcome::Applied).then(|| (payment.order, &self.orders[&payment.order]))
+        (payment.outcome == PaymentOutcome::Applied)
+            .then(|| (payment.order, &self.orders[&payment.order]))
     }
 
     pub(super) fn balance(&self, name: &PaymentName) -> Balance {
         let payment = &self.payments[name];
-        let stamps_idr = self.issued_by(name).map_or(0, |(_, order)| order.value_of(order.valid_stamps()));
+        let stamps_idr =
+            self.issued_by(name).map_or(0, |(_, order)| order.value_of(order.valid_stamps()));
         let refund_idr = self.refunds.get(name).map_or(0, Refund::total_idr);
-        let left_idr = payment.amount_idr - stamps_idr - refund_idr - withdrawn_idr(&payment.reversals);
+        let left_idr =
+            payment.amount_idr - stamps_idr - refund_idr - withdrawn_idr(&payment.reversals);
         // Held money is used up first, so the fee is the last to go.
         let fees_idr = left_idr.clamp(0, payment.fee_idr);
         Balance { fees_idr, held_idr: (left_idr - fees_idr).max(0), lost_idr: (-left_idr).max(0) }
@@ -48,7 +51,10 @@ impl Ledger {
     /// Moves `stamps` of an order from the issued to the voided ones in all counts.
     pub(super) fn count_as_void(&mut self, id: OrderId, stamps: u32) {
         let order = &self.orders[&id];
-        let series = self.series.get_mut(&order.series).expect("an order's series was there when it was placed");
+        let series = self
+            .series
+            .get_mut(&order.series)
+            .expect("an order's series was there when it was placed");
         series.issued -= u64::from(stamps);
         series.voided += u64::from(stamps);
         self.totals.serials_issued -= u64::from(stamps);
@@ -60,7 +66,10 @@ impl Ledger {
     /// many it voided, and whether that voided the order.
     pub(super) fn revoke(&mut self, place: Place, id: OrderId, revoked_max: u32) -> (u32, bool) {
         let order = &mut self.orders[&id];
-        let Some(issued) = order.issued.as_mut().filter(|_| order.state == OrderState::Issued) else { return (0, false) };
+        let Some(issued) = order.issued.as_mut().filter(|_| order.state == OrderState::Issued)
+        else {
+            return (0, false);
+        };
         let used = u32::try_from(issued.documents.len()).expect("each document has a stamp");
         let stamps = revoked_max.min(order.quantity - used).saturating_sub(issued.revoked);
         if stamps == 0 {

@@ -7,17 +7,32 @@ use super::reply::{Answer, Reply, differing, executed, refused, replay};
 use crate::history::{CorrectionSeen, OrderState, PaymentName, Place, Text, undone_reversals};
 
 impl Ledger {
-    pub(super) fn correct_entry(&mut self, place: Place, name: &PaymentName, entry: Place, reason: &Text) -> Reply {
+    pub(super) fn correct_entry(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        entry: Place,
+        reason: &Text,
+    ) -> Reply {
         if let Some(there) = self.corrections.get(&entry) {
-            let differs = differing(&[("payment_id", there.payment != *name), ("reason", there.reason != *reason)]);
+            let differs = differing(&[
+                ("payment_id", there.payment != *name),
+                ("reason", there.reason != *reason),
+            ]);
             return if differs.is_empty() {
                 replay(there.place, Answer::Corrected(Box::new(there.clone())))
             } else {
                 refused(place, "CORRECTION_REUSED", differs)
             };
         }
-        let Some(payment) = self.payments.get(name) else { return refused(place, "PAYMENT_UNKNOWN", vec![]) };
-        let settled = self.refunds.get(name).and_then(|refund| refund.settled.as_ref()).map(|(_, settled)| settled.place);
+        let Some(payment) = self.payments.get(name) else {
+            return refused(place, "PAYMENT_UNKNOWN", vec![]);
+        };
+        let settled = self
+            .refunds
+            .get(name)
+            .and_then(|refund| refund.settled.as_ref())
+            .map(|(_, settled)| settled.place);
         let is_settlement = settled == Some(entry);
         if !is_settlement && payment.recorded != entry {
             return refused(place, "ENTRY_UNKNOWN", vec![]);
@@ -27,7 +42,8 @@ impl Ledger {
             return refused(place, "PAYMENT_REVERSED", vec![]);
         }
         let progress = self.progress(name);
-        let paid_out = (settled.is_some() || !progress.parts.is_empty()).then_some("REFUND_SETTLED");
+        let paid_out =
+            (settled.is_some() || !progress.parts.is_empty()).then_some("REFUND_SETTLED");
         let disputed = self.open_disputes(name).next().map(|_| "PAYMENT_DISPUTED");
         // A dispute comes before a settlement in the order of the refusals.
         let first = if settled.is_some() {
@@ -63,8 +79,10 @@ impl Ledger {
 
     /// Makes the refund due again, at the end of the list but with its age. Returns its amount.
     fn undo_settlement(&mut self, place: Place, name: &PaymentName) -> i64 {
-        let is_link =
-            self.refunds[name].settled.as_ref().is_some_and(|(reference, _)| self.paid_links(name).contains(reference));
+        let is_link = self.refunds[name]
+            .settled
+            .as_ref()
+            .is_some_and(|(reference, _)| self.paid_links(name).contains(reference));
         if is_link || self.is_automatic(name) {
             self.change_progress(name, Progress::leave_to_clerk);
         }
@@ -82,7 +100,8 @@ impl Ledger {
         let name = &correction.payment;
         self.replace_balance(self.balance(name), Balance::default());
         if let Some((id, _)) = self.issued_by(name) {
-            (correction.stamps_voided, correction.voids_order) = self.revoke(correction.place, id, u32::MAX);
+            (correction.stamps_voided, correction.voids_order) =
+                self.revoke(correction.place, id, u32::MAX);
             let order = &mut self.orders[&id];
             correction.loss_idr = order.value_of(order.valid_stamps());
             // The stamps of an order that was voided before now count as void by the correction.

@@ -1,59 +1,104 @@
 //! Human-readable descriptions of calls, responses and log entries, for violations and the report.
 
 use crate::history::{
-    Digest, DocumentCall, FailureSeen, OrderList, Outcome, PaymentList, PaymentName, Purpose, ReadAnswer, Request,
-    ReversalEffect, WriteAnswer, Written,
+    Digest, DocumentCall, FailureSeen, OrderList, Outcome, PaymentList, PaymentName, Purpose,
+    ReadAnswer, Request, ReversalEffect, WriteAnswer, Written,
 };
 use crate::model::{Answer, DocumentCommand, LoggedCommand, order_text, series_text};
 
 pub(crate) fn request(request: &Request) -> String {
     match request {
-        Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms } => {
+        Request::OpenSeries {
+            series,
+            first_number,
+            capacity,
+            face_value_idr,
+            payment_window_ms,
+        } => {
             let stamps = format!("{capacity} stamps of {face_value_idr} IDR from {first_number}");
-            format!("open series {} with {stamps}, to be paid within {payment_window_ms} ms", series_text(*series))
+            format!(
+                "open series {} with {stamps}, to be paid within {payment_window_ms} ms",
+                series_text(*series)
+            )
         }
         Request::OpenSeriesWithFloor { series, first_number, capacity, floor, .. } => {
-            format!("open series {} with {capacity} stamps from {first_number}, and the floor {floor}", series_text(*series))
+            format!(
+                "open series {} with {capacity} stamps from {first_number}, and the floor {floor}",
+                series_text(*series)
+            )
         }
         Request::PlaceOrder { order, account, series, quantity } => {
-            format!("place order {} of {account}: {quantity} of {}", order_text(*order), series_text(*series))
+            format!(
+                "place order {} of {account}: {quantity} of {}",
+                order_text(*order),
+                series_text(*series)
+            )
         }
         Request::RecordPayment { payment, order, amount_idr, details } => {
-            let details = details.as_ref().map(|details| format!(" with {details:?}")).unwrap_or_default();
-            format!("record payment {} of {amount_idr} IDR for order {}{details}", name(payment), order_text(*order))
+            let details =
+                details.as_ref().map(|details| format!(" with {details:?}")).unwrap_or_default();
+            format!(
+                "record payment {} of {amount_idr} IDR for order {}{details}",
+                name(payment),
+                order_text(*order)
+            )
         }
         Request::ReversePayment { payment, reference, kind, amount } => {
             format!("record {} {reference} of payment {}: {amount:?}", kind.name(), name(payment))
         }
-        Request::CorrectEntry { payment, entry, .. } => format!("correct the entry at {entry} of payment {}", name(payment)),
-        Request::VoidForSellerFault { order } => format!("void order {} for the seller's fault", order_text(*order)),
+        Request::CorrectEntry { payment, entry, .. } => {
+            format!("correct the entry at {entry} of payment {}", name(payment))
+        }
+        Request::VoidForSellerFault { order } => {
+            format!("void order {} for the seller's fault", order_text(*order))
+        }
         Request::CancelOrder { order } => format!("cancel order {}", order_text(*order)),
         Request::VoidOrder { order } => format!("void order {}", order_text(*order)),
         Request::StampDocument { order, document } => {
             format!("stamp document {} by order {}", digest(document), order_text(*order))
         }
         Request::SettleRefund { payment, amount_idr, reference } => {
-            format!("settle refund of {amount_idr} IDR for payment {}, reference {reference}", name(payment))
+            format!(
+                "settle refund of {amount_idr} IDR for payment {}, reference {reference}",
+                name(payment)
+            )
         }
         Request::SetPolicy { version, void_refund_percent, void_window_ms } => {
-            format!("set policy {version}: void within {void_window_ms} ms, {void_refund_percent} % back")
+            format!(
+                "set policy {version}: void within {void_window_ms} ms, {void_refund_percent} % \
+                 back"
+            )
         }
         Request::SetRefundPolicy(policy) => format!("set {policy:?}"),
         Request::Refund { payment, step } => format!("for payment {}: {step:?}", name(payment)),
         Request::RedeemReceipt { order, stamping, .. } => match stamping.as_deref() {
             Some((_, series, number)) => {
-                format!("redeem the receipt of stamp {}/{number} of order {}", series_text(*series), order_text(*order))
+                format!(
+                    "redeem the receipt of stamp {}/{number} of order {}",
+                    series_text(*series),
+                    order_text(*order)
+                )
             }
             None => format!("redeem the receipt of the sale of order {}", order_text(*order)),
         },
-        Request::GetOrder { order, consistency } => format!("get order {} ({consistency:?})", order_text(*order)),
-        Request::GetPayment { payment, consistency } => format!("get payment {} ({consistency:?})", name(payment)),
-        Request::VerifySerial { code, consistency, .. } => format!("verify serial {code} ({consistency:?})"),
+        Request::GetOrder { order, consistency } => {
+            format!("get order {} ({consistency:?})", order_text(*order))
+        }
+        Request::GetPayment { payment, consistency } => {
+            format!("get payment {} ({consistency:?})", name(payment))
+        }
+        Request::VerifySerial { code, consistency, .. } => {
+            format!("verify serial {code} ({consistency:?})")
+        }
         Request::GetPolicy => "get policy".into(),
-        Request::ListRefundsDue { page_size, .. } => format!("list refunds due, {page_size} a page"),
+        Request::ListRefundsDue { page_size, .. } => {
+            format!("list refunds due, {page_size} a page")
+        }
         Request::ListOrders(list) => list_orders(list),
         Request::ListPayments(list) => list_payments(list),
-        Request::RotateSerialKey { from, to } => format!("rotate the serial key from {from} to {to}"),
+        Request::RotateSerialKey { from, to } => {
+            format!("rotate the serial key from {from} to {to}")
+        }
         Request::Query(query) => format!("{query:?}"),
         Request::Document(call) => match (**call).clone() {
             DocumentCall::StampFromAccount { account, document, reference } => {
@@ -62,7 +107,9 @@ pub(crate) fn request(request: &Request) -> String {
             DocumentCall::StampDocument { order, document, reference } => {
                 document_command(&DocumentCommand::FromOrder { order, document, reference })
             }
-            DocumentCall::RecordSeal { code, file, .. } => format!("record file {} as a seal of {code}", digest(&file)),
+            DocumentCall::RecordSeal { code, file, .. } => {
+                format!("record file {} as a seal of {code}", digest(&file))
+            }
         },
     }
 }
@@ -93,10 +140,17 @@ pub(crate) fn digest(digest: &Digest) -> String {
 fn document_command(command: &DocumentCommand) -> String {
     match command {
         DocumentCommand::FromOrder { order, document, reference } => {
-            format!("stamp document {} by order {}, reference {reference:?}", digest(document), order_text(*order))
+            format!(
+                "stamp document {} by order {}, reference {reference:?}",
+                digest(document),
+                order_text(*order)
+            )
         }
         DocumentCommand::FromAccount { account, document, reference } => {
-            format!("stamp document {} from account {account}, reference {reference:?}", digest(document))
+            format!(
+                "stamp document {} from account {account}, reference {reference:?}",
+                digest(document)
+            )
         }
         DocumentCommand::RecordSeal { serial: (series, number), file, .. } => {
             format!("record file {} as a seal of {}-{number}", digest(file), series_text(*series))
@@ -113,8 +167,12 @@ pub(crate) fn command(command: &LoggedCommand) -> String {
         LoggedCommand::Endpoint => "change a webhook endpoint, or record its deliveries".into(),
         LoggedCommand::OfOtherLedger => "a command of another ledger".into(),
         LoggedCommand::ExpireOrders { limit } => format!("expire up to {limit} orders"),
-        LoggedCommand::RecordRestore { old_cluster_id, .. } => format!("record the restore of cluster {old_cluster_id}"),
-        LoggedCommand::SkipSerials { series, floor } => format!("skip the serials of {} below {floor}", series_text(*series)),
+        LoggedCommand::RecordRestore { old_cluster_id, .. } => {
+            format!("record the restore of cluster {old_cluster_id}")
+        }
+        LoggedCommand::SkipSerials { series, floor } => {
+            format!("skip the serials of {} below {floor}", series_text(*series))
+        }
     }
 }
 
@@ -159,15 +217,20 @@ pub(crate) fn written(Written { answer, receipt }: &Written) -> String {
 pub(crate) fn written_answer(answer: &WriteAnswer) -> String {
     model_answer(&match *answer {
         WriteAnswer::SeriesOpened => Answer::SeriesOpened,
-        WriteAnswer::Placed { amount_idr, expires_at_ms } => Answer::Placed { amount_idr, expires_at_ms },
-        WriteAnswer::Recorded { outcome, ref serials } => {
-            Answer::Recorded { outcome, serials: serials.as_ref().map(|seen| (seen.series, seen.first_number, seen.quantity)) }
+        WriteAnswer::Placed { amount_idr, expires_at_ms } => {
+            Answer::Placed { amount_idr, expires_at_ms }
         }
+        WriteAnswer::Recorded { outcome, ref serials } => Answer::Recorded {
+            outcome,
+            serials: serials.as_ref().map(|seen| (seen.series, seen.first_number, seen.quantity)),
+        },
         WriteAnswer::Noticed { outcome } => Answer::Recorded { outcome, serials: None },
         WriteAnswer::Cancelled => Answer::Cancelled,
         WriteAnswer::Voided { refund_idr } => Answer::Voided { refund_idr },
         WriteAnswer::Stamped { series, number, .. } => Answer::Stamped { series, number },
-        WriteAnswer::StampUsed { order, series, number, .. } => Answer::StampUsed { order, serial: (series, number) },
+        WriteAnswer::StampUsed { order, series, number, .. } => {
+            Answer::StampUsed { order, serial: (series, number) }
+        }
         WriteAnswer::SealRecorded => Answer::SealRecorded,
         WriteAnswer::RefundSettled => Answer::RefundSettled,
         WriteAnswer::PolicySet => Answer::PolicySet,
@@ -176,22 +239,33 @@ pub(crate) fn written_answer(answer: &WriteAnswer) -> String {
         WriteAnswer::TransferFailed(ref failed) => Answer::TransferFailed(failed.clone()),
         WriteAnswer::Reversed(ref reversed) => Answer::Reversed(reversed.clone()),
         WriteAnswer::ReversalNoticed(effect) => return reversal(effect),
-        WriteAnswer::Redeemed { order, ref code } => return format!("receipt of order {} redeemed {code}", order_text(order)),
+        WriteAnswer::Redeemed { order, ref code } => {
+            return format!("receipt of order {} redeemed {code}", order_text(order));
+        }
         WriteAnswer::Corrected(ref correction) => Answer::Corrected(correction.clone()),
     })
 }
 
-fn reversal(ReversalEffect { kind, amount_idr, refund_part_idr, stamps_voided, loss_idr }: ReversalEffect) -> String {
-    let effect = format!("{refund_part_idr} IDR paid a refund, {stamps_voided} stamps voided, {loss_idr} IDR lost");
+fn reversal(
+    ReversalEffect { kind, amount_idr, refund_part_idr, stamps_voided, loss_idr }: ReversalEffect,
+) -> String {
+    let effect = format!(
+        "{refund_part_idr} IDR paid a refund, {stamps_voided} stamps voided, {loss_idr} IDR lost"
+    );
     format!("{} of {amount_idr} IDR: {effect}", kind.name())
 }
 
 pub(crate) fn model_answer(answer: &Answer) -> String {
     match answer {
         Answer::SeriesOpened => "series opened".into(),
-        Answer::Placed { amount_idr, expires_at_ms } => format!("placed for {amount_idr} IDR until {expires_at_ms} ms"),
+        Answer::Placed { amount_idr, expires_at_ms } => {
+            format!("placed for {amount_idr} IDR until {expires_at_ms} ms")
+        }
         Answer::Recorded { outcome, serials: Some((series, first_number, quantity)) } => {
-            format!("payment {outcome:?}, {quantity} serials of {} from {first_number}", series_text(*series))
+            format!(
+                "payment {outcome:?}, {quantity} serials of {} from {first_number}",
+                series_text(*series)
+            )
         }
         Answer::Recorded { outcome, serials: None } => format!("payment {outcome:?}"),
         Answer::Cancelled => "cancelled".into(),
@@ -207,7 +281,8 @@ pub(crate) fn model_answer(answer: &Answer) -> String {
         Answer::TransferFailed(failed) => {
             let FailureSeen { amount_idr, made_due_idr, newly_owed_idr, .. } = failed.failure;
             format!(
-                "transfer of {amount_idr} IDR failed: {made_due_idr} IDR due, of which {newly_owed_idr} IDR for void stamps"
+                "transfer of {amount_idr} IDR failed: {made_due_idr} IDR due, of which \
+                 {newly_owed_idr} IDR for void stamps"
             )
         }
         Answer::Reversed(reversed) => reversal(reversed.reversal.effect),
@@ -215,17 +290,26 @@ pub(crate) fn model_answer(answer: &Answer) -> String {
             let amount_idr = correction.amount_idr;
             let stamps = correction.stamps_voided;
             let loss_idr = correction.loss_idr;
-            format!("entry of {amount_idr} IDR corrected: {stamps} stamps voided, {loss_idr} IDR lost")
+            format!(
+                "entry of {amount_idr} IDR corrected: {stamps} stamps voided, {loss_idr} IDR lost"
+            )
         }
         Answer::Expired { orders } => format!("{} orders expired", orders.len()),
         Answer::OfOtherLedger => "no effect on this ledger".into(),
         Answer::Recovered { steps, .. } => {
-            format!("done: [{}]", steps.iter().map(|(_, step)| model_answer(step)).collect::<Vec<_>>().join("; "))
+            format!(
+                "done: [{}]",
+                steps.iter().map(|(_, step)| model_answer(step)).collect::<Vec<_>>().join("; ")
+            )
         }
         Answer::RestoreRecorded => "restore recorded".into(),
-        Answer::SerialsSkipped { first_number, end_number } => format!("serials {first_number}..{end_number} skipped"),
+        Answer::SerialsSkipped { first_number, end_number } => {
+            format!("serials {first_number}..{end_number} skipped")
+        }
         Answer::Refused { reason, differs } if differs.is_empty() => format!("refused: {reason}"),
-        Answer::Refused { reason, differs } => format!("refused: {reason} ({})", differs.join(" or ")),
+        Answer::Refused { reason, differs } => {
+            format!("refused: {reason} ({})", differs.join(" or "))
+        }
     }
 }
 
@@ -233,17 +317,30 @@ fn read_answer(answer: &ReadAnswer) -> String {
     match answer {
         ReadAnswer::Absent => "absent".into(),
         ReadAnswer::Order(order) => match &order.serials {
-            Some(serials) => format!("order {:?}, {} serials from {}", order.state, serials.quantity, serials.first_number),
+            Some(serials) => format!(
+                "order {:?}, {} serials from {}",
+                order.state, serials.quantity, serials.first_number
+            ),
             None => format!("order {:?}", order.state),
         },
-        ReadAnswer::Payment(payment) => format!("payment {:?} of {} IDR", payment.outcome, payment.amount_idr),
+        ReadAnswer::Payment(payment) => {
+            format!("payment {:?} of {} IDR", payment.outcome, payment.amount_idr)
+        }
         ReadAnswer::SerialForged => "serial forged".into(),
         ReadAnswer::SerialUnknown => "serial unknown".into(),
         ReadAnswer::SerialInGap => "serial in a gap".into(),
-        ReadAnswer::SerialIssued { order, .. } => format!("serial issued to order {}", order_text(*order)),
-        ReadAnswer::SerialUnconfirmed { order, .. } => format!("serial of order {}, unconfirmed", order_text(*order)),
-        ReadAnswer::SerialStamped { order, .. } => format!("serial of order {}, on a document", order_text(*order)),
-        ReadAnswer::SerialVoided { order, .. } => format!("serial of order {}, voided", order_text(*order)),
+        ReadAnswer::SerialIssued { order, .. } => {
+            format!("serial issued to order {}", order_text(*order))
+        }
+        ReadAnswer::SerialUnconfirmed { order, .. } => {
+            format!("serial of order {}, unconfirmed", order_text(*order))
+        }
+        ReadAnswer::SerialStamped { order, .. } => {
+            format!("serial of order {}, on a document", order_text(*order))
+        }
+        ReadAnswer::SerialVoided { order, .. } => {
+            format!("serial of order {}, voided", order_text(*order))
+        }
         ReadAnswer::Policy(policy) => format!("policy {}", policy.version),
         ReadAnswer::RefundsDue { refunds, .. } => format!("{} refunds due", refunds.len()),
         ReadAnswer::Orders { orders, .. } => format!("{} orders", orders.len()),

@@ -53,14 +53,20 @@ struct Earlier {
 impl Ledger {
     pub(super) fn execute_for_sealer(&mut self, place: Place, command: &DocumentCommand) -> Reply {
         match command {
-            DocumentCommand::FromOrder { order, document, reference } => match self.orders.get(order) {
-                Some(Order { account, .. }) => self.stamp_for(place, &account.clone(), Some(*order), *document, reference),
-                None => refused(place, "ORDER_UNKNOWN", vec![]),
-            },
+            DocumentCommand::FromOrder { order, document, reference } => {
+                match self.orders.get(order) {
+                    Some(Order { account, .. }) => {
+                        self.stamp_for(place, &account.clone(), Some(*order), *document, reference)
+                    }
+                    None => refused(place, "ORDER_UNKNOWN", vec![]),
+                }
+            }
             DocumentCommand::FromAccount { account, document, reference } => {
                 self.stamp_for(place, account, None, *document, reference)
             }
-            DocumentCommand::RecordSeal { serial, document, file } => self.record_seal(place, *serial, *document, *file),
+            DocumentCommand::RecordSeal { serial, document, file } => {
+                self.record_seal(place, *serial, *document, *file)
+            }
         }
     }
 
@@ -75,22 +81,46 @@ impl Ledger {
     }
 
     /// A request without a reference repeats its order's earliest stamping on the document.
-    pub(super) fn stamping_under_any_reference(&self, id: OrderId, document: Digest) -> Option<Stamping> {
-        let (key, _) =
-            self.orders.get(&id)?.issued.as_ref()?.documents.iter().find(|(key, _)| self.document_of(key).0 == document)?;
+    pub(super) fn stamping_under_any_reference(
+        &self,
+        id: OrderId,
+        document: Digest,
+    ) -> Option<Stamping> {
+        let (key, _) = self
+            .orders
+            .get(&id)?
+            .issued
+            .as_ref()?
+            .documents
+            .iter()
+            .find(|(key, _)| self.document_of(key).0 == document)?;
         self.stamping(id, key)
     }
 
     /// The document and the reference that a stamping's key stands for.
     pub(crate) fn document_of(&self, key: &Digest) -> (Digest, &str) {
-        self.documents.references.get(key).map_or((*key, ""), |(document, reference)| (*document, reference))
+        self.documents
+            .references
+            .get(key)
+            .map_or((*key, ""), |(document, reference)| (*document, reference))
     }
 
     /// Stamps with the order `named`, or else with the account's oldest unused stamp.
-    fn stamp_for(&mut self, place: Place, account: &Text, named: Option<OrderId>, document: Digest, reference: &Text) -> Reply {
-        if let Some(Earlier { order, document: there, stamping }) = self.earlier(account, document, reference) {
-            let differs =
-                differing(&[("document_sha256", there != document), ("order_id", named.is_some_and(|id| id != order))]);
+    fn stamp_for(
+        &mut self,
+        place: Place,
+        account: &Text,
+        named: Option<OrderId>,
+        document: Digest,
+        reference: &Text,
+    ) -> Reply {
+        if let Some(Earlier { order, document: there, stamping }) =
+            self.earlier(account, document, reference)
+        {
+            let differs = differing(&[
+                ("document_sha256", there != document),
+                ("order_id", named.is_some_and(|id| id != order)),
+            ]);
             return if differs.is_empty() {
                 replay(stamping.stamped.place, Answer::StampUsed { order, serial: stamping.serial })
             } else {
@@ -113,19 +143,30 @@ impl Ledger {
     fn earlier(&mut self, account: &Text, document: Digest, reference: &str) -> Option<Earlier> {
         self.index_accounts();
         let keys = self.orders_of(account).flat_map(|(id, order)| {
-            order.issued.iter().flat_map(|issued| &issued.documents).map(move |(key, stamped)| (stamped.place, id, key))
+            order
+                .issued
+                .iter()
+                .flat_map(|issued| &issued.documents)
+                .map(move |(key, stamped)| (stamped.place, id, key))
         });
         let is_repeated = |key: &Digest| match self.document_of(key) {
             (there, _) if reference.is_empty() => there == document,
             (_, there) => there == reference,
         };
         let (_, order, key) = keys.filter(|(.., key)| is_repeated(key)).min()?;
-        Some(Earlier { order, document: self.document_of(key).0, stamping: self.stamping(order, key)? })
+        Some(Earlier {
+            order,
+            document: self.document_of(key).0,
+            stamping: self.stamping(order, key)?,
+        })
     }
 
     fn oldest_with_unused_stamp(&self, account: &Text) -> Option<OrderId> {
         let issue = |(id, order): (OrderId, &Order)| {
-            let issued = order.issued.as_ref().filter(|issued| issued.documents.len() < order.valid_stamps() as usize)?;
+            let issued = order
+                .issued
+                .as_ref()
+                .filter(|issued| issued.documents.len() < order.valid_stamps() as usize)?;
             Some((issued.place, id))
         };
         self.orders_of(account).filter_map(issue).min().map(|(_, id)| id)
@@ -152,19 +193,32 @@ impl Ledger {
     /// its order's own.
     fn document_with(&self, (series, number): Serial) -> Option<Digest> {
         // A seal follows its sale closely, so the search begins with the newest orders.
-        let (key, _) = self.orders.values().rev().filter(|order| order.series == series).find_map(|order| {
-            let issued = order.issued.as_ref()?;
-            issued.documents.get(usize::try_from(number.checked_sub(issued.first_number)?).ok()?)
-        })?;
+        let (key, _) = self.orders.values().rev().filter(|order| order.series == series).find_map(
+            |order| {
+                let issued = order.issued.as_ref()?;
+                issued
+                    .documents
+                    .get(usize::try_from(number.checked_sub(issued.first_number)?).ok()?)
+            },
+        )?;
         Some(self.document_of(key).0)
     }
 
     pub(super) fn recorded_seal(&self, seal: &SealedFile) -> Option<Place> {
         let files = self.documents.seals.get(&(series_code(&seal.series_code)?, seal.number))?;
-        files.iter().find(|(file, _)| *file == *seal.sealed_sha256).map(|(_, recorded)| recorded.place)
+        files
+            .iter()
+            .find(|(file, _)| *file == *seal.sealed_sha256)
+            .map(|(_, recorded)| recorded.place)
     }
 
-    fn record_seal(&mut self, place: Place, serial: Serial, document: Digest, file: Digest) -> Reply {
+    fn record_seal(
+        &mut self,
+        place: Place,
+        serial: Serial,
+        document: Digest,
+        file: Digest,
+    ) -> Reply {
         if self.document_with(serial) != Some(document) {
             return refused(place, "STAMP_NOT_ON_DOCUMENT", vec![]);
         }
@@ -194,17 +248,28 @@ mod tests {
         if reference.is_empty() {
             return LoggedCommand::Client(Request::StampDocument { order, document });
         }
-        LoggedCommand::Document(Box::new(DocumentCommand::FromOrder { order, document, reference: reference.into() }))
+        LoggedCommand::Document(Box::new(DocumentCommand::FromOrder {
+            order,
+            document,
+            reference: reference.into(),
+        }))
     }
 
     fn from_account(document: u8, reference: &str) -> LoggedCommand {
-        let command =
-            DocumentCommand::FromAccount { account: "buyer".into(), document: [document; 32], reference: reference.into() };
+        let command = DocumentCommand::FromAccount {
+            account: "buyer".into(),
+            document: [document; 32],
+            reference: reference.into(),
+        };
         LoggedCommand::Document(Box::new(command))
     }
 
     fn seal(number: u64, document: u8, file: u8) -> LoggedCommand {
-        let command = DocumentCommand::RecordSeal { serial: (SERIES, number), document: [document; 32], file: [file; 32] };
+        let command = DocumentCommand::RecordSeal {
+            serial: (SERIES, number),
+            document: [document; 32],
+            file: [file; 32],
+        };
         LoggedCommand::Document(Box::new(command))
     }
 
@@ -213,14 +278,22 @@ mod tests {
     fn check(rows: Vec<(LoggedCommand, &str)>) -> Ledger {
         let sales = [place(1, 2), place(2, 2), pay("b", 2, 20_000), pay("a", 1, 20_000)];
         let (commands, expected): (Vec<_>, Vec<_>) = rows.into_iter().unzip();
-        let (ledger, replies) = replayed(&sales.into_iter().chain(commands).map(|command| (0, command)).collect::<Vec<_>>());
+        let (ledger, replies) = replayed(
+            &sales.into_iter().chain(commands).map(|command| (0, command)).collect::<Vec<_>>(),
+        );
         let text = |reply: &Reply| match &reply.answer {
-            Answer::Stamped { number, .. } | Answer::StampUsed { serial: (_, number), .. } => number.to_string(),
-            Answer::Refused { reason, differs } => format!("{reason} {}", differs.join(" ")).trim().to_owned(),
+            Answer::Stamped { number, .. } | Answer::StampUsed { serial: (_, number), .. } => {
+                number.to_string()
+            }
+            Answer::Refused { reason, differs } => {
+                format!("{reason} {}", differs.join(" ")).trim().to_owned()
+            }
             other => format!("{other:?}"),
         };
-        let results: Vec<String> =
-            replies[4..].iter().map(|reply| text(reply) + if reply.replayed { " again" } else { "" }).collect();
+        let results: Vec<String> = replies[4..]
+            .iter()
+            .map(|reply| text(reply) + if reply.replayed { " again" } else { "" })
+            .collect();
         assert_eq!(results, expected);
         ledger
     }

@@ -4,7 +4,9 @@ use smallvec::SmallVec;
 
 use super::reply::{Answer, Reply, executed};
 use super::{DocumentCommand, LoggedCommand, order_text, series_text};
-use crate::history::{Digest, OrderId, PaymentDetails, PaymentName, RefundStep, Request, SeriesCode, Text, wire};
+use crate::history::{
+    Digest, OrderId, PaymentDetails, PaymentName, RefundStep, Request, SeriesCode, Text, wire,
+};
 use crate::proto::admin::ledger_event::Event;
 use crate::proto::admin::refund_command::RecordPayout;
 use crate::proto::admin::refund_command::record_payout::Amount;
@@ -15,7 +17,9 @@ pub(crate) fn command_events(command: &LoggedCommand, reply: &Reply) -> SmallVec
     match (command, &reply.answer) {
         (LoggedCommand::Client(request), _) => events_of(request, reply).collect(),
         (_, Answer::Expired { orders }) => orders.iter().copied().map(expired).collect(),
-        (LoggedCommand::Document(command), _) => document_event(command, reply).into_iter().collect(),
+        (LoggedCommand::Document(command), _) => {
+            document_event(command, reply).into_iter().collect()
+        }
         (LoggedCommand::Recovery(_), _) => recovery_events(reply).into(),
         _ => restore_event(command, reply).into_iter().collect(),
     }
@@ -29,10 +33,16 @@ pub fn events_of(request: &Request, reply: &Reply) -> impl Iterator<Item = Event
         Answer::Reversed(reversed) => {
             let payment = &reversed.payment;
             let reversal = &reversed.reversal;
-            let settlement = || settled(payment, reversal.effect.refund_part_idr, &reversal.reference);
-            [reversal.voids_order.then(|| voided(reversed.order, 0)), reversal.settles_refund.then(settlement)]
+            let settlement =
+                || settled(payment, reversal.effect.refund_part_idr, &reversal.reference);
+            [
+                reversal.voids_order.then(|| voided(reversed.order, 0)),
+                reversal.settles_refund.then(settlement),
+            ]
         }
-        Answer::Corrected(correction) => [correction.voids_order.then(|| voided(correction.order, 0)), None],
+        Answer::Corrected(correction) => {
+            [correction.voids_order.then(|| voided(correction.order, 0)), None]
+        }
         _ => [None, None],
     };
     event_of(request, reply).into_iter().chain(effects.into_iter().flatten())
@@ -48,17 +58,21 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
         (Request::OpenSeries { .. } | Request::OpenSeriesWithFloor { .. }, _) => {
             Event::SeriesOpened(wire::open_series_request(request)?)
         }
-        (Request::PlaceOrder { order, account, series, quantity }, Answer::Placed { amount_idr, expires_at_ms }) => {
-            Event::OrderPlaced(admin::OrderPlaced {
-                order_id: order_text(*order),
-                account_id: account.to_string(),
-                series_code: series_text(*series),
-                quantity: *quantity,
-                amount_idr: *amount_idr,
-                expires_at_ms: *expires_at_ms,
-            })
-        }
-        (Request::RecordPayment { payment, order, amount_idr, details }, Answer::Recorded { outcome, serials }) => {
+        (
+            Request::PlaceOrder { order, account, series, quantity },
+            Answer::Placed { amount_idr, expires_at_ms },
+        ) => Event::OrderPlaced(admin::OrderPlaced {
+            order_id: order_text(*order),
+            account_id: account.to_string(),
+            series_code: series_text(*series),
+            quantity: *quantity,
+            amount_idr: *amount_idr,
+            expires_at_ms: *expires_at_ms,
+        }),
+        (
+            Request::RecordPayment { payment, order, amount_idr, details },
+            Answer::Recorded { outcome, serials },
+        ) => {
             let serials = serials.map(|(series, first_number, quantity)| v1::SerialRange {
                 series_code: series_text(series),
                 first_number,
@@ -75,31 +89,49 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
             })
         }
         (Request::CancelOrder { order }, _) => Event::OrderCancelled(ended(*order)),
-        (Request::VoidOrder { order } | Request::VoidForSellerFault { order }, Answer::Voided { refund_idr }) => {
-            voided(*order, *refund_idr)
+        (
+            Request::VoidOrder { order } | Request::VoidForSellerFault { order },
+            Answer::Voided { refund_idr },
+        ) => voided(*order, *refund_idr),
+        (_, Answer::Reversed(reversed)) => {
+            Event::PaymentReversed(wire::payment_reversed_message(reversed))
         }
-        (_, Answer::Reversed(reversed)) => Event::PaymentReversed(wire::payment_reversed_message(reversed)),
-        (_, Answer::TransferFailed(failed)) => Event::TransferFailed(wire::transfer_failed_message(failed)),
+        (_, Answer::TransferFailed(failed)) => {
+            Event::TransferFailed(wire::transfer_failed_message(failed))
+        }
         (Request::RotateSerialKey { from, to }, _) => {
-            Event::SerialKeyRotated(admin::SerialKeyRotation { from_key_check: from.to_string(), to_key_check: to.to_string() })
+            Event::SerialKeyRotated(admin::SerialKeyRotation {
+                from_key_check: from.to_string(),
+                to_key_check: to.to_string(),
+            })
         }
-        (_, Answer::StepTaken | Answer::Claimed { .. }) => Event::RefundStep(wire::refund_command_message(request)?),
+        (_, Answer::StepTaken | Answer::Claimed { .. }) => {
+            Event::RefundStep(wire::refund_command_message(request)?)
+        }
         (Request::Refund { payment, step }, Answer::RefundSettled) => match &**step {
-            RefundStep::RecordPayout(RecordPayout { reference, amount: Some(Amount::AmountIdr(idr)), .. }) => {
-                settled(payment, *idr, &reference.as_str().into())
-            }
+            RefundStep::RecordPayout(RecordPayout {
+                reference,
+                amount: Some(Amount::AmountIdr(idr)),
+                ..
+            }) => settled(payment, *idr, &reference.as_str().into()),
             _ => return None,
         },
-        (_, Answer::Corrected(correction)) => Event::EntryCorrected(wire::correction_message(correction)),
+        (_, Answer::Corrected(correction)) => {
+            Event::EntryCorrected(wire::correction_message(correction))
+        }
         (Request::StampDocument { order, document }, Answer::Stamped { series, number }) => {
             stamped(*order, document, "", (*series, *number))
         }
-        (Request::SettleRefund { payment, amount_idr, reference }, _) => settled(payment, *amount_idr, reference),
-        (Request::SetPolicy { version, void_refund_percent, void_window_ms }, _) => Event::PolicySet(admin::SetPolicyRequest {
-            version: *version,
-            void_refund_percent: *void_refund_percent,
-            void_window_ms: *void_window_ms,
-        }),
+        (Request::SettleRefund { payment, amount_idr, reference }, _) => {
+            settled(payment, *amount_idr, reference)
+        }
+        (Request::SetPolicy { version, void_refund_percent, void_window_ms }, _) => {
+            Event::PolicySet(admin::SetPolicyRequest {
+                version: *version,
+                void_refund_percent: *void_refund_percent,
+                void_window_ms: *void_window_ms,
+            })
+        }
         _ => return None,
     })
 }
@@ -109,17 +141,19 @@ fn document_event(command: &DocumentCommand, reply: &Reply) -> Option<Event> {
     match (command, &reply.answer) {
         _ if reply.replayed => None,
         (
-            DocumentCommand::FromOrder { document, reference, .. } | DocumentCommand::FromAccount { document, reference, .. },
+            DocumentCommand::FromOrder { document, reference, .. }
+            | DocumentCommand::FromAccount { document, reference, .. },
             Answer::StampUsed { order, serial },
         ) => Some(stamped(*order, document, reference, *serial)),
-        (DocumentCommand::RecordSeal { serial: (series, number), document, file }, Answer::SealRecorded) => {
-            Some(Event::SealRecorded(admin::SealedFile {
-                series_code: series_text(*series),
-                number: *number,
-                document_sha256: document.to_vec(),
-                sealed_sha256: file.to_vec(),
-            }))
-        }
+        (
+            DocumentCommand::RecordSeal { serial: (series, number), document, file },
+            Answer::SealRecorded,
+        ) => Some(Event::SealRecorded(admin::SealedFile {
+            series_code: series_text(*series),
+            number: *number,
+            document_sha256: document.to_vec(),
+            sealed_sha256: file.to_vec(),
+        })),
         _ => None,
     }
 }
@@ -127,7 +161,8 @@ fn document_event(command: &DocumentCommand, reply: &Reply) -> Option<Event> {
 /// The events of a command of a recovery: those of its steps.
 fn recovery_events(reply: &Reply) -> Vec<Event> {
     let Answer::Recovered { steps, .. } = &reply.answer else { return Vec::new() };
-    let is_issued = steps.iter().any(|(_, answer)| matches!(answer, Answer::Recorded { serials: Some(_), .. }));
+    let is_issued =
+        steps.iter().any(|(_, answer)| matches!(answer, Answer::Recorded { serials: Some(_), .. }));
     let of_step = |(request, answer): &(Request, Answer)| {
         // An order that is put back has expired, unless it is issued at once.
         let expiry = request.placed_order().filter(|_| !is_issued).map(expired);
@@ -145,9 +180,15 @@ pub fn restore_event(command: &LoggedCommand, reply: &Reply) -> Option<Event> {
             let restored_at_ms = *restored_at_ms;
             Some(Event::HistoryRestored(admin::RecordRestore { old_cluster_id, restored_at_ms }))
         }
-        (LoggedCommand::SkipSerials { series, .. }, &Answer::SerialsSkipped { first_number, end_number }) => {
+        (
+            LoggedCommand::SkipSerials { series, .. },
+            &Answer::SerialsSkipped { first_number, end_number },
+        ) => {
             let gap = Some(admin::SerialGap { first_number, end_number });
-            Some(Event::SerialsSkipped(admin::SerialsSkipped { series_code: series_text(*series), gap }))
+            Some(Event::SerialsSkipped(admin::SerialsSkipped {
+                series_code: series_text(*series),
+                gap,
+            }))
         }
         _ => None,
     }
@@ -162,7 +203,12 @@ fn ended(order: OrderId) -> admin::OrderEnded {
     admin::OrderEnded { order_id: order_text(order) }
 }
 
-fn stamped(order: OrderId, document: &Digest, reference: &str, (series, number): (SeriesCode, u64)) -> Event {
+fn stamped(
+    order: OrderId,
+    document: &Digest,
+    reference: &str,
+    (series, number): (SeriesCode, u64),
+) -> Event {
     Event::DocumentStamped(admin::DocumentStamped {
         order_id: order_text(order),
         document_sha256: document.to_vec(),
@@ -178,5 +224,10 @@ fn voided(order: OrderId, refund_idr: i64) -> Event {
 
 fn settled(payment: &PaymentName, amount_idr: i64, reference: &Text) -> Event {
     let v1::PaymentName { gateway, payment_id } = wire::name_message(payment);
-    Event::RefundSettled(admin::SettleRefundRequest { gateway, payment_id, amount_idr, reference: reference.to_string() })
+    Event::RefundSettled(admin::SettleRefundRequest {
+        gateway,
+        payment_id,
+        amount_idr,
+        reference: reference.to_string(),
+    })
 }

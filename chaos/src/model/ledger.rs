@@ -13,8 +13,8 @@ use super::payouts::Payouts;
 use super::recovery::{Recovery, SeriesRecovery};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 use crate::history::{
-    CorrectionSeen, Digest, LedgerTotals, OrderId, OrderState, PaymentId, PaymentName, PaymentOutcome, Place, RefundReason,
-    Request, ReversalSeen, SeriesCode, Text,
+    CorrectionSeen, Digest, LedgerTotals, OrderId, OrderState, PaymentId, PaymentName,
+    PaymentOutcome, Place, RefundReason, Request, ReversalSeen, SeriesCode, Text,
 };
 use crate::util::hash::{Map, Table};
 
@@ -73,7 +73,10 @@ impl Order {
     /// The stamps that are issued and not void, whether used or not.
     #[must_use]
     pub fn valid_stamps(&self) -> u32 {
-        self.issued.as_ref().filter(|_| self.state == OrderState::Issued).map_or(0, |issued| self.quantity - issued.revoked)
+        self.issued
+            .as_ref()
+            .filter(|_| self.state == OrderState::Issued)
+            .map_or(0, |issued| self.quantity - issued.revoked)
     }
 
     pub(super) fn value_of(&self, stamps: u32) -> i64 {
@@ -148,7 +151,8 @@ pub struct Policy {
 }
 
 /// In force until a policy is set.
-pub(super) const FIRST_POLICY: Policy = Policy { void_refund_percent: 75, void_window_ms: 3 * 24 * 60 * 60 * 1_000, set: None };
+pub(super) const FIRST_POLICY: Policy =
+    Policy { void_refund_percent: 75, void_window_ms: 3 * 24 * 60 * 60 * 1_000, set: None };
 
 /// Orders per block. A search for low ids skips whole blocks.
 const BLOCK_ORDERS: usize = if cfg!(test) { 2 } else { 4_096 };
@@ -203,7 +207,8 @@ impl Ledger {
     /// are nearly chronological.
     #[must_use]
     pub fn rows_up_to(&self, id: OrderId) -> usize {
-        let blocks = self.least_ids.iter().rposition(|least| *least <= id).map_or(0, |last| last + 1);
+        let blocks =
+            self.least_ids.iter().rposition(|least| *least <= id).map_or(0, |last| last + 1);
         (blocks * BLOCK_ORDERS).min(self.orders.len())
     }
 
@@ -217,10 +222,16 @@ impl Ledger {
     pub fn apply(&mut self, place: Place, proposed_at_ms: i64, command: &LoggedCommand) -> Reply {
         self.take_time(proposed_at_ms);
         match command {
-            LoggedCommand::Client(request) => self.with_approval(place, request, |ledger| ledger.execute(place, request)),
-            LoggedCommand::ExpireOrders { limit } => executed(place, Answer::Expired { orders: self.expire(place, *limit) }),
+            LoggedCommand::Client(request) => {
+                self.with_approval(place, request, |ledger| ledger.execute(place, request))
+            }
+            LoggedCommand::ExpireOrders { limit } => {
+                executed(place, Answer::Expired { orders: self.expire(place, *limit) })
+            }
             LoggedCommand::RecordRestore { .. } => self.record_restore(place),
-            LoggedCommand::SkipSerials { series, floor } => self.skip_serials(place, *series, *floor),
+            LoggedCommand::SkipSerials { series, floor } => {
+                self.skip_serials(place, *series, *floor)
+            }
             LoggedCommand::Recovery(command) => self.recover(place, command),
             LoggedCommand::Document(command) => self.execute_for_sealer(place, command),
             LoggedCommand::SetQuota(request) => self.set_quota(place, request),
@@ -234,11 +245,24 @@ impl Ledger {
             return refused(place, reason, vec![]);
         }
         match request {
-            Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms } => {
+            Request::OpenSeries {
+                series,
+                first_number,
+                capacity,
+                face_value_idr,
+                payment_window_ms,
+            } => {
                 let terms = (*first_number, *capacity, *face_value_idr, *payment_window_ms);
                 self.open_series(place, *series, terms, None)
             }
-            Request::OpenSeriesWithFloor { series, first_number, capacity, face_value_idr, payment_window_ms, floor } => {
+            Request::OpenSeriesWithFloor {
+                series,
+                first_number,
+                capacity,
+                face_value_idr,
+                payment_window_ms,
+                floor,
+            } => {
                 let terms = (*first_number, *capacity, *face_value_idr, *payment_window_ms);
                 self.open_series(place, *series, terms, Some(*floor))
             }
@@ -251,11 +275,17 @@ impl Ledger {
             Request::ReversePayment { payment, reference, kind, amount } => {
                 self.reverse_payment(place, payment, reference, *kind, *amount)
             }
-            Request::CorrectEntry { payment, entry, reason } => self.correct_entry(place, payment, *entry, reason),
-            Request::VoidForSellerFault { order } => self.void_order(place, *order, RefundReason::SellerFault),
+            Request::CorrectEntry { payment, entry, reason } => {
+                self.correct_entry(place, payment, *entry, reason)
+            }
+            Request::VoidForSellerFault { order } => {
+                self.void_order(place, *order, RefundReason::SellerFault)
+            }
             Request::CancelOrder { order } => self.cancel_order(place, *order),
             Request::VoidOrder { order } => self.void_order(place, *order, RefundReason::Void),
-            Request::StampDocument { order, document } => self.stamp_document(place, *order, *document),
+            Request::StampDocument { order, document } => {
+                self.stamp_document(place, *order, *document)
+            }
             Request::SettleRefund { payment, amount_idr, reference } => {
                 self.settle_refund(place, payment, *amount_idr, reference)
             }
@@ -265,7 +295,9 @@ impl Ledger {
             Request::SetRefundPolicy(policy) => self.set_refund_policy(place, *policy),
             Request::Refund { payment, step } => self.take_refund_step(place, payment, step),
             Request::RotateSerialKey { from, to } => self.rotate_serial_key(place, from, to),
-            Request::RedeemReceipt { .. } | Request::Document(_) => unreachable!("the log has other commands for these"),
+            Request::RedeemReceipt { .. } | Request::Document(_) => {
+                unreachable!("the log has other commands for these")
+            }
             Request::GetOrder { .. }
             | Request::GetPayment { .. }
             | Request::VerifySerial { .. }
@@ -277,7 +309,13 @@ impl Ledger {
         }
     }
 
-    fn open_series(&mut self, place: Place, code: SeriesCode, terms: (u64, u64, i64, i64), floor: Option<u64>) -> Reply {
+    fn open_series(
+        &mut self,
+        place: Place,
+        code: SeriesCode,
+        terms: (u64, u64, i64, i64),
+        floor: Option<u64>,
+    ) -> Reply {
         let (first_number, capacity, face_value_idr, payment_window_ms) = terms;
         if let Some(there) = self.series.get(&code) {
             let differs = differing(&[
@@ -321,17 +359,31 @@ impl Ledger {
         executed(place, Answer::SeriesOpened)
     }
 
-    fn place_order(&mut self, place: Place, id: OrderId, account: &Text, code: SeriesCode, quantity: u32) -> Reply {
+    fn place_order(
+        &mut self,
+        place: Place,
+        id: OrderId,
+        account: &Text,
+        code: SeriesCode,
+        quantity: u32,
+    ) -> Reply {
         if let Some(there) = self.orders.get(&id) {
             let differs = differing(&[
                 ("account_id", there.account != *account),
                 ("series_code", there.series != code),
                 ("quantity", there.quantity != quantity),
             ]);
-            let answer = Answer::Placed { amount_idr: there.amount_idr, expires_at_ms: there.expires_at_ms };
-            return if differs.is_empty() { replay(there.placed, answer) } else { refused(place, "ORDER_ID_REUSED", differs) };
+            let answer =
+                Answer::Placed { amount_idr: there.amount_idr, expires_at_ms: there.expires_at_ms };
+            return if differs.is_empty() {
+                replay(there.placed, answer)
+            } else {
+                refused(place, "ORDER_ID_REUSED", differs)
+            };
         }
-        let Some(series) = self.series.get(&code) else { return refused(place, "SERIES_UNKNOWN", vec![]) };
+        let Some(series) = self.series.get(&code) else {
+            return refused(place, "SERIES_UNKNOWN", vec![]);
+        };
         if series.free() < u64::from(quantity) {
             return refused(place, "STOCK_EXHAUSTED", vec![]);
         }
@@ -382,18 +434,32 @@ impl Ledger {
     }
 
     /// `lost_first` is the first number that the order had in a lost history.
-    pub(super) fn issue(&mut self, place: Place, id: OrderId, paid_by: PaymentName, lost_first: Option<u64>) {
+    pub(super) fn issue(
+        &mut self,
+        place: Place,
+        id: OrderId,
+        paid_by: PaymentName,
+        lost_first: Option<u64>,
+    ) {
         let (code, quantity) = self.leave_state(id, OrderState::Issued, place);
         self.totals.orders_issued += 1;
         self.totals.serials_issued += u64::from(quantity);
-        let series = self.series.get_mut(&code).expect("an order's series was there when it was placed");
+        let series =
+            self.series.get_mut(&code).expect("an order's series was there when it was placed");
         let first_number = lost_first.unwrap_or_else(|| series.next_number());
         match lost_first {
             Some(first) => self.restore_serials(id, code, first, quantity),
             None => series.issued += u64::from(quantity),
         }
-        let issued =
-            Issued { first_number, paid_by, at_ms: self.now_ms, place, documents: Vec::new(), revoked: 0, revoked_at_ms: 0 };
+        let issued = Issued {
+            first_number,
+            paid_by,
+            at_ms: self.now_ms,
+            place,
+            documents: Vec::new(),
+            revoked: 0,
+            revoked_at_ms: 0,
+        };
         self.orders.get_mut(&id).expect("looked up by the caller").issued = Some(Box::new(issued));
     }
 
@@ -405,13 +471,21 @@ impl Ledger {
     }
 
     /// Takes an order out of its state, with its reservation if it had one.
-    pub(super) fn leave_state(&mut self, id: OrderId, to: OrderState, place: Place) -> (SeriesCode, u32) {
+    pub(super) fn leave_state(
+        &mut self,
+        id: OrderId,
+        to: OrderState,
+        place: Place,
+    ) -> (SeriesCode, u32) {
         let order = self.orders.get_mut(&id).expect("looked up by the caller");
         match order.state {
             OrderState::AwaitingPayment => {
                 self.totals.orders_awaiting_payment -= 1;
                 self.waiting.remove(&(order.expires_at_ms, id));
-                let series = self.series.get_mut(&order.series).expect("an order's series was there when it was placed");
+                let series = self
+                    .series
+                    .get_mut(&order.series)
+                    .expect("an order's series was there when it was placed");
                 series.reserved -= u64::from(order.quantity);
                 self.quotas.count(&order.account, -i64::from(order.quantity));
             }
@@ -425,7 +499,9 @@ impl Ledger {
     }
 
     fn cancel_order(&mut self, place: Place, id: OrderId) -> Reply {
-        let Some(order) = self.orders.get(&id) else { return refused(place, "ORDER_UNKNOWN", vec![]) };
+        let Some(order) = self.orders.get(&id) else {
+            return refused(place, "ORDER_UNKNOWN", vec![]);
+        };
         match (order.state, order.settled) {
             (OrderState::Cancelled, Some(settled)) => replay(settled.place, Answer::Cancelled),
             (OrderState::Issued, _) => refused(place, "ORDER_ISSUED", vec![]),
@@ -440,7 +516,8 @@ impl Ledger {
     }
 
     fn expire(&mut self, place: Place, limit: u32) -> Vec<OrderId> {
-        let due = self.waiting.iter().take_while(|(expires_at_ms, _)| *expires_at_ms <= self.now_ms);
+        let due =
+            self.waiting.iter().take_while(|(expires_at_ms, _)| *expires_at_ms <= self.now_ms);
         let due: Vec<OrderId> = due.take(limit as usize).map(|&(_, id)| id).collect();
         for id in &due {
             self.leave_state(*id, OrderState::Expired, place);

@@ -9,10 +9,14 @@ use prost::Message;
 
 use super::documents::DocumentCommand;
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
-use crate::history::{DelimitedReader, PaymentName, Place, Request, SeriesCode, Text, order_id, series_code, wire};
+use crate::history::{
+    DelimitedReader, PaymentName, Place, Request, SeriesCode, Text, order_id, series_code, wire,
+};
 use crate::proto::admin::logged_command::Command;
 use crate::proto::admin::recovery_command::Command as Recovery;
-use crate::proto::admin::{ExportLogResponse, LoggedCommand as Exported, RecordRestore, RecoveryCommand, SetQuotaRequest};
+use crate::proto::admin::{
+    ExportLogResponse, LoggedCommand as Exported, RecordRestore, RecoveryCommand, SetQuotaRequest,
+};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LoggedCommand {
@@ -58,7 +62,11 @@ impl LoggedCommand {
     /// The payment that it records.
     #[must_use]
     pub fn payment(&self) -> Option<&PaymentName> {
-        if let Self::Client(Request::RecordPayment { payment, .. }) = self { Some(payment) } else { None }
+        if let Self::Client(Request::RecordPayment { payment, .. }) = self {
+            Some(payment)
+        } else {
+            None
+        }
     }
 }
 
@@ -134,7 +142,11 @@ impl Log {
     /// # Errors
     /// The exported file is missing, torn or contains an invalid command, or `commands` cannot be
     /// written.
-    pub(crate) fn read_since(live_index: Option<u64>, exported: &Path, commands: PathBuf) -> io::Result<Self> {
+    pub(crate) fn read_since(
+        live_index: Option<u64>,
+        exported: &Path,
+        commands: PathBuf,
+    ) -> io::Result<Self> {
         let mut log = Self { commands, ..Self::default() };
         let mut file = BufWriter::new(File::create(&log.commands)?);
         let mut entries = BTreeMap::new();
@@ -145,7 +157,8 @@ impl Log {
             let index = message.log_index;
             let entry = Entry::parse(message, live_index.is_some())?;
             log.note_recovery(index, &entry);
-            log.sets_quotas |= entry.commands.iter().any(|command| matches!(command, LoggedCommand::SetQuota(_)));
+            log.sets_quotas |=
+                entry.commands.iter().any(|command| matches!(command, LoggedCommand::SetQuota(_)));
             bytes.clear();
             entry.put(&mut bytes);
             let outline = entry.outline(&bytes, at_byte)?;
@@ -219,7 +232,8 @@ impl Log {
 
     /// The entries after `after` and up to `through`, or `None` if any is missing.
     pub(crate) fn between(&self, after: u64, through: u64) -> Option<&[Outline]> {
-        let at = |index: u64| usize::try_from(index.checked_add(1)?.checked_sub(self.first_index)?).ok();
+        let at =
+            |index: u64| usize::try_from(index.checked_add(1)?.checked_sub(self.first_index)?).ok();
         self.entries.get(at(after)?..at(through)?)
     }
 
@@ -240,7 +254,8 @@ impl Log {
     /// # Errors
     /// The file of commands is missing, or an entry cannot be read.
     pub fn read_some(&self, indexes: &BTreeSet<u64>) -> io::Result<BTreeMap<u64, Entry>> {
-        let there: Vec<(u64, &Outline)> = indexes.iter().filter_map(|index| Some((*index, self.entry(*index)?))).collect();
+        let there: Vec<(u64, &Outline)> =
+            indexes.iter().filter_map(|index| Some((*index, self.entry(*index)?))).collect();
         if there.is_empty() {
             return Ok(BTreeMap::new());
         }
@@ -253,7 +268,8 @@ impl Log {
     /// # Errors
     /// The file of commands is missing. The iterator yields an error for an unreadable entry.
     pub fn read_entries(&self) -> io::Result<impl Iterator<Item = io::Result<(u64, Entry)>> + '_> {
-        let mut reader = (!self.entries.is_empty()).then(|| EntryReader::open(&self.commands)).transpose()?;
+        let mut reader =
+            (!self.entries.is_empty()).then(|| EntryReader::open(&self.commands)).transpose()?;
         Ok((self.first_index..).zip(&self.entries).map(move |(index, outline)| {
             let reader = reader.as_mut().expect("opened if there is an entry");
             Ok((index, reader.read(outline)?))
@@ -269,7 +285,11 @@ struct EntryReader {
 
 impl EntryReader {
     fn open(path: &Path) -> io::Result<Self> {
-        Ok(Self { file: BufReader::with_capacity(1 << 18, File::open(path)?), at_byte: 0, bytes: Vec::new() })
+        Ok(Self {
+            file: BufReader::with_capacity(1 << 18, File::open(path)?),
+            at_byte: 0,
+            bytes: Vec::new(),
+        })
     }
 
     fn read(&mut self, outline: &Outline) -> io::Result<Entry> {
@@ -280,7 +300,8 @@ impl EntryReader {
         self.bytes.resize(outline.bytes as usize, 0);
         self.file.read_exact(&mut self.bytes)?;
         self.at_byte = outline.at_byte + u64::from(outline.bytes);
-        Entry::get(&mut self.bytes.as_slice()).map_err(|Malformed(what)| io::Error::new(io::ErrorKind::InvalidData, what))
+        Entry::get(&mut self.bytes.as_slice())
+            .map_err(|Malformed(what)| io::Error::new(io::ErrorKind::InvalidData, what))
     }
 }
 
@@ -292,7 +313,10 @@ impl Entry {
         };
         let parsed = message.commands.into_iter().map(parse).collect::<Option<_>>();
         let commands = parsed.ok_or_else(|| {
-            let message = format!("log index {} holds a command that no client can have sent", message.log_index);
+            let message = format!(
+                "log index {} holds a command that no client can have sent",
+                message.log_index
+            );
             io::Error::new(io::ErrorKind::InvalidData, message)
         })?;
         Ok(Self { term: message.term, proposed_at_ms: message.proposed_at_ms, commands })
@@ -304,7 +328,8 @@ impl Entry {
         fingerprint.copy_from_slice(&blake3::hash(encoded).as_bytes()[..16]);
         let commands = u32::try_from(self.commands.len()).map_err(io::Error::other)?;
         let bytes = u32::try_from(encoded.len()).map_err(io::Error::other)?;
-        let others = self.commands.iter().filter(|command| **command == LoggedCommand::OfOtherLedger);
+        let others =
+            self.commands.iter().filter(|command| **command == LoggedCommand::OfOtherLedger);
         let other_commands = u32::try_from(others.count()).map_err(io::Error::other)?;
         Ok(Outline { term: self.term, commands, other_commands, bytes, at_byte, fingerprint })
     }
@@ -313,17 +338,29 @@ impl Entry {
 fn parse_command(exported: Exported) -> Option<LoggedCommand> {
     let of_sealer = |command| Some(LoggedCommand::Document(Box::new(command)));
     let request = match exported.command? {
-        Command::ExpireOrders(expire) => return Some(LoggedCommand::ExpireOrders { limit: expire.limit }),
+        Command::ExpireOrders(expire) => {
+            return Some(LoggedCommand::ExpireOrders { limit: expire.limit });
+        }
         Command::RecordRestore(RecordRestore { old_cluster_id, restored_at_ms }) => {
-            return Some(LoggedCommand::RecordRestore { old_cluster_id: old_cluster_id.into(), restored_at_ms });
+            return Some(LoggedCommand::RecordRestore {
+                old_cluster_id: old_cluster_id.into(),
+                restored_at_ms,
+            });
         }
         Command::SkipSerials(skip) => {
-            return Some(LoggedCommand::SkipSerials { series: series_code(&skip.series_code)?, floor: skip.floor });
+            return Some(LoggedCommand::SkipSerials {
+                series: series_code(&skip.series_code)?,
+                floor: skip.floor,
+            });
         }
-        Command::Recovery(recovery) => return Some(LoggedCommand::Recovery(Box::new(recovery.command?))),
+        Command::Recovery(recovery) => {
+            return Some(LoggedCommand::Recovery(Box::new(recovery.command?)));
+        }
         Command::Refund(refund) => wire::refund_command(refund)?,
         Command::OpenSeries(open) => wire::open_series(&open)?,
-        Command::RotateSerialKey(it) => Request::RotateSerialKey { from: it.from_key_check.into(), to: it.to_key_check.into() },
+        Command::RotateSerialKey(it) => {
+            Request::RotateSerialKey { from: it.from_key_check.into(), to: it.to_key_check.into() }
+        }
         // No drill shares the real ledger's log with another. A live drill never sees the commands
         // of real customers.
         Command::Drill(_) => return None,
@@ -338,21 +375,31 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
         Command::RecordPayment(record) => wire::record_payment(&record)?,
         Command::ReversePayment(reverse) => wire::reverse_payment(&reverse)?,
         Command::CorrectEntry(correct) => wire::correct_entry(&correct)?,
-        Command::VoidForSellerFault(void) => Request::VoidForSellerFault { order: order_id(&void.order_id)? },
+        Command::VoidForSellerFault(void) => {
+            Request::VoidForSellerFault { order: order_id(&void.order_id)? }
+        }
         Command::CancelOrder(cancel) => Request::CancelOrder { order: order_id(&cancel.order_id)? },
         Command::VoidOrder(void) => Request::VoidOrder { order: order_id(&void.order_id)? },
         Command::StampDocument(stamp) => {
             let order = order_id(&stamp.order_id)?;
             let document = wire::digest(&stamp.document_sha256)?;
             if !stamp.document_ref.is_empty() {
-                return of_sealer(DocumentCommand::FromOrder { order, document, reference: stamp.document_ref.into() });
+                return of_sealer(DocumentCommand::FromOrder {
+                    order,
+                    document,
+                    reference: stamp.document_ref.into(),
+                });
             }
             Request::StampDocument { order, document }
         }
         Command::StampFromAccount(stamp) => {
             let account = stamp.account_id.into();
             let document = wire::digest(&stamp.document_sha256)?;
-            return of_sealer(DocumentCommand::FromAccount { account, document, reference: stamp.document_ref.into() });
+            return of_sealer(DocumentCommand::FromAccount {
+                account,
+                document,
+                reference: stamp.document_ref.into(),
+            });
         }
         Command::RecordSeal(seal) => {
             let document = wire::digest(&seal.document_sha256)?;
@@ -364,7 +411,10 @@ fn parse_command(exported: Exported) -> Option<LoggedCommand> {
             });
         }
         Command::SettleRefund(settle) => Request::SettleRefund {
-            payment: PaymentName { gateway: settle.gateway.into(), payment_id: settle.payment_id.into() },
+            payment: PaymentName {
+                gateway: settle.gateway.into(),
+                payment_id: settle.payment_id.into(),
+            },
             amount_idr: settle.amount_idr,
             reference: settle.reference.into(),
         },

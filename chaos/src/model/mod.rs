@@ -27,7 +27,9 @@ pub use crate::history::{order_id, order_text, series_code, series_text};
 pub(crate) use documents::DocumentCommand;
 pub(crate) use event::command_events;
 pub use event::{event_of, events_of, expired, restore_event};
-pub(crate) use ledger::quotas::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED, is_quota_refusal, portal_of};
+pub(crate) use ledger::quotas::{
+    ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED, is_quota_refusal, portal_of,
+};
 pub use ledger::{Issued, Ledger, Order, Payment, Policy, Refund, Series, Settled};
 pub use log::{Entry, Log, LoggedCommand, Outline};
 pub(crate) use recovery::{Serial, Stamping, receipt_of};

@@ -2,7 +2,10 @@
 
 use super::ledger::{Ledger, Payment, Series};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
-use crate::history::{OrderId, OrderState, PaymentDetails, PaymentId, PaymentName, PaymentOutcome, Place, RefundReason, Text};
+use crate::history::{
+    OrderId, OrderState, PaymentDetails, PaymentId, PaymentName, PaymentOutcome, Place,
+    RefundReason, Text,
+};
 
 /// At Xendit, a UUID with and without a prefix is one id. With any prefix but these, the bare UUID
 /// becomes an alias.
@@ -16,8 +19,12 @@ fn with_id(name: &PaymentName, payment_id: PaymentId) -> PaymentName {
 
 /// Splits an id at Xendit into its prefix, which may be empty, and its UUID.
 fn split<'a>(gateway: &str, id: &'a str) -> Option<(&'a str, &'a str)> {
-    let (prefix, uuid) = id.split_at_checked(id.len().checked_sub(UUID_CHARS)?).filter(|_| gateway == "xendit")?;
-    let is_word = |word: &str| (1..=PREFIX_LETTERS_MAX).contains(&word.len()) && word.bytes().all(|b| b.is_ascii_lowercase());
+    let (prefix, uuid) =
+        id.split_at_checked(id.len().checked_sub(UUID_CHARS)?).filter(|_| gateway == "xendit")?;
+    let is_word = |word: &str| {
+        (1..=PREFIX_LETTERS_MAX).contains(&word.len())
+            && word.bytes().all(|b| b.is_ascii_lowercase())
+    };
     let is_prefix = prefix.is_empty() || prefix.strip_suffix(['_', '-']).is_some_and(is_word);
     (is_prefix && uuid::Uuid::try_parse(uuid).is_ok()).then_some((prefix, uuid))
 }
@@ -26,7 +33,10 @@ fn split<'a>(gateway: &str, id: &'a str) -> Option<(&'a str, &'a str)> {
 fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
     match split(&name.gateway, &name.payment_id) {
         None => Vec::new(),
-        Some(("", uuid)) => XENDIT_PREFIXES.iter().map(|prefix| with_id(name, format!("{prefix}{uuid}").into())).collect(),
+        Some(("", uuid)) => XENDIT_PREFIXES
+            .iter()
+            .map(|prefix| with_id(name, format!("{prefix}{uuid}").into()))
+            .collect(),
         Some((_, uuid)) => vec![with_id(name, uuid.into())],
     }
 }
@@ -36,7 +46,8 @@ impl Payment {
     /// the other's amount with or without the fee.
     fn differences(&self, order: OrderId, amount_idr: i64, fee_idr: i64) -> Vec<Text> {
         let both_state_fees = self.fee_idr > 0 && fee_idr > 0;
-        let lacks_only_the_fee = !both_state_fees && self.amount_idr - self.fee_idr == amount_idr - fee_idr;
+        let lacks_only_the_fee =
+            !both_state_fees && self.amount_idr - self.fee_idr == amount_idr - fee_idr;
         differing(&[
             ("order_id", self.order != order),
             ("amount_idr", self.amount_idr != amount_idr && !lacks_only_the_fee),
@@ -51,7 +62,10 @@ impl Ledger {
     #[must_use]
     pub fn find_payment(&self, id: &PaymentName) -> Option<(&PaymentName, &Payment)> {
         self.recorded_as(id).or_else(|| {
-            let name = self.aliases.get(id).or_else(|| other_spellings(id).iter().find_map(|id| self.aliases.get(id)))?;
+            let name = self
+                .aliases
+                .get(id)
+                .or_else(|| other_spellings(id).iter().find_map(|id| self.aliases.get(id)))?;
             self.payments.get_key_value(name)
         })
     }
@@ -69,8 +83,12 @@ impl Ledger {
         details: &PaymentDetails,
     ) -> Option<(&PaymentName, &Payment)> {
         let exclusive = || self.find_payment(&with_id(name, details.exclusive_id.clone()?));
-        let of_order = |id: &PaymentId| self.recorded_as(&with_id(name, id.clone())).filter(|(_, there)| there.order == order);
-        self.find_payment(name).or_else(exclusive).or_else(|| details.other_ids.iter().find_map(of_order))
+        let of_order = |id: &PaymentId| {
+            self.recorded_as(&with_id(name, id.clone())).filter(|(_, there)| there.order == order)
+        };
+        self.find_payment(name)
+            .or_else(exclusive)
+            .or_else(|| details.other_ids.iter().find_map(of_order))
     }
 
     pub(super) fn record_payment(
@@ -85,7 +103,8 @@ impl Ledger {
         let details = details.unwrap_or(&none);
         if let Some((_, there)) = self.repeated(name, id, details) {
             let differs = there.differences(id, amount_idr, details.fee_idr);
-            let serials = (there.outcome == PaymentOutcome::Applied).then(|| self.serials(there.order));
+            let serials =
+                (there.outcome == PaymentOutcome::Applied).then(|| self.serials(there.order));
             let answer = Answer::Recorded { outcome: there.outcome, serials };
             return if differs.is_empty() {
                 replay(there.recorded, answer)
@@ -130,13 +149,30 @@ impl Ledger {
         let reversals = Vec::new();
         let lost_idr = 0;
         let method = self.payouts.number_of_method(details.method.as_ref());
-        let payment =
-            Payment { order: id, amount_idr, outcome, recorded, recorded_at_ms, fee_idr, aliases, reversals, lost_idr, method };
+        let payment = Payment {
+            order: id,
+            amount_idr,
+            outcome,
+            recorded,
+            recorded_at_ms,
+            fee_idr,
+            aliases,
+            reversals,
+            lost_idr,
+            method,
+        };
         self.payments.insert(name.clone(), payment);
         let further = || details.exclusive_id.iter().chain(&details.other_ids);
-        let implied = [&name.payment_id].into_iter().chain(further()).filter_map(|id| split(&name.gateway, id));
-        let implied = implied.filter(|(prefix, _)| !prefix.is_empty() && !XENDIT_PREFIXES.contains(prefix));
-        further().cloned().chain(implied.map(|(_, uuid)| uuid.into())).for_each(|id| self.add_alias(name, id));
+        let implied = [&name.payment_id]
+            .into_iter()
+            .chain(further())
+            .filter_map(|id| split(&name.gateway, id));
+        let implied =
+            implied.filter(|(prefix, _)| !prefix.is_empty() && !XENDIT_PREFIXES.contains(prefix));
+        further()
+            .cloned()
+            .chain(implied.map(|(_, uuid)| uuid.into()))
+            .for_each(|id| self.add_alias(name, id));
         Answer::Recorded { outcome, serials }
     }
 
@@ -160,19 +196,31 @@ impl Ledger {
 
     /// Whether a payment of this price would issue stamps above the ceiling of their series.
     pub(super) fn awaits_lease(&self, id: OrderId, price_idr: i64) -> bool {
-        self.has_leases() && self.payment_outcome(id, price_idr, false) == PaymentOutcome::Applied && {
-            let order = &self.orders[&id];
-            let series = &self.series[&order.series];
-            let others = if order.state == OrderState::AwaitingPayment { 0 } else { series.reserved };
-            !self.lease_covers(series, others + u64::from(order.quantity))
-        }
+        self.has_leases()
+            && self.payment_outcome(id, price_idr, false) == PaymentOutcome::Applied
+            && {
+                let order = &self.orders[&id];
+                let series = &self.series[&order.series];
+                let others =
+                    if order.state == OrderState::AwaitingPayment { 0 } else { series.reserved };
+                !self.lease_covers(series, others + u64::from(order.quantity))
+            }
     }
 
     /// An order that `has_serials` from a lost history needs no stock.
-    pub(super) fn payment_outcome(&self, id: OrderId, price_idr: i64, has_serials: bool) -> PaymentOutcome {
+    pub(super) fn payment_outcome(
+        &self,
+        id: OrderId,
+        price_idr: i64,
+        has_serials: bool,
+    ) -> PaymentOutcome {
         let Some(order) = self.orders.get(&id) else { return PaymentOutcome::OrderUnknown };
         let too_few = |stock: fn(&Series) -> u64| {
-            !has_serials && self.series.get(&order.series).is_none_or(|series| stock(series) < u64::from(order.quantity))
+            !has_serials
+                && self
+                    .series
+                    .get(&order.series)
+                    .is_none_or(|series| stock(series) < u64::from(order.quantity))
         };
         match order.state {
             OrderState::Cancelled => PaymentOutcome::OrderCancelled,

@@ -65,7 +65,9 @@ pub(super) static UNTRIED: Progress = Progress {
 impl Progress {
     /// The refusal for whatever must wait until nobody is paying the refund.
     pub(super) fn refusal_while_in_flight(&self) -> Option<&'static str> {
-        self.open_attempt().map(|_| "ATTEMPT_OPEN").or(self.claim.as_ref().map(|_| "REFUND_CLAIMED"))
+        self.open_attempt()
+            .map(|_| "ATTEMPT_OPEN")
+            .or(self.claim.as_ref().map(|_| "REFUND_CLAIMED"))
     }
 
     /// After a payout that only a clerk says has come back, a clerk must pay again.
@@ -81,7 +83,10 @@ impl Payouts {
         if !self.methods.contains(method) {
             self.methods.push(method.clone());
         }
-        (1..).zip(&self.methods).find_map(|(number, known)| (known == method).then_some(number)).expect("added above")
+        (1..)
+            .zip(&self.methods)
+            .find_map(|(number, known)| (known == method).then_some(number))
+            .expect("added above")
     }
 
     pub(super) fn forget(&mut self, name: &PaymentName) {

@@ -2,7 +2,8 @@
 
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
 use crate::history::{
-    CorrectionSeen, OrderId, PaymentOutcome, PaymentReversed, Place, Request, SeriesCode, Text, TransferFailed,
+    CorrectionSeen, OrderId, PaymentOutcome, PaymentReversed, Place, Request, SeriesCode, Text,
+    TransferFailed,
 };
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -11,7 +11,8 @@ impl Series {
     #[must_use]
     pub fn next_number(&self) -> u64 {
         let skipped: u64 = self.gaps.iter().map(|gap| gap.end - gap.start).sum();
-        self.first_number + self.given_out() + skipped + self.recovery.replacements - self.recovery.restored
+        self.first_number + self.given_out() + skipped + self.recovery.replacements
+            - self.recovery.restored
     }
 
     #[must_use]
@@ -59,7 +60,9 @@ impl Ledger {
     }
 
     pub(super) fn skip_serials(&mut self, place: Place, code: SeriesCode, floor: u64) -> Reply {
-        let Some(series) = self.series.get_mut(&code) else { return refused(place, "SERIES_UNKNOWN", vec![]) };
+        let Some(series) = self.series.get_mut(&code) else {
+            return refused(place, "SERIES_UNKNOWN", vec![]);
+        };
         let gap = series.skip_to(floor);
         executed(place, Answer::SerialsSkipped { first_number: gap.start, end_number: gap.end })
     }
@@ -82,32 +85,51 @@ mod tests {
     }
 
     fn open(series: SeriesCode) -> Request {
-        Request::OpenSeries { series, first_number: 100, capacity: 10, face_value_idr: 1, payment_window_ms: 1_000 }
+        Request::OpenSeries {
+            series,
+            first_number: 100,
+            capacity: 10,
+            face_value_idr: 1,
+            payment_window_ms: 1_000,
+        }
     }
 
     fn pay(order: u8) -> Request {
-        let payment = PaymentName { gateway: "xendit".into(), payment_id: format!("p-{order}").into() };
+        let payment =
+            PaymentName { gateway: "xendit".into(), payment_id: format!("p-{order}").into() };
         Request::RecordPayment { payment, order: [order; 16], amount_idr: 2, details: None }
     }
 
     /// Of the numbers 100 to 109, the first two are issued to order 1, and two are reserved for
     /// order 2.
     fn restored_with(floor: u64) -> (Ledger, Answer) {
-        let place = |order| Request::PlaceOrder { order: [order; 16], account: "a".into(), series: SERIES, quantity: 2 };
+        let place = |order| Request::PlaceOrder {
+            order: [order; 16],
+            account: "a".into(),
+            series: SERIES,
+            quantity: 2,
+        };
         let mut ledger = Ledger::default();
         for request in [open(SERIES), place(1), pay(1), place(2)] {
             send(&mut ledger, request);
         }
-        apply(&mut ledger, &LoggedCommand::RecordRestore { old_cluster_id: "old".into(), restored_at_ms: 0 });
+        apply(
+            &mut ledger,
+            &LoggedCommand::RecordRestore { old_cluster_id: "old".into(), restored_at_ms: 0 },
+        );
         let skipped = apply(&mut ledger, &LoggedCommand::SkipSerials { series: SERIES, floor });
         (ledger, skipped)
     }
 
     #[test]
     fn awaiting_order_is_issued_above_the_gap_if_enough_remains() {
-        for (floor, end_number, issued_from) in
-            [(0, 102, Some(102)), (108, 108, Some(108)), (109, 109, None), (110, 110, None), (999, 110, None)]
-        {
+        for (floor, end_number, issued_from) in [
+            (0, 102, Some(102)),
+            (108, 108, Some(108)),
+            (109, 109, None),
+            (110, 110, None),
+            (999, 110, None),
+        ] {
             let (mut ledger, skipped) = restored_with(floor);
             assert_eq!(skipped, Answer::SerialsSkipped { first_number: 102, end_number });
             assert_eq!(ledger.series[&SERIES].gaps.is_empty(), end_number == 102);
@@ -116,7 +138,11 @@ mod tests {
                 None => (PaymentOutcome::NoStock, OrderState::AwaitingPayment),
             };
             let serials = issued_from.map(|first| (SERIES, first, 2));
-            assert_eq!(send(&mut ledger, pay(2)), Answer::Recorded { outcome, serials }, "floor {floor}");
+            assert_eq!(
+                send(&mut ledger, pay(2)),
+                Answer::Recorded { outcome, serials },
+                "floor {floor}"
+            );
             assert_eq!(ledger.orders[&[2; 16]].state, state);
         }
     }
@@ -125,16 +151,28 @@ mod tests {
     fn only_a_new_series_needs_a_floor() {
         let (mut ledger, _) = restored_with(110);
         assert_eq!(send(&mut ledger, open(SERIES)), Answer::SeriesOpened);
-        assert_eq!(send(&mut ledger, open(*b"B24")), Answer::Refused { reason: "FLOOR_REQUIRED".into(), differs: vec![] });
+        assert_eq!(
+            send(&mut ledger, open(*b"B24")),
+            Answer::Refused { reason: "FLOOR_REQUIRED".into(), differs: vec![] }
+        );
         let series = *b"B24";
         let first_number = 100;
         let capacity = 10;
         let face_value_idr = 1;
         let payment_window_ms = 1_000;
-        let open =
-            Request::OpenSeriesWithFloor { series, first_number, capacity, face_value_idr, payment_window_ms, floor: 103 };
+        let open = Request::OpenSeriesWithFloor {
+            series,
+            first_number,
+            capacity,
+            face_value_idr,
+            payment_window_ms,
+            floor: 103,
+        };
         assert_eq!(send(&mut ledger, open), Answer::SeriesOpened);
         let opened = &ledger.series[&series];
-        assert_eq!((opened.next_number(), opened.is_in_gap(102), opened.has_issued(102)), (103, true, false));
+        assert_eq!(
+            (opened.next_number(), opened.is_in_gap(102), opened.has_issued(102)),
+            (103, true, false)
+        );
     }
 }

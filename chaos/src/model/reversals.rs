@@ -3,7 +3,8 @@
 use super::ledger::{Ledger, Payment, Refund, Settled};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
 use crate::history::{
-    PaymentName, PaymentReversed, Place, ReversalEffect, ReversalKind, ReversalSeen, ReversedAmount, Text, withdrawn_idr,
+    PaymentName, PaymentReversed, Place, ReversalEffect, ReversalKind, ReversalSeen,
+    ReversedAmount, Text, withdrawn_idr,
 };
 
 /// Beyond this many reversals, a payment takes only one that returns all that is left.
@@ -13,14 +14,19 @@ const PARTIAL_REVERSALS_MAX: usize = 16;
 type Transfer<'a> = (&'a Text, ReversalKind, bool);
 
 fn answer(name: &PaymentName, payment: &Payment, reversal: &ReversalSeen) -> Answer {
-    Answer::Reversed(Box::new(PaymentReversed { payment: name.clone(), order: payment.order, reversal: reversal.clone() }))
+    Answer::Reversed(Box::new(PaymentReversed {
+        payment: name.clone(),
+        order: payment.order,
+        reversal: reversal.clone(),
+    }))
 }
 
 impl Payment {
     /// Each reversal with the sum of it and the earlier ones. The gateway's sum lacks the `links`.
     fn running_totals(&self, links: &[Text]) -> impl Iterator<Item = (&ReversalSeen, i64)> {
         self.reversals.iter().scan(0, |total_idr, reversal| {
-            *total_idr += if links.contains(&reversal.reference) { 0 } else { reversal.effect.amount_idr };
+            *total_idr +=
+                if links.contains(&reversal.reference) { 0 } else { reversal.effect.amount_idr };
             Some((reversal, *total_idr))
         })
     }
@@ -47,42 +53,63 @@ impl Ledger {
         self.reverse(place, id, (reference, kind, false), stated)
     }
 
-    pub(super) fn reverse(&mut self, place: Place, id: &PaymentName, transfer: Transfer, stated: ReversedAmount) -> Reply {
+    pub(super) fn reverse(
+        &mut self,
+        place: Place,
+        id: &PaymentName,
+        transfer: Transfer,
+        stated: ReversedAmount,
+    ) -> Reply {
         let (reference, kind, _) = transfer;
-        let Some((name, payment)) = self.find_payment(id) else { return refused(place, "PAYMENT_UNKNOWN", vec![]) };
+        let Some((name, payment)) = self.find_payment(id) else {
+            return refused(place, "PAYMENT_UNKNOWN", vec![]);
+        };
         if self.failure(name, reference).is_some() {
             return refused(place, "TRANSFER_FAILED", vec![]);
         }
         let links = self.paid_links(name);
-        if let Some((there, total_idr)) = payment.running_totals(links).find(|(there, _)| there.reference == *reference) {
+        if let Some((there, total_idr)) =
+            payment.running_totals(links).find(|(there, _)| there.reference == *reference)
+        {
             let ReversalEffect { amount_idr, .. } = there.effect;
             let is_same_amount = payment.stated_idr(stated, total_idr - amount_idr) == amount_idr;
-            let differs = differing(&[("kind", there.effect.kind != kind), ("amount_idr", !is_same_amount)]);
+            let differs =
+                differing(&[("kind", there.effect.kind != kind), ("amount_idr", !is_same_amount)]);
             return if differs.is_empty() {
                 replay(there.place, answer(name, payment, there))
             } else {
                 refused(place, "REVERSAL_REUSED", differs)
             };
         }
-        let of_kind =
-            payment.reversals.iter().filter(|earlier| earlier.effect.kind == kind && !links.contains(&earlier.reference));
+        let of_kind = payment
+            .reversals
+            .iter()
+            .filter(|earlier| earlier.effect.kind == kind && !links.contains(&earlier.reference));
         let of_kind_idr: i64 = of_kind.map(|earlier| earlier.effect.amount_idr).sum();
         // A bank can take back money that was already refunded, so a first chargeback repeats
         // nothing.
         let is_first_chargeback = kind == ReversalKind::Chargeback && of_kind_idr == 0;
-        let reached = payment.running_totals(links).find(|(_, total_idr)| payment.stated_idr(stated, *total_idr) <= 0);
+        let reached = payment
+            .running_totals(links)
+            .find(|(_, total_idr)| payment.stated_idr(stated, *total_idr) <= 0);
         if let Some((there, _)) = reached.filter(|_| !is_first_chargeback) {
             return replay(there.place, answer(name, payment, there));
         }
-        let earlier_idr = payment.running_totals(links).last().map_or(0, |(_, total_idr)| total_idr);
+        let earlier_idr =
+            payment.running_totals(links).last().map_or(0, |(_, total_idr)| total_idr);
         let amount_idr = payment.stated_idr(stated, earlier_idr);
         let left_idr = payment.amount_idr - earlier_idr;
         // A link is paid from the seller's balance, whatever else went back.
         let is_link = links.contains(reference);
-        if amount_idr <= 0 || amount_idr + if is_link { 0 } else { of_kind_idr } > payment.amount_idr {
+        if amount_idr <= 0
+            || amount_idr + if is_link { 0 } else { of_kind_idr } > payment.amount_idr
+        {
             return refused(place, "REVERSAL_TOO_LARGE", vec![]);
         }
-        if payment.reversals.len() >= PARTIAL_REVERSALS_MAX && !(1..=amount_idr).contains(&left_idr) && !is_link {
+        if payment.reversals.len() >= PARTIAL_REVERSALS_MAX
+            && !(1..=amount_idr).contains(&left_idr)
+            && !is_link
+        {
             return refused(place, "REVERSALS_FULL", vec![]);
         }
         let name = name.clone();
@@ -91,17 +118,28 @@ impl Ledger {
     }
 
     /// Uses the amount for the refund, then for stamps, then for held money and the fee.
-    fn take_back(&mut self, place: Place, name: &PaymentName, transfer: Transfer, amount_idr: i64) -> ReversalSeen {
+    fn take_back(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        transfer: Transfer,
+        amount_idr: i64,
+    ) -> ReversalSeen {
         let (reference, kind, _) = transfer;
         let before = self.balance(name);
         let (refund_part_idr, settles_refund) = self.pay_refund(place, name, transfer, amount_idr);
         // An order with valid stamps has a refund only for those that an undone reversal voided.
         let refund_idr = self.refunds.get(name).map_or(0, Refund::total_idr);
-        let taken_idr = withdrawn_idr(&self.payments[name].reversals) + amount_idr - refund_part_idr + refund_idr;
-        let paid_for =
-            self.issued_by(name).map(|(id, order)| (id, u32::try_from(taken_idr / order.value_of(1)).unwrap_or(u32::MAX)));
-        let (stamps_voided, voids_order) = paid_for.map_or((0, false), |(id, stamps)| self.revoke(place, id, stamps));
-        let effect = ReversalEffect { kind, amount_idr, refund_part_idr, stamps_voided, loss_idr: 0 };
+        let taken_idr = withdrawn_idr(&self.payments[name].reversals) + amount_idr
+            - refund_part_idr
+            + refund_idr;
+        let paid_for = self.issued_by(name).map(|(id, order)| {
+            (id, u32::try_from(taken_idr / order.value_of(1)).unwrap_or(u32::MAX))
+        });
+        let (stamps_voided, voids_order) =
+            paid_for.map_or((0, false), |(id, stamps)| self.revoke(place, id, stamps));
+        let effect =
+            ReversalEffect { kind, amount_idr, refund_part_idr, stamps_voided, loss_idr: 0 };
         let reference = reference.clone();
         let reversed_at_ms = self.now_ms;
         self.payments[name].reversals.push(ReversalSeen {
@@ -123,13 +161,26 @@ impl Ledger {
     }
 
     /// Returns the part of the amount that pays the payment's refund, and whether that settles it.
-    fn pay_refund(&mut self, place: Place, name: &PaymentName, transfer: Transfer, amount_idr: i64) -> (i64, bool) {
+    fn pay_refund(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        transfer: Transfer,
+        amount_idr: i64,
+    ) -> (i64, bool) {
         let (reference, ..) = transfer;
         let Some(refund) = self.refunds.get(name) else { return (0, false) };
         if let Some(settled) = &refund.settled {
             let is_that_payout = self.may_be_settlement(name, settled, transfer);
-            let counted_idr: i64 = self.payments[name].reversals.iter().map(|earlier| earlier.effect.refund_part_idr).sum();
-            return (if is_that_payout { amount_idr.min(refund.total_idr() - counted_idr) } else { 0 }, false);
+            let counted_idr: i64 = self.payments[name]
+                .reversals
+                .iter()
+                .map(|earlier| earlier.effect.refund_part_idr)
+                .sum();
+            return (
+                if is_that_payout { amount_idr.min(refund.total_idr() - counted_idr) } else { 0 },
+                false,
+            );
         }
         let due_idr = refund.amount_idr;
         if amount_idr >= due_idr {
@@ -143,10 +194,16 @@ impl Ledger {
 
     /// Whether a reversal may be the money that `settled` stands for. A clerk may settle what it
     /// refunded at the gateway, and a recovery settles what the lost history's attempts paid.
-    fn may_be_settlement(&self, name: &PaymentName, (settled_as, settled): &(Text, Settled), transfer: Transfer) -> bool {
+    fn may_be_settlement(
+        &self,
+        name: &PaymentName,
+        (settled_as, settled): &(Text, Settled),
+        transfer: Transfer,
+    ) -> bool {
         let (reference, kind, is_requested) = transfer;
         let links = self.paid_links(name);
-        let has_link = links.contains(reference) || self.settlements(name).iter().any(|part| links.contains(&part.reference));
+        let has_link = links.contains(reference)
+            || self.settlements(name).iter().any(|part| links.contains(&part.reference));
         let is_of_attempt = is_requested || self.progress(name).may_have_made(reference);
         kind == ReversalKind::Refund
             && !has_link

@@ -59,7 +59,9 @@ impl SerialCodes {
     /// The fold of a response that has exactly these codes.
     #[must_use]
     pub fn fold(&self, series: SeriesCode, first_number: u64, quantity: u32) -> CodesSeen {
-        let codes: Vec<_> = (0..u64::from(quantity)).map(|at| self.code(series, first_number.saturating_add(at))).collect();
+        let codes: Vec<_> = (0..u64::from(quantity))
+            .map(|at| self.code(series, first_number.saturating_add(at)))
+            .collect();
         CodesSeen::of(codes.iter().map(String::as_str))
     }
 
@@ -98,7 +100,8 @@ fn push_digits(value: u64, text: &mut String) {
     }
 }
 
-/// ISO 7064 MOD 37,36: a hybrid system over 0-9 A-Z that catches every single slip and every swap of neighbours.
+/// ISO 7064 MOD 37,36: a hybrid system over 0-9 A-Z that catches every single slip and every swap
+/// of neighbours.
 fn check_character(text: &[u8]) -> char {
     let mut product = 36;
     for &byte in text {
@@ -137,7 +140,10 @@ mod tests {
             assert_eq!(check, check_character(body.as_bytes()).to_string(), "{forged}");
             assert_eq!(forged[..12], codes.code(*b"A24", number)[..12], "series and number stay");
             assert_eq!(codes.read(&forged), None, "{forged}");
-            assert!(body.bytes().all(|byte| DIGITS.contains(&byte)), "{forged} may be a typed spelling of a genuine code");
+            assert!(
+                body.bytes().all(|byte| DIGITS.contains(&byte)),
+                "{forged} may be a typed spelling of a genuine code"
+            );
         }
     }
 

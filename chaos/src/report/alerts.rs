@@ -7,8 +7,12 @@ use crate::checks::liveness::fault_times::FaultTimes;
 use crate::util::stats::{duration, timestamp};
 
 pub(super) fn timeline(alerts: &[AlertSpan], faults: &[FaultTimes]) -> Markup {
-    let of_faults = faults.iter().filter_map(|fault| Some((fault.injected_ms?, fault_row(fault, fault.injected_ms?))));
-    let mut rows: Vec<_> = of_faults.chain(alerts.iter().map(|alert| (alert.fired_ms, alert_row(alert, faults)))).collect();
+    let of_faults = faults
+        .iter()
+        .filter_map(|fault| Some((fault.injected_ms?, fault_row(fault, fault.injected_ms?))));
+    let mut rows: Vec<_> = of_faults
+        .chain(alerts.iter().map(|alert| (alert.fired_ms, alert_row(alert, faults))))
+        .collect();
     rows.sort_by(|(a, _), (b, _)| a.total_cmp(b));
     html! {
         @if alerts.is_empty() { p { "No alert began to fire during the run." } }
@@ -35,7 +39,10 @@ fn fault_row(fault: &FaultTimes, injected_ms: f64) -> Markup {
 }
 
 fn alert_row(alert: &AlertSpan, faults: &[FaultTimes]) -> Markup {
-    let earlier = faults.iter().filter_map(|fault| fault.injected_ms).filter(|at_ms| *at_ms <= alert.fired_ms);
+    let earlier = faults
+        .iter()
+        .filter_map(|fault| fault.injected_ms)
+        .filter(|at_ms| *at_ms <= alert.fired_ms);
     let instances: Vec<&str> = alert.instances.iter().map(String::as_str).collect();
     html! {
         tr {

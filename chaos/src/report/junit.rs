@@ -21,8 +21,14 @@ pub fn render(verdict: &Verdict) -> io::Result<String> {
 fn case(finding: &Finding) -> TestCase {
     let status = if finding.violations > 0 {
         let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
-        let proofs: Vec<String> = finding.shown.iter().map(|shown| format!("{} (ops {:?})", shown.text, shown.ops)).collect();
-        status.set_message(format!("{} violations", finding.violations)).set_description(proofs.join("\n"));
+        let proofs: Vec<String> = finding
+            .shown
+            .iter()
+            .map(|shown| format!("{} (ops {:?})", shown.text, shown.ops))
+            .collect();
+        status
+            .set_message(format!("{} violations", finding.violations))
+            .set_description(proofs.join("\n"));
         status
     } else if !finding.inconclusive.is_empty() {
         // Not a failure of the system, and not a pass.

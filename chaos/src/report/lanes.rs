@@ -89,7 +89,13 @@ const fn phase_name(phase: Phase) -> &'static str {
 fn bars_of_fault(fault: &FaultTimes, length: f64) -> Vec<Bar> {
     let Some(injected) = fault.injected_ms else { return Vec::new() };
     let nodes: Vec<String> = fault.nodes.iter().map(u16::to_string).collect();
-    let what = format!("fault {}: {} on node {} ({})", fault.fault, fault.kind, nodes.join(", "), fault.role);
+    let what = format!(
+        "fault {}: {} on node {} ({})",
+        fault.fault,
+        fault.kind,
+        nodes.join(", "),
+        fault.role
+    );
     let healed = fault.healed_ms.unwrap_or(length);
     let Some(effective) = fault.effective_ms else {
         let title = format!("{what}, injected at {}, did not take effect", timestamp(injected));
@@ -122,18 +128,30 @@ fn bars_of_node(evidence: &Evidence, node: u16) -> Vec<Bar> {
         match (bars.last_mut(), leads_in == Some(sample.term) && leads) {
             (Some(bar), true) => bar.to_ms = at_ms,
             _ if leads => {
-                let title = format!("node {node} is leader in term {}, first seen at {}", sample.term, timestamp(at_ms));
+                let title = format!(
+                    "node {node} is leader in term {}, first seen at {}",
+                    sample.term,
+                    timestamp(at_ms)
+                );
                 bars.push(Bar { from_ms: at_ms, to_ms: at_ms, class: "led", title });
             }
             _ => {}
         }
         leads_in = leads.then_some(sample.term);
     }
-    for hit in evidence.faults.iter().filter(|event| event.node == node && event.stage == FaultStage::Injected) {
-        let is_end = |stage: FaultStage, number: u32, of: u16| stage == FaultStage::Healed && number == hit.fault && of == node;
-        let healed = evidence.faults.iter().find(|event| is_end(event.stage, event.fault, event.node));
+    for hit in evidence
+        .faults
+        .iter()
+        .filter(|event| event.node == node && event.stage == FaultStage::Injected)
+    {
+        let is_end = |stage: FaultStage, number: u32, of: u16| {
+            stage == FaultStage::Healed && number == hit.fault && of == node
+        };
+        let healed =
+            evidence.faults.iter().find(|event| is_end(event.stage, event.fault, event.node));
         let to_ns = healed.map_or(evidence.last_ns, |event| event.at_ns);
-        let title = format!("{} on node {node} ({} in term {})", hit.kind, hit.role.name(), hit.term);
+        let title =
+            format!("{} on node {node} ({} in term {})", hit.kind, hit.role.name(), hit.term);
         bars.push(Bar { from_ms: ms(hit.at_ns), to_ms: ms(to_ns), class: "down", title });
     }
     bars

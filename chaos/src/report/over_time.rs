@@ -64,7 +64,11 @@ const PLOTS: [Plot; 5] = [
         title: "Throughput",
         unit: "writes/s",
         scale: Scale::Linear,
-        curves: &[Curve { name: "acknowledged", colour: "first", of: |slice, width_ms| rate(slice.acknowledged, width_ms) }],
+        curves: &[Curve {
+            name: "acknowledged",
+            colour: "first",
+            of: |slice, width_ms| rate(slice.acknowledged, width_ms),
+        }],
     },
     Plot {
         title: "Latency",
@@ -79,22 +83,38 @@ const PLOTS: [Plot; 5] = [
         title: "Availability",
         unit: "% of calls",
         scale: Scale::Percent,
-        curves: &[Curve { name: "answered first try", colour: "good", of: |slice, _| percent(slice.answered, slice.ended) }],
+        curves: &[Curve {
+            name: "answered first try",
+            colour: "good",
+            of: |slice, _| percent(slice.answered, slice.ended),
+        }],
     },
     Plot {
         title: "Errors",
         unit: "calls/s",
         scale: Scale::Linear,
         curves: &[
-            Curve { name: "refused", colour: "first", of: |slice, width_ms| rate(slice.refused, width_ms) },
-            Curve { name: "not done", colour: "third", of: |slice, width_ms| rate(slice.not_done, width_ms) },
+            Curve {
+                name: "refused",
+                colour: "first",
+                of: |slice, width_ms| rate(slice.refused, width_ms),
+            },
+            Curve {
+                name: "not done",
+                colour: "third",
+                of: |slice, width_ms| rate(slice.not_done, width_ms),
+            },
         ],
     },
     Plot {
         title: "Unknown",
         unit: "calls/s",
         scale: Scale::Linear,
-        curves: &[Curve { name: "unknown", colour: "bad", of: |slice, width_ms| rate(slice.unknown, width_ms) }],
+        curves: &[Curve {
+            name: "unknown",
+            colour: "bad",
+            of: |slice, width_ms| rate(slice.unknown, width_ms),
+        }],
     },
 ];
 
@@ -116,7 +136,8 @@ impl Slices {
         }
         let mut rest = writes;
         for (end_ns, slice) in (1..).map(|nth: u64| nth * width_ns).zip(&mut slices) {
-            let (within, after) = rest.split_at(rest.partition_point(|write| write.returned_ns < end_ns));
+            let (within, after) =
+                rest.split_at(rest.partition_point(|write| write.returned_ns < end_ns));
             slice.measure(within);
             rest = after;
         }
@@ -124,8 +145,14 @@ impl Slices {
     }
 
     fn curves(&self, plot: &Plot, detail: &'static str) -> Curves {
-        let points = |curve: &Curve| self.slices.iter().map(|slice| (curve.of)(slice, self.width_ms)).collect();
-        let lines = plot.curves.iter().map(|curve| Line { colour: curve.colour, points: points(curve) }).collect();
+        let points = |curve: &Curve| {
+            self.slices.iter().map(|slice| (curve.of)(slice, self.width_ms)).collect()
+        };
+        let lines = plot
+            .curves
+            .iter()
+            .map(|curve| Line { colour: curve.colour, points: points(curve) })
+            .collect();
         Curves { detail, slice_ms: self.width_ms, lines }
     }
 }
@@ -153,9 +180,16 @@ impl Slice {
     }
 }
 
-pub(super) fn over_time(evidence: &Evidence, writes: &[Acknowledged], faults: &[FaultTimes]) -> Markup {
+pub(super) fn over_time(
+    evidence: &Evidence,
+    writes: &[Acknowledged],
+    faults: &[FaultTimes],
+) -> Markup {
     let length_ms = evidence.last_ns.div_ceil(MS).max(1);
-    let width_ms = SLICE_WIDTHS_MS.into_iter().find(|width_ms| length_ms / width_ms <= SLICES_MAX).unwrap_or(60_000);
+    let width_ms = SLICE_WIDTHS_MS
+        .into_iter()
+        .find(|width_ms| length_ms / width_ms <= SLICES_MAX)
+        .unwrap_or(60_000);
     let of = |width_ms| Slices::of(evidence, writes, width_ms, length_ms);
     let coarse = of(width_ms);
     let fine = of(width_ms / FINER);
@@ -179,14 +213,23 @@ pub(super) fn row(caption: &Markup, scale: &Markup, drawing: &Markup) -> Markup 
     html! { div class="row" { div class="caption" { (caption) } div class="scales" { (scale) } div class="drawing" { (drawing) } } }
 }
 
-fn chart(plot: &Plot, coarse: &Slices, fine: &Slices, faults: &[FaultTimes], length_ms: u64) -> Markup {
+fn chart(
+    plot: &Plot,
+    coarse: &Slices,
+    fine: &Slices,
+    faults: &[FaultTimes],
+    length_ms: u64,
+) -> Markup {
     let caption = html! {
         b { (plot.title) } " " small { (plot.unit) }
         @for curve in plot.curves { span class={ "key " (curve.colour) } { (curve.name) " " output {} } }
     };
     let (coarse_scale, coarse_lines) = plot::curves(plot.scale, &coarse.curves(plot, "coarse"));
     let (fine_scale, fine_lines) = plot::curves(plot.scale, &fine.curves(plot, "fine"));
-    let drawing =
-        plot::drawing(plot.title, length_ms, &html! { (lanes::bands(faults, length_ms)) (coarse_lines) (fine_lines) });
+    let drawing = plot::drawing(
+        plot.title,
+        length_ms,
+        &html! { (lanes::bands(faults, length_ms)) (coarse_lines) (fine_lines) },
+    );
     html! { div class="plot" { (row(&caption, &html! { (coarse_scale) (fine_scale) }, &drawing)) } }
 }

@@ -16,7 +16,12 @@ const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");
 
 #[must_use]
-pub fn render(evidence: &Evidence, writes: &[Acknowledged], pointed: &Citations, verdict: &Verdict) -> String {
+pub fn render(
+    evidence: &Evidence,
+    writes: &[Acknowledged],
+    pointed: &Citations,
+    verdict: &Verdict,
+) -> String {
     let title = format!("{}: {} (seed {})", verdict.headline(), verdict.scenario, verdict.seed);
     let page = html! {
         (DOCTYPE)
@@ -37,7 +42,12 @@ pub fn render(evidence: &Evidence, writes: &[Acknowledged], pointed: &Citations,
     page.into_string()
 }
 
-fn body(evidence: &Evidence, writes: &[Acknowledged], pointed: &Citations, verdict: &Verdict) -> Markup {
+fn body(
+    evidence: &Evidence,
+    writes: &[Acknowledged],
+    pointed: &Citations,
+    verdict: &Verdict,
+) -> Markup {
     let all = verdict.findings();
     let proof = Proof::of(pointed, &all);
     let is_violated = verdict.verdict == Ruling::Violated;

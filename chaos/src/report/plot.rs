@@ -65,7 +65,9 @@ impl Axis {
     fn y(&self, value: f64) -> f64 {
         let share = match self.scale {
             Scale::Linear | Scale::Percent => (value - self.bottom) / (self.top - self.bottom),
-            Scale::Logarithmic => (value.max(self.bottom) / self.bottom).log10() / (self.top / self.bottom).log10(),
+            Scale::Logarithmic => {
+                (value.max(self.bottom) / self.bottom).log10() / (self.top / self.bottom).log10()
+            }
         };
         HEIGHT * (1.0 - share.clamp(0.0, 1.0))
     }
@@ -73,10 +75,14 @@ impl Axis {
     /// Values that get a line and a label.
     fn marks(&self) -> Vec<f64> {
         match self.scale {
-            Scale::Linear | Scale::Percent => vec![self.bottom, (self.bottom + self.top) / 2.0, self.top],
-            Scale::Logarithmic => std::iter::successors(Some(self.bottom), |mark| Some(mark * 10.0))
-                .take_while(|mark| *mark < self.top * 1.5)
-                .collect(),
+            Scale::Linear | Scale::Percent => {
+                vec![self.bottom, (self.bottom + self.top) / 2.0, self.top]
+            }
+            Scale::Logarithmic => {
+                std::iter::successors(Some(self.bottom), |mark| Some(mark * 10.0))
+                    .take_while(|mark| *mark < self.top * 1.5)
+                    .collect()
+            }
         }
     }
 }
@@ -116,7 +122,11 @@ pub(super) fn curves(scale: Scale, curves: &Curves) -> (Markup, Markup) {
 }
 
 fn label(value: f64) -> String {
-    if value >= 1_000.0 { format!("{}k", tenths(value / 1_000.0)) } else { tenths(value).to_string() }
+    if value >= 1_000.0 {
+        format!("{}k", tenths(value / 1_000.0))
+    } else {
+        tenths(value).to_string()
+    }
 }
 
 /// From the middle of each slice to that of the next; what was not measured leaves a gap.
@@ -127,8 +137,11 @@ fn path(points: &[Option<f64>], slice_ms: u64, axis: &Axis) -> String {
         if let Some(value) = point {
             let x = slice * slice_ms + slice_ms / 2;
             // A line of no length shows a point that has no neighbour.
-            let command =
-                if pen_down { format!("L{x} {:.1}", axis.y(*value)) } else { format!("M{x} {:.1}h0", axis.y(*value)) };
+            let command = if pen_down {
+                format!("L{x} {:.1}", axis.y(*value))
+            } else {
+                format!("M{x} {:.1}h0", axis.y(*value))
+            };
             path.push_str(&command);
         }
         pen_down = point.is_some();
@@ -138,8 +151,10 @@ fn path(points: &[Option<f64>], slice_ms: u64, axis: &Axis) -> String {
 
 /// For the readout below the pointer.
 fn values(points: &[Option<f64>]) -> String {
-    let texts: Vec<String> =
-        points.iter().map(|point| point.map(|value| tenths(value).to_string()).unwrap_or_default()).collect();
+    let texts: Vec<String> = points
+        .iter()
+        .map(|point| point.map(|value| tenths(value).to_string()).unwrap_or_default())
+        .collect();
     texts.join(",")
 }
 
@@ -153,7 +168,10 @@ pub(super) fn drawing(what: &str, length_ms: u64, content: &Markup) -> Markup {
 /// The time axis in seconds. The script replaces the labels when it zooms.
 pub(super) fn time_axis(length_ms: u64) -> Markup {
     let steps_s = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1_800, 3_600];
-    let step_s = steps_s.into_iter().find(|step_s| length_ms / (step_s * 1_000) < TICKS_MAX).unwrap_or(7_200);
+    let step_s = steps_s
+        .into_iter()
+        .find(|step_s| length_ms / (step_s * 1_000) < TICKS_MAX)
+        .unwrap_or(7_200);
     html! {
         div class="axis" {
             @for second in (0..=length_ms / 1_000).step_by(usize::try_from(step_s).unwrap_or(usize::MAX)) {
@@ -183,7 +201,11 @@ mod tests {
     fn decades_have_the_same_height() {
         let axis = Axis::over(Scale::Logarithmic, &[line(&[Some(2.0), Some(900.0)])]);
         assert_eq!(axis.marks(), [1.0, 10.0, 100.0, 1_000.0]);
-        let heights: Vec<i64> = axis.marks().iter().map(|mark| format!("{:.0}", axis.y(*mark)).parse().unwrap()).collect();
+        let heights: Vec<i64> = axis
+            .marks()
+            .iter()
+            .map(|mark| format!("{:.0}", axis.y(*mark)).parse().unwrap())
+            .collect();
         assert_eq!(heights, [1_000, 667, 333, 0]);
     }
 

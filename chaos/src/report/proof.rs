@@ -34,7 +34,8 @@ impl<'a> Proof<'a> {
         for finding in findings {
             for (nth, shown) in (1_usize..).zip(&finding.shown) {
                 for op in &shown.ops {
-                    let by = (violation_anchor(&finding.id, nth), format!("{} ({nth})", finding.id));
+                    let by =
+                        (violation_anchor(&finding.id, nth), format!("{} ({nth})", finding.id));
                     pointed_at_by.entry(*op).or_default().push(by);
                 }
                 if let Some(index) = shown.log_index {
@@ -44,7 +45,10 @@ impl<'a> Proof<'a> {
         }
         let ops = &pointed.ops;
         for place in ops.values().flat_map(places) {
-            indexes.entry(place.log_index).or_default().insert(usize::try_from(place.offset).unwrap_or(usize::MAX));
+            indexes
+                .entry(place.log_index)
+                .or_default()
+                .insert(usize::try_from(place.offset).unwrap_or(usize::MAX));
         }
         let entry = |(index, offsets)| Some((index, (pointed.entries.get(&index)?, offsets)));
         let entries = indexes.into_iter().filter_map(entry).collect();

@@ -9,7 +9,12 @@ use crate::util::stats::{duration, float, grouped, wall_time};
 
 pub(super) fn banner(verdict: &Verdict) -> Markup {
     // Red is reserved for safety. A missed objective has the colour of an inconclusive run.
-    let class = if verdict.only_objectives_failed().is_some() { Ruling::Inconclusive } else { verdict.verdict }.word();
+    let class = if verdict.only_objectives_failed().is_some() {
+        Ruling::Inconclusive
+    } else {
+        verdict.verdict
+    }
+    .word();
     html! {
         header class=(class) {
             p { (verdict.scenario) ", seed " (verdict.seed) }
@@ -30,14 +35,21 @@ fn reason(verdict: &Verdict) -> String {
         findings.iter().filter(|finding| of(finding)).map(|finding| finding.id.as_str()).collect()
     };
     match verdict.verdict {
-        _ if verdict.only_objectives_failed().is_some() => {
-            "Only timing is in question. A slow or busy machine can cause that, and so can a slow system.".to_owned()
-        }
+        _ if verdict.only_objectives_failed().is_some() => "Only timing is in question. A slow or \
+                                                            busy machine can cause that, and so \
+                                                            can a slow system."
+            .to_owned(),
         Ruling::Held => {
             let checked = verdict.invariants.iter().map(|finding| finding.checked).sum();
-            format!("{} invariants held over {} checks.", verdict.invariants.len(), grouped(checked))
+            format!(
+                "{} invariants held over {} checks.",
+                verdict.invariants.len(),
+                grouped(checked)
+            )
         }
-        Ruling::Violated => format!("Violated: {}.", names(|finding| finding.violations > 0).join(", ")),
+        Ruling::Violated => {
+            format!("Violated: {}.", names(|finding| finding.violations > 0).join(", "))
+        }
         Ruling::Inconclusive => {
             let inconclusive = names(|finding| !finding.inconclusive.is_empty());
             format!("These checks were inconclusive: {}.", inconclusive.join(", "))
@@ -57,16 +69,29 @@ pub(super) fn tiles(verdict: &Verdict) -> Markup {
         tiles.push(("payments recovered", grouped(recovered), "by reconciliation".to_owned()));
     }
     if let Some(refunds) = &verdict.refunds {
-        let paid = format!("{} of {} paid, from the start of the warm-up", grouped(refunds.paid), grouped(refunds.due));
+        let paid = format!(
+            "{} of {} paid, from the start of the warm-up",
+            grouped(refunds.paid),
+            grouped(refunds.due)
+        );
         tiles.push(("last refund paid", refunds.last_paid(), paid));
     }
     if let Some(documents) = &verdict.documents {
-        let [stamps, seals, interrupted] = ["stamps", "seals", "interrupted"].map(|name| grouped(documents.count(name)));
-        tiles.push(("stamps on documents", stamps, format!("{seals} sealed files, {interrupted} uploads interrupted")));
+        let [stamps, seals, interrupted] =
+            ["stamps", "seals", "interrupted"].map(|name| grouped(documents.count(name)));
+        tiles.push((
+            "stamps on documents",
+            stamps,
+            format!("{seals} sealed files, {interrupted} uploads interrupted"),
+        ));
     }
     if let Some(flood) = verdict.portals.as_ref().and_then(|portals| portals.flood.as_ref()) {
         let least = flood.others.iter().map(|other| other.kept_percent).fold(100.0, f64::min);
-        tiles.push(("least rate kept by a portal", format!("{least} %"), format!("at {} times the capacity", flood.multiple)));
+        tiles.push((
+            "least rate kept by a portal",
+            format!("{least} %"),
+            format!("at {} times the capacity", flood.multiple),
+        ));
     }
     if let Some(latency) = verdict.latency_ms {
         tiles.push((
@@ -76,7 +101,10 @@ pub(super) fn tiles(verdict: &Verdict) -> Markup {
         ));
     }
     if let Some(availability) = verdict.availability {
-        let without = format!("{} of {} s without a write", availability.seconds_without_write, availability.seconds);
+        let without = format!(
+            "{} of {} s without a write",
+            availability.seconds_without_write, availability.seconds
+        );
         tiles.push(("answered first try", format!("{} %", availability.answered_percent), without));
     }
     tiles.push((
@@ -85,9 +113,14 @@ pub(super) fn tiles(verdict: &Verdict) -> Markup {
         format!("of {} calls, when the client gave up", grouped(verdict.calls.total)),
     ));
     if let Some(rest) = verdict.rest_calls {
-        tiles.push(("calls through REST", grouped(rest.total), format!("{} acknowledged writes", grouped(rest.written))));
+        tiles.push((
+            "calls through REST",
+            grouped(rest.total),
+            format!("{} acknowledged writes", grouped(rest.written)),
+        ));
     }
-    let kinds: Vec<String> = verdict.faults.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
+    let kinds: Vec<String> =
+        verdict.faults.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
     tiles.push(("effective faults", format!("{effective} of {planned}"), kinds.join(", ")));
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
         let of = format!("longest of {count} leader kills, median {}", duration(median));

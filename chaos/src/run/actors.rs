@@ -25,12 +25,21 @@ pub(super) struct BackgroundActors {
 }
 
 impl BackgroundActors {
-    pub(super) fn start(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Self {
+    pub(super) fn start(
+        market: &Arc<Workload>,
+        scenario: &Scenario,
+        seed: u64,
+        epoch_ms: u64,
+    ) -> Self {
         let (stop, stopped) = watch::channel(false);
         // A prefill has set it already.
         let policy = scenario.traffic.policy.filter(|_| scenario.traffic.prefill == 0);
         // The length of a run with a bulk load is not known in advance.
-        let delay = if scenario.traffic.bulk.is_some() { scenario.phases.warm_up.get() } else { scenario.traffic_length() / 2 };
+        let delay = if scenario.traffic.bulk.is_some() {
+            scenario.phases.warm_up.get()
+        } else {
+            scenario.traffic_length() / 2
+        };
         // Refunds of at most half a payment are the ones that a gateway would pay twice.
         let delay = if scenario.refunds.is_some() { Duration::ZERO } else { delay };
         let operators_market = Arc::clone(market);
@@ -40,11 +49,14 @@ impl BackgroundActors {
             operator::set_policy(&operators_market, &policy).await
         });
         let share = scenario.traffic.shares.settle_refund;
-        let clerk = Clerk::new(market, seed, share).with_mistakes(scenario.traffic.shares.wrong_settlement);
+        let clerk =
+            Clerk::new(market, seed, share).with_mistakes(scenario.traffic.shares.wrong_settlement);
         let clerk_stopped = stopped.clone();
         // The model copies its ledger to judge an entry that lacks its approval, so that must be
         // small. Automatic refunds have a policy of their own, and a restore could lose this one.
-        let has_approvals = scenario.refunds.is_none() && scenario.disaster.is_none() && scenario.traffic.prefill == 0;
+        let has_approvals = scenario.refunds.is_none()
+            && scenario.disaster.is_none()
+            && scenario.traffic.prefill == 0;
         let clerks_market = Arc::clone(market);
         let has_calls = scenario.calls.is_some();
         let clerk = tokio::spawn(async move {
@@ -55,7 +67,8 @@ impl BackgroundActors {
             }
             if share == Share::default() { Ok(()) } else { clerk.work(clerk_stopped).await }
         });
-        let retrier = tokio::spawn(Prefill::new(market, scenario, seed, epoch_ms).retry(stopped.clone()));
+        let retrier =
+            tokio::spawn(Prefill::new(market, scenario, seed, epoch_ms).retry(stopped.clone()));
         let auditor = Auditor::new(market, scenario, seed, epoch_ms);
         let auditor = tokio::spawn(async move {
             match auditor {
@@ -74,12 +87,17 @@ impl BackgroundActors {
             finish_or_abort(actor, wait).await?;
         }
         let has_repeated_all = finish_or_abort(self.retrier, wait).await?;
-        Ok((!has_repeated_all).then(|| format!("the prefill's requests were not all repeated within {} s", wait.as_secs())))
+        Ok((!has_repeated_all).then(|| {
+            format!("the prefill's requests were not all repeated within {} s", wait.as_secs())
+        }))
     }
 }
 
 /// Returns whether the actor finished.
-async fn finish_or_abort(mut actor: JoinHandle<Result<(), HistoryClosed>>, wait: Duration) -> anyhow::Result<bool> {
+async fn finish_or_abort(
+    mut actor: JoinHandle<Result<(), HistoryClosed>>,
+    wait: Duration,
+) -> anyhow::Result<bool> {
     let Ok(worked) = tokio::time::timeout(wait, &mut actor).await else {
         actor.abort();
         return Ok(false);

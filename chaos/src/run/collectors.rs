@@ -43,13 +43,26 @@ impl Collectors {
         folder: &RunFolder,
     ) -> anyhow::Result<Self> {
         let (stop, stopped) = watch::channel(false);
-        let watch = |node: u16| tokio::spawn(collect::watch_node(Arc::clone(cluster), node, recorder.clone(), stopped.clone()));
+        let watch = |node: u16| {
+            tokio::spawn(collect::watch_node(
+                Arc::clone(cluster),
+                node,
+                recorder.clone(),
+                stopped.clone(),
+            ))
+        };
         let mut samples: Vec<_> = cluster.nodes().iter().map(|node| watch(node.id())).collect();
         if scenario.bounds.need_footprints() {
-            samples.push(tokio::spawn(collect::watch_footprints(Arc::clone(cluster), recorder.clone(), stopped.clone())));
+            samples.push(tokio::spawn(collect::watch_footprints(
+                Arc::clone(cluster),
+                recorder.clone(),
+                stopped.clone(),
+            )));
         }
         let log = tokio::spawn(log.follow(Arc::clone(cluster), stopped.clone()));
-        let tail = EventTail::create(folder).context("creating events.bin")?.starting_at(first_index(cluster));
+        let tail = EventTail::create(folder)
+            .context("creating events.bin")?
+            .starting_at(first_index(cluster));
         let events = tokio::spawn(tail.follow(Arc::clone(cluster), stopped));
         Ok(Self { stop, samples, log, events })
     }
@@ -60,8 +73,15 @@ impl Collectors {
         for sample in self.samples.drain(..) {
             sample.await.context("a status watcher panicked")??;
         }
-        let readers = async { Ok((join_reader(&mut self.log, "log").await?, join_reader(&mut self.events, "events").await?)) };
-        tokio::time::timeout(limits::ADMIN_DEADLINE, readers).await.context("the log or event reader did not stop in time")?
+        let readers = async {
+            Ok((
+                join_reader(&mut self.log, "log").await?,
+                join_reader(&mut self.events, "events").await?,
+            ))
+        };
+        tokio::time::timeout(limits::ADMIN_DEADLINE, readers)
+            .await
+            .context("the log or event reader did not stop in time")?
     }
 }
 
@@ -70,6 +90,9 @@ fn first_index(cluster: &Cluster) -> u64 {
     cluster.live().map_or(0, |live| live.first_index)
 }
 
-async fn join_reader<T>(reader: &mut JoinHandle<anyhow::Result<T>>, what: &str) -> anyhow::Result<T> {
+async fn join_reader<T>(
+    reader: &mut JoinHandle<anyhow::Result<T>>,
+    what: &str,
+) -> anyhow::Result<T> {
     reader.await.with_context(|| format!("the reader of the {what} panicked"))?
 }

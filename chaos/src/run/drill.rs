@@ -28,7 +28,9 @@ pub fn drill_watching(
     let (folder, ended) = run::run_watching(alerts, options, interrupt)?;
     let of_run = folder.clone();
     let left = ended.left_behind().to_vec();
-    let checked = interrupt.unless(move || outcome::check_run(&of_run, &ended)).context("checking the run")?;
+    let checked = interrupt
+        .unless(move || outcome::check_run(&of_run, &ended))
+        .context("checking the run")?;
     let result = match checked {
         Some(result) => result?.failing_on(fail_on, &left),
         None if left.is_empty() => outcome::check_run(&folder, &RunEnd::Interrupted)?,

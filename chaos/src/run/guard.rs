@@ -32,8 +32,13 @@ pub(super) async fn trip(
         reason = watch_nodes(guards, cluster) => reason,
     };
     let causes = cluster.nodes().iter().filter_map(|node| {
-        let waiting = node.is_running().then(|| node.last_words().ok()).flatten().and_then(|log| repair_awaited(&log));
-        let waiting = waiting.map(|cause| format!("node {} waits for a repair: {cause}", node.id()));
+        let waiting = node
+            .is_running()
+            .then(|| node.last_words().ok())
+            .flatten()
+            .and_then(|log| repair_awaited(&log));
+        let waiting =
+            waiting.map(|cause| format!("node {} waits for a repair: {cause}", node.id()));
         waiting.or_else(|| node.unexpected_exit_reports().pop())
     });
     [reason].into_iter().chain(causes).collect::<Vec<_>>().join("; ")
@@ -55,13 +60,18 @@ async fn watch_time_and_disk(guards: &Guards, folder: &Path) -> String {
         }
         let bytes = bytes_below(folder);
         if bytes > guards.disk.bytes() {
-            return format!("guards.disk: the run's folder uses {} MiB, and the limit is {}", bytes >> 20, guards.disk);
+            return format!(
+                "guards.disk: the run's folder uses {} MiB, and the limit is {}",
+                bytes >> 20,
+                guards.disk
+            );
         }
     }
 }
 
 async fn watch_nodes(guards: &Guards, cluster: &Cluster) -> String {
-    let mut silence = guards.no_contact.map(|allowed| NoContactGuard { allowed: allowed.get(), last: None });
+    let mut silence =
+        guards.no_contact.map(|allowed| NoContactGuard { allowed: allowed.get(), last: None });
     let mut money = guards.money_at_risk.map(|allowed| MoneyGuard { allowed, above_since: None });
     if silence.is_none() && money.is_none() {
         std::future::pending::<()>().await;
@@ -71,7 +81,9 @@ async fn watch_nodes(guards: &Guards, cluster: &Cluster) -> String {
         let are_exits_expected = cluster.nodes().iter().all(Node::is_exit_expected);
         let statuses = cluster.statuses().await;
         let now = Instant::now();
-        let silent = silence.as_mut().and_then(|silence| silence.observe(!statuses.is_empty(), are_exits_expected, now));
+        let silent = silence
+            .as_mut()
+            .and_then(|silence| silence.observe(!statuses.is_empty(), are_exits_expected, now));
         let at_risk = money.as_mut().and_then(|money| money.observe(at_risk_idr(&statuses), now));
         if let Some(reason) = silent.or(at_risk) {
             return reason;
@@ -88,8 +100,14 @@ struct NoContactGuard {
 }
 
 impl NoContactGuard {
-    /// `are_exits_expected`: every node is expected to exit, because of a fault or the end of the run.
-    fn observe(&mut self, any_responds: bool, are_exits_expected: bool, now: Instant) -> Option<String> {
+    /// `are_exits_expected`: every node is expected to exit, because of a fault or the end of the
+    /// run.
+    fn observe(
+        &mut self,
+        any_responds: bool,
+        are_exits_expected: bool,
+        now: Instant,
+    ) -> Option<String> {
         let is_silent = self.last.is_some() && !any_responds && !are_exits_expected;
         if !is_silent {
             self.last = if any_responds { Some(now) } else { self.last.map(|_| now) };
@@ -97,7 +115,8 @@ impl NoContactGuard {
         }
         let silent = now.duration_since(self.last?);
         let allowed = humantime::format_duration(self.allowed);
-        (silent > self.allowed).then(|| format!("guards.no_contact: no node has responded for more than {allowed}"))
+        (silent > self.allowed)
+            .then(|| format!("guards.no_contact: no node has responded for more than {allowed}"))
     }
 }
 
@@ -120,7 +139,8 @@ impl MoneyGuard {
         let since = *self.above_since.get_or_insert(now);
         (now.duration_since(since) >= lasts.get()).then(|| {
             format!(
-                "guards.money_at_risk: {at_risk} IDR received but neither issued nor refunded; above the limit of {above} IDR for {lasts}"
+                "guards.money_at_risk: {at_risk} IDR received but neither issued nor refunded; \
+                 above the limit of {above} IDR for {lasts}"
             )
         })
     }
@@ -129,10 +149,18 @@ impl MoneyGuard {
 /// Money that was received but not settled, according to the node with the highest applied index.
 /// This is not `refund_due_idr`, because money that is in no total is at risk too.
 pub(crate) fn at_risk_idr(statuses: &[(u16, GetStatusResponse)]) -> Option<u64> {
-    let newest = statuses.iter().map(|(_, status)| status).max_by_key(|status| status.applied_index)?;
+    let newest =
+        statuses.iter().map(|(_, status)| status).max_by_key(|status| status.applied_index)?;
     let totals = newest.totals?;
-    let settled = [totals.issued_value_idr, totals.fees_idr, totals.held_idr, totals.refunded_idr, totals.reversed_idr];
-    let settled_idr = settled.into_iter().fold(0, i64::saturating_add).saturating_sub(totals.lost_idr);
+    let settled = [
+        totals.issued_value_idr,
+        totals.fees_idr,
+        totals.held_idr,
+        totals.refunded_idr,
+        totals.reversed_idr,
+    ];
+    let settled_idr =
+        settled.into_iter().fold(0, i64::saturating_add).saturating_sub(totals.lost_idr);
     // If more was settled than received, the checker reports it (V6).
     Some(totals.received_idr.saturating_sub(settled_idr).try_into().unwrap_or(0))
 }
@@ -144,8 +172,14 @@ mod tests {
     #[test]
     fn cause_of_a_repair_is_quoted_only_while_the_node_waits() {
         let waiting = r#"{"event":"repair_waiting","detail":"snapshot 5 is\ncorrupt"}"#;
-        assert_eq!(repair_awaited(&format!("cut line\n{waiting}\n")).unwrap(), "snapshot 5 is corrupt");
-        assert_eq!([repair_awaited(&format!("{waiting}\n{{}}\n")), repair_awaited("")], [None, None]);
+        assert_eq!(
+            repair_awaited(&format!("cut line\n{waiting}\n")).unwrap(),
+            "snapshot 5 is corrupt"
+        );
+        assert_eq!(
+            [repair_awaited(&format!("{waiting}\n{{}}\n")), repair_awaited("")],
+            [None, None]
+        );
     }
     use crate::proto::admin::Totals;
     use crate::scenario::{Size, Span};
@@ -165,8 +199,9 @@ mod tests {
     fn silence(looks: &[(u64, bool, bool)]) -> Vec<bool> {
         let mut silence = NoContactGuard { allowed: Duration::from_secs(10), last: None };
         let start = Instant::now();
-        let look =
-            |(s, answers, stopping): &(u64, bool, bool)| silence.observe(*answers, *stopping, start + Duration::from_secs(*s));
+        let look = |(s, answers, stopping): &(u64, bool, bool)| {
+            silence.observe(*answers, *stopping, start + Duration::from_secs(*s))
+        };
         looks.iter().map(look).map(|reason| reason.is_some()).collect()
     }
 
@@ -174,8 +209,14 @@ mod tests {
     fn unresponsive_nodes_trip_no_contact() {
         let answers = |s| (s, true, false);
         let silent = |s| (s, false, false);
-        assert_eq!(silence(&[answers(0), silent(1), silent(10), silent(11)]), [false, false, false, true]);
-        assert_eq!(silence(&[answers(0), silent(9), answers(10), silent(20), silent(21)]), [false, false, false, false, true]);
+        assert_eq!(
+            silence(&[answers(0), silent(1), silent(10), silent(11)]),
+            [false, false, false, true]
+        );
+        assert_eq!(
+            silence(&[answers(0), silent(9), answers(10), silent(20), silent(21)]),
+            [false, false, false, false, true]
+        );
     }
 
     #[test]
@@ -185,8 +226,13 @@ mod tests {
         let stopping = |s| (s, false, true);
         assert_eq!(silence(&[silent(0), silent(30)]), [false, false]);
         assert_eq!(silence(&[answers(0), stopping(5), stopping(60)]), [false, false, false]);
-        let started_again = silence(&[answers(0), stopping(5), stopping(60), silent(61), silent(70), silent(71)]);
-        assert_eq!(started_again, [false, false, false, false, false, true], "from when they should have come");
+        let started_again =
+            silence(&[answers(0), stopping(5), stopping(60), silent(61), silent(70), silent(71)]);
+        assert_eq!(
+            started_again,
+            [false, false, false, false, false, true],
+            "from when they should have come"
+        );
     }
 
     /// Each poll is a second and the reported amount at risk.
@@ -194,15 +240,27 @@ mod tests {
         let allowed = MoneyAtRisk { above_idr: 1_000, lasts: Span::from_millis(5_000) };
         let mut money = MoneyGuard { allowed, above_since: None };
         let start = Instant::now();
-        let look = |(s, at_risk): &(u64, Option<u64>)| money.observe(*at_risk, start + Duration::from_secs(*s));
+        let look = |(s, at_risk): &(u64, Option<u64>)| {
+            money.observe(*at_risk, start + Duration::from_secs(*s))
+        };
         looks.iter().map(look).map(|reason| reason.is_some()).collect()
     }
 
     #[test]
     fn money_guard_trips_only_if_the_risk_persists() {
-        assert_eq!(money(&[(0, Some(1_001)), (4, Some(9_000)), (5, Some(1_001))]), [false, false, true]);
-        assert_eq!(money(&[(0, Some(1_000)), (60, Some(1_000))]), [false, false], "so much is allowed");
-        assert_eq!(money(&[(0, Some(1_001)), (4, Some(0)), (5, Some(1_001)), (9, Some(1_001))]), [false; 4]);
+        assert_eq!(
+            money(&[(0, Some(1_001)), (4, Some(9_000)), (5, Some(1_001))]),
+            [false, false, true]
+        );
+        assert_eq!(
+            money(&[(0, Some(1_000)), (60, Some(1_000))]),
+            [false, false],
+            "so much is allowed"
+        );
+        assert_eq!(
+            money(&[(0, Some(1_001)), (4, Some(0)), (5, Some(1_001)), (9, Some(1_001))]),
+            [false; 4]
+        );
         assert_eq!(
             money(&[(0, Some(1_001)), (9, None), (10, Some(1_001))]),
             [false, false, true],
@@ -213,7 +271,9 @@ mod tests {
 
     #[test]
     fn money_at_risk_comes_from_the_newest_ledger() {
-        let status = |applied_index, totals| (1, GetStatusResponse { applied_index, totals, ..GetStatusResponse::default() });
+        let status = |applied_index, totals| {
+            (1, GetStatusResponse { applied_index, totals, ..GetStatusResponse::default() })
+        };
         let totals = |received_idr, refund_due_idr| {
             Some(Totals {
                 received_idr,
@@ -225,7 +285,11 @@ mod tests {
             })
         };
         assert_eq!(at_risk_idr(&[status(7, totals(100, 15)), status(6, totals(900, 0))]), Some(15));
-        assert_eq!(at_risk_idr(&[status(7, totals(100, 0))]), Some(15), "money that is in no sum hangs too");
+        assert_eq!(
+            at_risk_idr(&[status(7, totals(100, 0))]),
+            Some(15),
+            "money that is in no sum hangs too"
+        );
         assert_eq!(at_risk_idr(&[status(7, totals(80, 0))]), Some(0));
         assert_eq!((at_risk_idr(&[]), at_risk_idr(&[status(7, None)])), (None, None));
     }

@@ -23,7 +23,11 @@ impl Interrupt {
         let runtime = Builder::new_current_thread().enable_io().build()?;
         let (mut interrupts, mut terminations, mut hang_ups) = {
             let _within = runtime.enter();
-            (signal(SignalKind::interrupt())?, signal(SignalKind::terminate())?, signal(SignalKind::hangup())?)
+            (
+                signal(SignalKind::interrupt())?,
+                signal(SignalKind::terminate())?,
+                signal(SignalKind::hangup())?,
+            )
         };
         let (sender, receiver) = watch::channel(false);
         thread::Builder::new().name("interrupt".into()).spawn(move || {
@@ -65,7 +69,10 @@ impl Interrupt {
     ///
     /// # Errors
     /// The work panicked, or no thread could be started for it.
-    pub fn unless<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> anyhow::Result<Option<T>> {
+    pub fn unless<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> anyhow::Result<Option<T>> {
         let runtime = Builder::new_current_thread().build().context("starting a runtime")?;
         let done = runtime.block_on(async {
             tokio::select! {

@@ -39,17 +39,32 @@ impl Load {
     ) -> Self {
         let is_bulk_done = watch::Sender::new(false);
         let bulk = BulkLoad::new(market, scenario, seed, epoch_ms).map(Arc::new).map(|load| {
-            let task = tokio::spawn(run_bulk(Arc::clone(&load), Arc::clone(cluster), is_bulk_done.clone()));
+            let task = tokio::spawn(run_bulk(
+                Arc::clone(&load),
+                Arc::clone(cluster),
+                is_bulk_done.clone(),
+            ));
             (load, task)
         });
         let market = Arc::clone(market);
         let scenario = scenario.clone();
-        let with_documents = OptionFuture::from(documents.cloned().map(DocumentTraffic::run_arrivals));
+        let with_documents =
+            OptionFuture::from(documents.cloned().map(DocumentTraffic::run_arrivals));
         let arrivals = tokio::spawn(async move {
             let with_accounts = accounts::run_arrivals(&market, &scenario, seed, epoch_ms);
-            join3(traffic::run_arrivals(&market, &scenario, seed, epoch_ms), with_documents, with_accounts).await;
+            join3(
+                traffic::run_arrivals(&market, &scenario, seed, epoch_ms),
+                with_documents,
+                with_accounts,
+            )
+            .await;
         });
-        Self { arrivals, bulk, is_bulk_done, portals: portals.cloned().map(PortalTraffic::run).map(tokio::spawn) }
+        Self {
+            arrivals,
+            bulk,
+            is_bulk_done,
+            portals: portals.cloned().map(PortalTraffic::run).map(tokio::spawn),
+        }
     }
 
     /// Never returns in a run without a bulk load.
@@ -58,17 +73,25 @@ impl Load {
     }
 
     /// Returns when the last buyer has arrived. Must be called when the fault phase is over.
-    pub(super) async fn finish(self, settle: Duration, aftermath: &mut RunProblems) -> anyhow::Result<()> {
+    pub(super) async fn finish(
+        self,
+        settle: Duration,
+        aftermath: &mut RunProblems,
+    ) -> anyhow::Result<()> {
         if let Some(portals) = self.portals {
             aftermath.note(portals.await.context("the portals' task panicked")?);
         }
-        let Some((load, task)) = self.bulk else { return self.arrivals.await.context("the arrival task panicked") };
+        let Some((load, task)) = self.bulk else {
+            return self.arrivals.await.context("the arrival task panicked");
+        };
         load.stop();
         // The arrivals are planned for the longest possible fault phase.
         join_or_cancel(self.arrivals, settle).await.context("the arrival task panicked")?;
         if !join_or_cancel(task, limits::FINISH_DEADLINE).await.context("the bulk load panicked")? {
             let waited_s = limits::FINISH_DEADLINE.as_secs();
-            aftermath.problems.push(format!("batches were still waiting for a response {waited_s} s after the heal"));
+            aftermath.problems.push(format!(
+                "batches were still waiting for a response {waited_s} s after the heal"
+            ));
         }
         Ok(())
     }
@@ -94,7 +117,11 @@ async fn run_bulk(load: Arc<BulkLoad>, cluster: Arc<Cluster>, is_done: watch::Se
 /// Directs the batches to the leader, which saves a follower the work of forwarding them.
 async fn follow_leader(load: &BulkLoad, cluster: &Cluster) -> Infallible {
     loop {
-        let leaders = cluster.statuses().await.into_iter().filter(|(_, status)| status.role() == NodeRole::Leader);
+        let leaders = cluster
+            .statuses()
+            .await
+            .into_iter()
+            .filter(|(_, status)| status.role() == NodeRole::Leader);
         if let Some((node, _)) = leaders.max_by_key(|(_, status)| status.term) {
             load.prefer(node);
         }

@@ -38,7 +38,11 @@ pub(crate) struct MetricsSource {
 /// The address cannot be bound.
 pub(crate) async fn listen(address: Option<SocketAddr>) -> anyhow::Result<Option<TcpListener>> {
     let Some(address) = address else { return Ok(None) };
-    Ok(Some(TcpListener::bind(address).await.with_context(|| format!("listening on {address} for --metrics"))?))
+    Ok(Some(
+        TcpListener::bind(address)
+            .await
+            .with_context(|| format!("listening on {address} for --metrics"))?,
+    ))
 }
 
 /// Serves scrapes until the future is dropped. Does nothing without a listener.
@@ -70,23 +74,41 @@ async fn serve_connection(stream: TcpStream, source: MetricsSource) {
 
 fn respond(path: &str, source: &MetricsSource) -> hyper::http::Result<Response<Full<Bytes>>> {
     if path != "/metrics" {
-        return Response::builder().status(StatusCode::NOT_FOUND).body(Full::from("see /metrics\n"));
+        return Response::builder()
+            .status(StatusCode::NOT_FOUND)
+            .body(Full::from("see /metrics\n"));
     }
-    Response::builder().header(CONTENT_TYPE, TEXT).header(CACHE_CONTROL, "no-store").body(Full::from(page(source)))
+    Response::builder()
+        .header(CONTENT_TYPE, TEXT)
+        .header(CACHE_CONTROL, "no-store")
+        .body(Full::from(page(source)))
 }
 
 /// Renders the page. Every kind of fault has a series, which is 0 while it is inactive.
 fn page(source: &MetricsSource) -> String {
     let on = source.faults.now();
     let mut page = String::new();
-    let mut line = |text: std::fmt::Arguments<'_>| writeln!(page, "{text}").expect("writing to a string cannot fail");
-    line(format_args!("# HELP stampede_drill_info Scenario and seed of the current run. Always 1."));
+    let mut line = |text: std::fmt::Arguments<'_>| {
+        writeln!(page, "{text}").expect("writing to a string cannot fail")
+    };
+    line(format_args!(
+        "# HELP stampede_drill_info Scenario and seed of the current run. Always 1."
+    ));
     line(format_args!("# TYPE stampede_drill_info gauge"));
-    line(format_args!("stampede_drill_info{{scenario=\"{}\",seed=\"{}\"}} 1", source.scenario, source.seed));
-    line(format_args!("# HELP stampede_drill_active Faults that have been injected and not yet undone, by kind."));
+    line(format_args!(
+        "stampede_drill_info{{scenario=\"{}\",seed=\"{}\"}} 1",
+        source.scenario, source.seed
+    ));
+    line(format_args!(
+        "# HELP stampede_drill_active Faults that have been injected and not yet undone, by kind."
+    ));
     line(format_args!("# TYPE stampede_drill_active gauge"));
     for kind in FaultKind::ALL {
-        let faults: BTreeSet<u32> = on.iter().filter(|event| *event.kind == *kind.name()).map(|event| event.fault).collect();
+        let faults: BTreeSet<u32> = on
+            .iter()
+            .filter(|event| *event.kind == *kind.name())
+            .map(|event| event.fault)
+            .collect();
         line(format_args!("stampede_drill_active{{fault=\"{}\"}} {}", kind.name(), faults.len()));
     }
     // A fault that is shorter than the scrape interval may never appear in the gauge.
@@ -115,11 +137,20 @@ mod tests {
     }
 
     fn step(fault: u32, node: u16, kind: FaultKind, stage: FaultStage) -> FaultEvent {
-        FaultEvent { at_ns: 1, fault, stage, kind: kind.name().into(), node, role: NodeRole::Unknown, term: 0 }
+        FaultEvent {
+            at_ns: 1,
+            fault,
+            stage,
+            kind: kind.name().into(),
+            node,
+            role: NodeRole::Unknown,
+            term: 0,
+        }
     }
 
     fn active(page: &str) -> Vec<(&str, u64)> {
-        let active = samples(page).filter(|sample| sample.name == "stampede_drill_active" && sample.value > 0);
+        let active = samples(page)
+            .filter(|sample| sample.name == "stampede_drill_active" && sample.value > 0);
         active.map(|sample| (sample.label("fault").unwrap(), sample.value)).collect()
     }
 
@@ -127,7 +158,10 @@ mod tests {
     fn active_fault_counts_once_until_undone() {
         let faults = ActiveFaults::default();
         let all = page(&source(faults.clone()));
-        assert_eq!(samples(&all).filter(|sample| sample.name == "stampede_drill_active").count(), FaultKind::ALL.len());
+        assert_eq!(
+            samples(&all).filter(|sample| sample.name == "stampede_drill_active").count(),
+            FaultKind::ALL.len()
+        );
         assert_eq!(active(&all), []);
         let [kind, ..] = FaultKind::ALL;
         for node in [1, 2] {
@@ -142,12 +176,22 @@ mod tests {
         }
         let after = page(&source(faults));
         assert_eq!(active(&after), []);
-        assert!(after.contains(&format!("stampede_drill_faults_total{{fault=\"{}\"}} 1\n", kind.name())), "{after}");
+        assert!(
+            after
+                .contains(&format!("stampede_drill_faults_total{{fault=\"{}\"}} 1\n", kind.name())),
+            "{after}"
+        );
     }
 
     async fn get(address: SocketAddr, path: &str) -> String {
         let mut stream = TcpStream::connect(address).await.unwrap();
-        stream.write_all(format!("GET {path} HTTP/1.1\r\nHost: drill\r\nConnection: close\r\n\r\n").as_bytes()).await.unwrap();
+        stream
+            .write_all(
+                format!("GET {path} HTTP/1.1\r\nHost: drill\r\nConnection: close\r\n\r\n")
+                    .as_bytes(),
+            )
+            .await
+            .unwrap();
         let mut answer = String::new();
         stream.read_to_string(&mut answer).await.unwrap();
         answer

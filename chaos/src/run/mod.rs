@@ -95,7 +95,9 @@ impl RunEnd {
                 Ok(Self::Complete(aftermath))
             }
             Ok(_) => Ok(Self::LeftBehind(left)),
-            Err(error) => Ok(Self::LeftBehind([format!("{error:#}")].into_iter().chain(left).collect())),
+            Err(error) => {
+                Ok(Self::LeftBehind([format!("{error:#}")].into_iter().chain(left).collect()))
+            }
         }
     }
 
@@ -133,15 +135,26 @@ pub(crate) fn run_watching(
     }
     let lease = production::acquire_lease(&options.nodes, interrupt)?;
     let wall = wall_clock();
-    let root = options.out.clone().unwrap_or_else(|| default_folder(&options.scenario.name, options.seed, wall));
-    let folder = RunFolder::create(&root).with_context(|| format!("creating the run's folder {}", root.display()))?;
+    let root = options
+        .out
+        .clone()
+        .unwrap_or_else(|| default_folder(&options.scenario.name, options.seed, wall));
+    let folder = RunFolder::create(&root)
+        .with_context(|| format!("creating the run's folder {}", root.display()))?;
     std::fs::write(folder.scenario(), &options.text).context("writing scenario.toml")?;
     let progress = Progress::new(options.live);
     progress.say(&format!("run {}: {}", folder.root().display(), options.scenario.hypothesis));
 
-    let epoch_ms = wall.duration_since(UNIX_EPOCH).ok().and_then(|since| u64::try_from(since.as_millis()).ok());
-    let (writer, recorder) = HistoryWriter::create(&folder.history(), RunClock::start()).context("creating history.bin")?;
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().context("starting the tool's runtime")?;
+    let epoch_ms = wall
+        .duration_since(UNIX_EPOCH)
+        .ok()
+        .and_then(|since| u64::try_from(since.as_millis()).ok());
+    let (writer, recorder) = HistoryWriter::create(&folder.history(), RunClock::start())
+        .context("creating history.bin")?;
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .enable_all()
+        .build()
+        .context("starting the tool's runtime")?;
     let ended = runtime.block_on(async {
         let listener = metrics::listen(options.metrics).await?;
         let Some(cluster) = prepare(options, &folder, &recorder, interrupt).await? else { return Ok(RunEnd::Interrupted) };
@@ -184,8 +197,13 @@ pub(crate) fn run_watching(
     let ended = ended.and_then(|ended| close_evidence(ended, writer, alerts, &folder));
     // Undo what the run could not, and scan for leftovers that the journal does not list.
     // A request that an abandoned command has already sent may still take effect.
-    let quiet = if matches!(options.nodes, Nodes::Found { .. }) { limits::ORPHAN_WAIT } else { Duration::ZERO };
-    let healed = undo::heal(folder.root(), quiet, &options.nodes.confirmed()).context("cleaning up after the run")?;
+    let quiet = if matches!(options.nodes, Nodes::Found { .. }) {
+        limits::ORPHAN_WAIT
+    } else {
+        Duration::ZERO
+    };
+    let healed = undo::heal(folder.root(), quiet, &options.nodes.confirmed())
+        .context("cleaning up after the run")?;
     let ended = match ended {
         // A signal to the process group also kills a child that has just started, and that failure
         // may be noticed first.
@@ -199,7 +217,10 @@ pub(crate) fn run_watching(
 fn raise_open_files_limit() -> rustix::io::Result<()> {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let wanted = limits::OPEN_FILES_WANTED.min(maximum.unwrap_or(u64::MAX));
-    setrlimit(Resource::Nofile, Rlimit { current: current.map(|current| current.max(wanted)), maximum })
+    setrlimit(
+        Resource::Nofile,
+        Rlimit { current: current.map(|current| current.max(wanted)), maximum },
+    )
 }
 
 fn close_evidence(
@@ -210,7 +231,9 @@ fn close_evidence(
 ) -> anyhow::Result<RunEnd> {
     let close = || {
         writer.finish().context("closing the history")?;
-        alerts.map_or(Ok(()), |alerts| alerts.history().write(folder)).context("writing alerts.json")
+        alerts
+            .map_or(Ok(()), |alerts| alerts.history().write(folder))
+            .context("writing alerts.json")
     };
     match ended {
         RunEnd::Complete(_) => close()?,
@@ -230,7 +253,9 @@ async fn prepare(
 ) -> anyhow::Result<Option<Cluster>> {
     match &options.nodes {
         Nodes::Started(binaries) => {
-            Cluster::prepare(&options.scenario, options.seed, binaries, folder, recorder).await.map(Some)
+            Cluster::prepare(&options.scenario, options.seed, binaries, folder, recorder)
+                .await
+                .map(Some)
         }
         Nodes::Found { file, tool } => tokio::select! {
             () = interrupt.wait() => Ok(None),
@@ -249,7 +274,11 @@ pub fn wall_clock() -> SystemTime {
 /// `target/drills/<time>-<scenario>-<seed>`
 #[must_use]
 pub fn default_folder(scenario: &str, seed: u64, wall: SystemTime) -> PathBuf {
-    let time: String = humantime::format_rfc3339_millis(wall).to_string().chars().filter(|c| !matches!(c, '-' | ':')).collect();
+    let time: String = humantime::format_rfc3339_millis(wall)
+        .to_string()
+        .chars()
+        .filter(|c| !matches!(c, '-' | ':'))
+        .collect();
     Path::new(DRILLS).join(format!("{time}-{scenario}-{seed}"))
 }
 
@@ -261,7 +290,9 @@ mod tests {
 
     #[test]
     fn leftovers_are_reported_however_the_run_ended() {
-        let healed = |ended, left: &[&str]| RunEnd::with_leftovers(ended, left.iter().map(|left| (*left).to_owned()).collect());
+        let healed = |ended, left: &[&str]| {
+            RunEnd::with_leftovers(ended, left.iter().map(|left| (*left).to_owned()).collect())
+        };
         assert!(matches!(healed(Ok(RunEnd::Interrupted), &[]), Ok(RunEnd::Interrupted)));
         assert!(healed(Err(anyhow!("no leader")), &[]).is_err());
         for (ended, expected) in [
@@ -269,9 +300,13 @@ mod tests {
             (Ok(RunEnd::Guard(String::new())), vec!["process 2"]),
             (Err(anyhow!("no leader")), vec!["no leader", "process 2"]),
         ] {
-            assert!(matches!(healed(ended, &["process 2"]), Ok(RunEnd::LeftBehind(left)) if left == expected));
+            assert!(
+                matches!(healed(ended, &["process 2"]), Ok(RunEnd::LeftBehind(left)) if left == expected)
+            );
         }
-        let Ok(RunEnd::Complete(aftermath)) = healed(Ok(RunEnd::Complete(RunProblems::default())), &["the mount /a"]) else {
+        let Ok(RunEnd::Complete(aftermath)) =
+            healed(Ok(RunEnd::Complete(RunProblems::default())), &["the mount /a"])
+        else {
             panic!("it was complete")
         };
         assert_eq!(aftermath.left_behind, ["the mount /a"]);

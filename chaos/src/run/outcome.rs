@@ -71,7 +71,9 @@ fn check_complete_run(folder: &RunFolder, aftermath: &RunProblems) -> anyhow::Re
     let mut result = match recheck::recheck(folder).context("checking the run") {
         Ok(verdict) => from_verdict(folder, verdict),
         Err(error) if aftermath.left_behind.is_empty() => return Err(error),
-        Err(error) => RunResult { folder: Some(folder.root().to_owned()), ..RunResult::of_failure(&error) },
+        Err(error) => {
+            RunResult { folder: Some(folder.root().to_owned()), ..RunResult::of_failure(&error) }
+        }
     };
     result.exit = with_residue(result.exit, &aftermath.left_behind);
     result.reasons.extend(aftermath.left_behind.iter().cloned());
@@ -85,11 +87,22 @@ fn with_residue(exit: Exit, left_behind: &[String]) -> Exit {
 
 fn from_verdict(folder: &RunFolder, verdict: Verdict) -> RunResult {
     let findings = verdict.findings();
-    let violated = findings.iter().filter(|finding| finding.violations > 0).map(|finding| finding.id.clone()).collect();
-    let inconclusive =
-        findings.iter().flat_map(|finding| finding.inconclusive.iter().map(move |why| format!("{}: {why}", finding.id)));
+    let violated = findings
+        .iter()
+        .filter(|finding| finding.violations > 0)
+        .map(|finding| finding.id.clone())
+        .collect();
+    let inconclusive = findings.iter().flat_map(|finding| {
+        finding.inconclusive.iter().map(move |why| format!("{}: {why}", finding.id))
+    });
     let reasons = inconclusive.collect();
-    RunResult { exit: verdict.exit(), violated, reasons, folder: Some(folder.root().to_owned()), verdict: Some(verdict) }
+    RunResult {
+        exit: verdict.exit(),
+        violated,
+        reasons,
+        folder: Some(folder.root().to_owned()),
+        verdict: Some(verdict),
+    }
 }
 
 /// Checks an earlier run, prints its summary, and returns the exit code that `fail_on` selects.
@@ -116,7 +129,8 @@ impl RunResult {
         if let Some(verdict) = &self.verdict {
             self.exit = with_residue(verdict.exit_on(fail_on), left_behind);
             if verdict.exit_on(fail_on) != verdict.exit() {
-                self.reasons.push("objectives do not affect the exit code (--fail-on safety)".to_owned());
+                self.reasons
+                    .push("objectives do not affect the exit code (--fail-on safety)".to_owned());
             }
         }
         self
@@ -128,7 +142,11 @@ impl RunResult {
         let violated = (!self.violated.is_empty()).then(|| self.violated.join(" "));
         let why: Vec<String> = violated.into_iter().chain(self.reasons.iter().cloned()).collect();
         let why = if why.is_empty() { String::new() } else { format!(": {}", why.join("; ")) };
-        let folder = self.folder.as_ref().map(|folder| format!(" ({})", folder.display())).unwrap_or_default();
+        let folder = self
+            .folder
+            .as_ref()
+            .map(|folder| format!(" ({})", folder.display()))
+            .unwrap_or_default();
         format!("{:?}{why}{folder}", self.exit)
     }
 
@@ -147,13 +165,16 @@ impl RunResult {
 }
 
 fn print_verdict(verdict: &Verdict) {
-    let faults: Vec<String> = verdict.faults.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
+    let faults: Vec<String> =
+        verdict.faults.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
     say!("");
     for finding in &verdict.invariants {
         let state = match (finding.violations, finding.inconclusive.is_empty()) {
             (0, true) => "held".to_owned(),
             (0, false) => "inconclusive".to_owned(),
-            (count, _) if finding.only_missed_objectives() => format!("objective missed {count} times"),
+            (count, _) if finding.only_missed_objectives() => {
+                format!("objective missed {count} times")
+            }
             (count, _) => format!("VIOLATED {count} times"),
         };
         say!("{:<4} {:<75} {:>9} checked  {state}", finding.id, finding.name, finding.checked);
@@ -163,7 +184,11 @@ fn print_verdict(verdict: &Verdict) {
     for failure in &verdict.failures_2024 {
         let state = failure.state();
         let shown_by = failure.shown_by.join(" ");
-        say!("2024    {:<18} {:>9} checked  {state}  (by {shown_by})", failure.name, failure.checked);
+        say!(
+            "2024    {:<18} {:>9} checked  {state}  (by {shown_by})",
+            failure.name,
+            failure.checked
+        );
         print_violations(&failure.shown);
     }
     say!("");
@@ -178,7 +203,12 @@ fn print_verdict(verdict: &Verdict) {
     if let Some(sizing) = verdict.sizing {
         say!("load    {sizing}");
     }
-    say!("orders  {} issued, {} orders/s over {} s of traffic", verdict.orders_issued, verdict.orders_per_s, verdict.traffic_s);
+    say!(
+        "orders  {} issued, {} orders/s over {} s of traffic",
+        verdict.orders_issued,
+        verdict.orders_per_s,
+        verdict.traffic_s
+    );
     if let Some(recovered) = verdict.payments_recovered {
         say!("money   {recovered} payments recovered by reconciliation");
     }
@@ -192,7 +222,10 @@ fn print_verdict(verdict: &Verdict) {
         say!("{label:<7} {line}");
     }
     if let Some(Goodput { peak_per_s, surge_per_s, offered_per_s }) = verdict.goodput {
-        say!("goodput {surge_per_s} orders/s issued of {offered_per_s} offered in the surge; peak {peak_per_s}");
+        say!(
+            "goodput {surge_per_s} orders/s issued of {offered_per_s} offered in the surge; peak \
+             {peak_per_s}"
+        );
     }
     verdict.footprints.iter().for_each(|growth| say!("taken   {growth}"));
     say!("checked {} calls in {} ms", verdict.calls.total, verdict.judged_in_ms);
@@ -207,7 +240,12 @@ fn print_verdict(verdict: &Verdict) {
 
 fn print_violations(shown: &[Violation]) {
     for violation in shown {
-        say!("       {} (ops {:?}, log index {:?})", violation.text, violation.ops, violation.log_index);
+        say!(
+            "       {} (ops {:?}, log index {:?})",
+            violation.text,
+            violation.ops,
+            violation.log_index
+        );
     }
 }
 
@@ -222,7 +260,11 @@ mod tests {
         let run = RunFolder::create(&folder.path().join("run")).unwrap();
         assert!(check_run(&run, &RunEnd::Complete(RunProblems::default())).is_err());
         let left_behind = vec!["node 2 still runs".to_owned()];
-        let result = check_run(&run, &RunEnd::Complete(RunProblems { left_behind, ..RunProblems::default() })).unwrap();
+        let result = check_run(
+            &run,
+            &RunEnd::Complete(RunProblems { left_behind, ..RunProblems::default() }),
+        )
+        .unwrap();
         assert_eq!(result.exit, Exit::Residue);
         assert!(result.reasons.contains(&"node 2 still runs".to_owned()), "{:?}", result.reasons);
     }
@@ -244,13 +286,25 @@ mod tests {
             folder: Some("target/drills/one".into()),
             verdict: None,
         };
-        assert_eq!(all.summary(), "Violated: V2 paid-twice; V14: a gap; node 2 still runs (target/drills/one)");
+        assert_eq!(
+            all.summary(),
+            "Violated: V2 paid-twice; V14: a gap; node 2 still runs (target/drills/one)"
+        );
         assert_eq!(
             RunResult { violated: Vec::new(), ..all }.summary(),
             "Violated: V14: a gap; node 2 still runs (target/drills/one)"
         );
-        let held = RunResult { exit: Exit::Held, violated: Vec::new(), reasons: Vec::new(), folder: None, verdict: None };
+        let held = RunResult {
+            exit: Exit::Held,
+            violated: Vec::new(),
+            reasons: Vec::new(),
+            folder: None,
+            verdict: None,
+        };
         assert_eq!(held.summary(), "Held");
-        assert_eq!(RunResult::of_failure(&anyhow::anyhow!("no disk")).summary(), "ToolFailed: no disk");
+        assert_eq!(
+            RunResult::of_failure(&anyhow::anyhow!("no disk")).summary(),
+            "ToolFailed: no disk"
+        );
     }
 }

@@ -18,7 +18,8 @@ use super::load::Load;
 use super::monitoring::AlertWatch;
 use super::reconcile::reconcile;
 use super::settle::{
-    converge, dead_end, place_fresh_orders, resolve_unknowns, revisit_earlier_runs, rotate_serial_key, wait_out_abandoned_calls,
+    converge, dead_end, place_fresh_orders, resolve_unknowns, revisit_earlier_runs,
+    rotate_serial_key, wait_out_abandoned_calls,
 };
 use super::sizing::{provoked, size_load};
 use super::{Options, RunEnd, RunProblems};
@@ -28,7 +29,9 @@ use crate::cluster::{Cluster, Node, NodeUnavailable, Nodes};
 use crate::faults;
 use crate::faults::plan::Plan;
 use crate::history::folder::RUN_SCHEMA;
-use crate::history::{BulkFacts, HistoryClosed, LiveFacts, Phase, Record, Recorder, RunFacts, RunFolder};
+use crate::history::{
+    BulkFacts, HistoryClosed, LiveFacts, Phase, Record, Recorder, RunFacts, RunFolder,
+};
 use crate::limits;
 use crate::model::serial_code::SerialCodes;
 use crate::run::progress::Progress;
@@ -59,24 +62,45 @@ pub(super) async fn run_phases(
 ) -> anyhow::Result<RunEnd> {
     let scenario = &options.scenario;
     let planned = faults::plan::plan(scenario, options.seed);
-    let facts = initial_facts(options, epoch_ms, cluster, options.nodes.version(cluster).await, &planned);
+    let facts =
+        initial_facts(options, epoch_ms, cluster, options.nodes.version(cluster).await, &planned);
     let mut facts = form_cluster(options, cluster, facts, folder).await?;
     if let Some(live) = cluster.live() {
-        progress.say(&format!("live drill {}: its orders go to a ledger of its own", live.drill_id));
+        progress
+            .say(&format!("live drill {}: its orders go to a ledger of its own", live.drill_id));
     }
 
     let market = open_market(options, cluster, gauges, &recorder).await?;
-    let portals = PortalTraffic::start(&market, scenario, &cluster.addresses(), folder, (options.seed, epoch_ms)).await?;
-    let refunds =
-        RefundProvider::start(&market, scenario, (&cluster.addresses(), cluster.provider_listener()), options.seed).await?;
-    let documents = start_sealers(options, cluster, &market, folder, epoch_ms).await.context("starting the sealers")?;
+    let portals = PortalTraffic::start(
+        &market,
+        scenario,
+        &cluster.addresses(),
+        folder,
+        (options.seed, epoch_ms),
+    )
+    .await?;
+    let refunds = RefundProvider::start(
+        &market,
+        scenario,
+        (&cluster.addresses(), cluster.provider_listener()),
+        options.seed,
+    )
+    .await?;
+    let documents = start_sealers(options, cluster, &market, folder, epoch_ms)
+        .await
+        .context("starting the sealers")?;
     let (mut collectors, log) = Collectors::start(scenario, cluster, &recorder, folder)?;
     if scenario.traffic.prefill > 0 {
         progress.enter("prefill");
-        Prefill::new(&market, scenario, options.seed, epoch_ms).fill().await.context("prefilling the ledger")?;
+        Prefill::new(&market, scenario, options.seed, epoch_ms)
+            .fill()
+            .await
+            .context("prefilling the ledger")?;
         cluster.flush_ledgers().await?;
     }
-    let scenario = &size_load(options, &market, &mut facts, progress).await.context("measuring the cluster's capacity")?;
+    let scenario = &size_load(options, &market, &mut facts, progress)
+        .await
+        .context("measuring the cluster's capacity")?;
     facts.write(folder).context("writing run.json")?;
     let mut aftermath = RunProblems::default();
     let phases = Phases {
@@ -108,7 +132,9 @@ pub(super) async fn run_phases(
     aftermath.problems.extend(cluster.stop(limits::STOP_DEADLINE).await);
     aftermath.problems.extend(cluster.nodes().iter().flat_map(Node::unexpected_exit_reports));
     aftermath.problems.extend(market.client.oddities());
-    aftermath.problems.extend(scenario.bounds.failed_calls.and_then(|allowed| market.client.failed_calls.above(allowed)));
+    aftermath.problems.extend(
+        scenario.bounds.failed_calls.and_then(|allowed| market.client.failed_calls.above(allowed)),
+    );
     aftermath.problems.extend(describe_shed_arrivals(gauges, scenario));
     facts.problems.clone_from(&aftermath.problems);
     facts.reconciliations.iter_mut().for_each(|runs| runs.clone_from(&aftermath.reconciliations));
@@ -126,7 +152,11 @@ async fn form_cluster(
     folder: &RunFolder,
 ) -> anyhow::Result<RunFacts> {
     // An external cluster's key is stored only once that has proved to be a test cluster.
-    let serial_key = if matches!(options.nodes, Nodes::Found { .. }) { String::new() } else { facts.serial_key.clone() };
+    let serial_key = if matches!(options.nodes, Nodes::Found { .. }) {
+        String::new()
+    } else {
+        facts.serial_key.clone()
+    };
     RunFacts { serial_key, ..facts.clone() }.write(folder).context("writing run.json")?;
     cluster.form(&options.scenario).await.context("forming the cluster")?;
     if let Nodes::Found { .. } = options.nodes {
@@ -144,12 +174,15 @@ async fn open_market(
     gauges: &Arc<Gauges>,
     recorder: &Recorder,
 ) -> anyhow::Result<Arc<Workload>> {
-    let mut client = Client::new(&cluster.addresses(), cluster.gateways(), recorder, &scenario.clients);
+    let mut client =
+        Client::new(&cluster.addresses(), cluster.gateways(), recorder, &scenario.clients);
     client.rest_share = RestShare { share: scenario.traffic.shares.through_rest, seed: *seed };
     if let Some(portals) = scenario.portals {
-        client.connect_portals(&cluster.addresses(), &cluster.admit_portals(portals.names()).await?);
+        client
+            .connect_portals(&cluster.addresses(), &cluster.admit_portals(portals.names()).await?);
     }
-    let codes = SerialCodes::from_hex(cluster.serial_key()).context("parsing the drill's serial key")?;
+    let codes =
+        SerialCodes::from_hex(cluster.serial_key()).context("parsing the drill's serial key")?;
     let market = Workload::new(client, scenario, Arc::clone(gauges), codes);
     for series in &scenario.traffic.series {
         operator::open_series(&market, series, scenario.traffic.payment_window).await?;
@@ -166,7 +199,8 @@ async fn open_market(
 }
 
 fn rotates_serial_key(scenario: &Scenario, cluster: &Cluster) -> bool {
-    scenario.calls.is_some_and(|calls| calls.rotate_serial_key) && cluster.nodes().iter().all(Node::is_local)
+    scenario.calls.is_some_and(|calls| calls.rotate_serial_key)
+        && cluster.nodes().iter().all(Node::is_local)
 }
 
 /// Returns the traffic for the sealers, if the scenario has any.
@@ -187,22 +221,34 @@ async fn start_sealers(
 fn describe_shed_arrivals(gauges: &Gauges, scenario: &Scenario) -> Option<String> {
     let shed = gauges.shed.load(Ordering::Relaxed);
     let max = scenario.clients.buyers_in_flight_max;
-    (shed > 0).then(|| format!("the tool shed {shed} arrivals because it reached clients.buyers_in_flight_max ({max})"))
+    (shed > 0).then(|| {
+        format!(
+            "the tool shed {shed} arrivals because it reached clients.buyers_in_flight_max ({max})"
+        )
+    })
 }
 
 /// The initial contents of `run.json`.
-fn initial_facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_version: String, planned: &Plan) -> RunFacts {
+fn initial_facts(
+    options: &Options,
+    epoch_ms: u64,
+    cluster: &Cluster,
+    node_version: String,
+    planned: &Plan,
+) -> RunFacts {
     let scenario = &options.scenario;
-    let tool_version = format!("version {} revision {}", env!("CARGO_PKG_VERSION"), env!("BUILD_REVISION"));
+    let tool_version =
+        format!("version {} revision {}", env!("CARGO_PKG_VERSION"), env!("BUILD_REVISION"));
     RunFacts {
         schema: RUN_SCHEMA,
         scenario: scenario.name.clone(),
         seed: options.seed,
         nodes: cluster.nodes().iter().map(Node::id).collect(),
         serial_key: cluster.serial_key().to_owned(),
-        live: cluster
-            .live()
-            .map(|live| LiveFacts { skips_webhooks: scenario.traffic.shares.through_webhook == Share::default(), ..live }),
+        live: cluster.live().map(|live| LiveFacts {
+            skips_webhooks: scenario.traffic.shares.through_webhook == Share::default(),
+            ..live
+        }),
         bounds: scenario.checker_bounds(),
         required_faults: [scenario.required_faults(), planned.required_by_conditions()].concat(),
         requires_rest: scenario.traffic.uses_rest(),
@@ -214,7 +260,11 @@ fn initial_facts(options: &Options, epoch_ms: u64, cluster: &Cluster, node_versi
         exit: None,
         stopped_by: None,
         command: options.command.clone(),
-        versions: [("stampede-chaos".to_owned(), tool_version), ("stampede".to_owned(), node_version)].into(),
+        versions: [
+            ("stampede-chaos".to_owned(), tool_version),
+            ("stampede".to_owned(), node_version),
+        ]
+        .into(),
         sizing: None,
         bulk: scenario.traffic.bulk.as_ref().map(|bulk| BulkFacts {
             series: bulk.series.clone(),
@@ -277,9 +327,21 @@ impl Phases<'_> {
 
     fn rehearsal<'a>(&'a self, disaster: &'a Disaster, epoch_ms: u64) -> Rehearsal<'a> {
         let Self { options, folder, scenario, cluster, market, planned, .. } = *self;
-        let faults = planned.faults.iter().chain(planned.when.iter().flat_map(|when| when.rounds.iter().flatten()));
+        let faults = planned
+            .faults
+            .iter()
+            .chain(planned.when.iter().flat_map(|when| when.rounds.iter().flatten()));
         let fault = faults.map(|fault| fault.number).max().unwrap_or(0) + 1;
-        Rehearsal { disaster, fault, seed: options.seed, epoch_ms, scenario, folder, cluster, market }
+        Rehearsal {
+            disaster,
+            fault,
+            seed: options.seed,
+            epoch_ms,
+            scenario,
+            folder,
+            cluster,
+            market,
+        }
     }
 
     /// Runs the phases from warm-up to drain. Failures of the system are only recorded, because the
@@ -294,7 +356,15 @@ impl Phases<'_> {
         let scenario = self.scenario;
         self.enter("warm-up", Phase::WarmUp)?;
         let start = Instant::now();
-        let load = Load::start(self.market, self.documents, self.portals, self.cluster, scenario, self.options.seed, epoch_ms);
+        let load = Load::start(
+            self.market,
+            self.documents,
+            self.portals,
+            self.cluster,
+            scenario,
+            self.options.seed,
+            epoch_ms,
+        );
         let actors = BackgroundActors::start(self.market, scenario, self.options.seed, epoch_ms);
         let faults_from = start + scenario.phases.warm_up.get();
         tokio::time::sleep_until(faults_from).await;
@@ -310,8 +380,15 @@ impl Phases<'_> {
             log: &log,
         };
         let plan = (self.planned, scenario.required.snapshot_installs > 0);
-        let injected =
-            faults::inject_until(load.wait_bulk_done(), surroundings, plan, &scenario.guards, faults_from, on_effect).await;
+        let injected = faults::inject_until(
+            load.wait_bulk_done(),
+            surroundings,
+            plan,
+            &scenario.guards,
+            faults_from,
+            on_effect,
+        )
+        .await;
         let injected = aftermath.note_unavailable_node(injected)?.unwrap_or_default();
         aftermath.problems.extend(injected.problems);
         if injected.refused.is_some() {
@@ -324,7 +401,11 @@ impl Phases<'_> {
             rehearsed.with_context(|| format!("rehearsing {}", disaster.kind.name()))?;
             self.progress.faults_landed.fetch_add(1, Ordering::Relaxed);
         }
-        let _ends_either_way = tokio::time::timeout_at(faults_from + scenario.phases.faults.get(), load.wait_bulk_done()).await;
+        let _ends_either_way = tokio::time::timeout_at(
+            faults_from + scenario.phases.faults.get(),
+            load.wait_bulk_done(),
+        )
+        .await;
 
         aftermath.note_unavailable_node(self.cluster.heal().await)?;
         self.enter("heal", Phase::Heal)?;
@@ -333,7 +414,12 @@ impl Phases<'_> {
     }
 
     /// Lets the clients finish, and settles what they leave open.
-    async fn finish_calls(&self, actors: BackgroundActors, epoch_ms: u64, aftermath: &mut RunProblems) -> anyhow::Result<()> {
+    async fn finish_calls(
+        &self,
+        actors: BackgroundActors,
+        epoch_ms: u64,
+        aftermath: &mut RunProblems,
+    ) -> anyhow::Result<()> {
         let scenario = self.scenario;
         if let Some(problem) = dead_end(self.cluster).await {
             // Every wait from here on would time out, and a guard would then hide the violation.
@@ -348,9 +434,10 @@ impl Phases<'_> {
             // Otherwise their writes could arrive after the scan.
             self.market.close().await;
             let waited_s = wait.as_secs();
-            aftermath
-                .problems
-                .push(format!("buyers or notifications were still waiting for a response {waited_s} s after the heal"));
+            aftermath.problems.push(format!(
+                "buyers or notifications were still waiting for a response {waited_s} s after the \
+                 heal"
+            ));
         }
         if rotates_serial_key(scenario, self.cluster) {
             aftermath.note(rotate_serial_key(self.market, self.cluster).await);
@@ -358,7 +445,8 @@ impl Phases<'_> {
         // The order matters. Once no node is processing a call, and a fresh write has committed, a
         // call that is absent never took effect.
         wait_out_abandoned_calls(self.market).await;
-        aftermath.note(place_fresh_orders(self.market, scenario, self.options.seed, epoch_ms).await);
+        aftermath
+            .note(place_fresh_orders(self.market, scenario, self.options.seed, epoch_ms).await);
         self.settle(epoch_ms, aftermath).await
     }
 
@@ -366,7 +454,15 @@ impl Phases<'_> {
     async fn settle(&self, epoch_ms: u64, aftermath: &mut RunProblems) -> anyhow::Result<()> {
         let scenario = self.scenario;
         if scenario.traffic.loses_notices() {
-            reconcile(&scenario.traffic, self.market, self.cluster, self.folder, epoch_ms, aftermath).await?;
+            reconcile(
+                &scenario.traffic,
+                self.market,
+                self.cluster,
+                self.folder,
+                epoch_ms,
+                aftermath,
+            )
+            .await?;
         }
         if let Some(refunds) = self.refunds {
             self.progress.enter("refunds");
@@ -381,19 +477,27 @@ impl Phases<'_> {
             aftermath.note(documents.audit().await);
         }
         if let Some(portals) = self.portals {
-            let applied = self.cluster.statuses().await.iter().map(|(_, status)| status.applied_index).max();
+            let applied =
+                self.cluster.statuses().await.iter().map(|(_, status)| status.applied_index).max();
             aftermath.note(portals.audit(applied.unwrap_or_default()).await);
             aftermath.note(converge(self.cluster, Duration::ZERO).await);
         }
         if let Some(live) = self.cluster.live() {
-            aftermath.note(revisit_earlier_runs(self.cluster, live, self.options.seed, self.folder).await);
+            aftermath.note(
+                revisit_earlier_runs(self.cluster, live, self.options.seed, self.folder).await,
+            );
         }
         OptionFuture::from(self.alerts.map(AlertWatch::wait_complete)).await;
         Ok(())
     }
 
     /// Saves each replica's ledger, and the rest of the log and its events.
-    async fn scan(&self, mut collectors: Collectors, facts: &mut RunFacts, aftermath: &mut RunProblems) -> anyhow::Result<()> {
+    async fn scan(
+        &self,
+        mut collectors: Collectors,
+        facts: &mut RunFacts,
+        aftermath: &mut RunProblems,
+    ) -> anyhow::Result<()> {
         OptionFuture::from(self.refunds.map(RefundProvider::close)).await;
         self.documents.map_or(Ok(()), |documents| documents.close())?;
         self.portals.map_or(Ok(()), |portals| portals.close())?;
@@ -404,7 +508,8 @@ impl Phases<'_> {
             collect::sample_status(node, self.recorder).await?;
             aftermath.note(collect::scan(node, self.folder).await);
             // The log of a live cluster keeps growing, and must be exported as far as each scan.
-            applied = applied.max(node.status_patiently().await.map_or(0, |status| status.applied_index));
+            applied =
+                applied.max(node.status_patiently().await.map_or(0, |status| status.applied_index));
             if self.scenario.is_overload() {
                 let shed = aftermath.note(collect::payments_shed(node).await).flatten();
                 facts.payments_shed.extend(shed.map(|shed| (node.id(), shed)));

@@ -79,11 +79,14 @@ impl Progress {
             if !self.prints_lines() {
                 continue;
             }
-            let leader =
-                cluster.leader().await.map_or_else(|| "none".to_owned(), |(node, term)| format!("node {node} term {term}"));
+            let leader = cluster.leader().await.map_or_else(
+                || "none".to_owned(),
+                |(node, term)| format!("node {node} term {term}"),
+            );
             let p99 = gauges.take_p99_ms().map_or_else(|| "-".to_owned(), |ms| format!("{ms} ms"));
             self.say(&format!(
-                "{:>4} s  {:<8} {issued_now:>6} orders/s  p99 {p99:>8}  unknown {:>5}  faults {:>3}  leader {leader}{}",
+                "{:>4} s  {:<8} {issued_now:>6} orders/s  p99 {p99:>8}  unknown {:>5}  faults \
+                 {:>3}  leader {leader}{}",
                 start.elapsed().as_secs(),
                 self.phase(),
                 gauges.unknown_now.load(Ordering::Relaxed),

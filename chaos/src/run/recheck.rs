@@ -33,7 +33,10 @@ pub fn recheck(folder: &RunFolder) -> io::Result<Verdict> {
 fn panic_to_error<T>(checking: impl FnOnce() -> io::Result<T>) -> io::Result<T> {
     // This is unwind safe: only the folder's files are shared, and the next check reads them again.
     catch_unwind(AssertUnwindSafe(checking)).unwrap_or_else(|cause| {
-        let text = cause.downcast_ref::<String>().map(String::as_str).or_else(|| cause.downcast_ref::<&str>().copied());
+        let text = cause
+            .downcast_ref::<String>()
+            .map(String::as_str)
+            .or_else(|| cause.downcast_ref::<&str>().copied());
         Err(io::Error::other(format!("the checker panicked: {}", text.unwrap_or("no message"))))
     })
 }
@@ -49,9 +52,18 @@ struct Checked {
 }
 
 /// `lap` has been running since the reading began.
-fn check((mut evidence, mut parts): (Evidence, Parts), scratch: &Scratch, events: &Path, mut lap: Lap) -> io::Result<Checked> {
-    let codes = SerialCodes::from_hex(&evidence.facts.serial_key)
-        .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "run.json: serial_key is not 64 hexadecimal digits"))?;
+fn check(
+    (mut evidence, mut parts): (Evidence, Parts),
+    scratch: &Scratch,
+    events: &Path,
+    mut lap: Lap,
+) -> io::Result<Checked> {
+    let codes = SerialCodes::from_hex(&evidence.facts.serial_key).ok_or_else(|| {
+        io::Error::new(
+            io::ErrorKind::InvalidData,
+            "run.json: serial_key is not 64 hexadecimal digits",
+        )
+    })?;
     let reading = lap.ms();
     let (replay, watched) = Replay::run(&evidence, &mut parts, &codes, scratch, events)?;
     let sorted = parts.into_shards(&mut evidence)?;
@@ -64,7 +76,10 @@ fn check((mut evidence, mut parts): (Evidence, Parts), scratch: &Scratch, events
     let shards_ms = lap.ms();
     let writes = timeline::acknowledged_writes(&evidence);
     // Deleting gigabytes of scratch files takes as long as these checks.
-    let (findings, ()) = join(|| check_all(&evidence, &replay, watched, &writes, &mut shard_results), || drop(sorted));
+    let (findings, ()) = join(
+        || check_all(&evidence, &replay, watched, &writes, &mut shard_results),
+        || drop(sorted),
+    );
     let durations = CheckDurations { reading, replaying, lots: shards_ms, whole: lap.ms() };
     Ok(Checked { evidence, replay, writes, shard_results, findings, durations })
 }
@@ -72,13 +87,16 @@ fn check((mut evidence, mut parts): (Evidence, Parts), scratch: &Scratch, events
 fn check_old_cluster(folder: &RunFolder, restore: &RestoreFacts) -> io::Result<OldCluster> {
     let scratch = Scratch::create(folder.scratch())?;
     let read = Evidence::read_old_cluster(folder, &scratch, restore)?;
-    let Checked { evidence, findings, .. } = check(read, &scratch, &folder.old_events(), Lap::start())?;
+    let Checked { evidence, findings, .. } =
+        check(read, &scratch, &folder.old_events(), Lap::start())?;
     Ok(OldCluster { findings, hole: evidence.log.hole })
 }
 
 fn check_folder(folder: &RunFolder) -> io::Result<Verdict> {
     let lap = Lap::start();
-    let old = RestoreFacts::read(folder)?.map(|restore| check_old_cluster(folder, &restore)).transpose()?;
+    let old = RestoreFacts::read(folder)?
+        .map(|restore| check_old_cluster(folder, &restore))
+        .transpose()?;
     let scratch = Scratch::create(folder.scratch())?;
     let Checked { evidence, replay, writes, shard_results, mut findings, durations } =
         check(Evidence::read(folder, &scratch)?, &scratch, &folder.events(), lap)?;
@@ -88,11 +106,13 @@ fn check_folder(folder: &RunFolder) -> io::Result<Verdict> {
     findings.extend(recovery::clients_lose_nothing_twice(folder, &evidence));
     let (paid_once, refunds) = payouts::refunds_are_paid_once(folder, &evidence).unzip();
     findings.extend(paid_once);
-    let (stamped_once, documents) = documents::documents_are_stamped_once(folder, &evidence).unzip();
+    let (stamped_once, documents) =
+        documents::documents_are_stamped_once(folder, &evidence).unzip();
     findings.extend(stamped_once);
     let portals = portals::check_portals(folder, &evidence, &mut findings);
     let alerts = AlertHistory::read(folder)?;
-    findings.extend(alerts.as_ref().and_then(|alerts| alerts.check(&fault_times(&evidence, &writes))));
+    findings
+        .extend(alerts.as_ref().and_then(|alerts| alerts.check(&fault_times(&evidence, &writes))));
     let mut verdict = Verdict::of(&evidence, &replay, &writes, shard_results, findings, durations);
     verdict.refunds = refunds.flatten();
     verdict.documents = documents.flatten();
@@ -100,10 +120,15 @@ fn check_folder(folder: &RunFolder) -> io::Result<Verdict> {
     verdict.alerts = alerts.map(|alerts| alerts.spans);
     if let Some(guard) = &evidence.facts.stopped_by {
         let mut finding = corruption::proved_by_exits(&evidence);
-        finding.mark_inconclusive(format!("nothing else was checked because a guard stopped the run: {guard}"));
+        finding.mark_inconclusive(format!(
+            "nothing else was checked because a guard stopped the run: {guard}"
+        ));
         verdict.rest_on(finding);
     }
-    std::fs::write(folder.verdict(), serde_json::to_string_pretty(&verdict).map_err(io::Error::other)?)?;
+    std::fs::write(
+        folder.verdict(),
+        serde_json::to_string_pretty(&verdict).map_err(io::Error::other)?,
+    )?;
     std::fs::write(folder.junit(), report::junit::render(&verdict)?)?;
     let pointed = Citations::read(folder, &evidence.log, &verdict.findings())?;
     std::fs::write(folder.report(), report::page::render(&evidence, &writes, &pointed, &verdict))?;

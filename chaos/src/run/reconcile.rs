@@ -33,21 +33,28 @@ pub(super) async fn reconcile(
         return Ok(());
     }
     let lost = statement.lost_notices();
-    let expect = |notice: &_| market.client.expect_indirect(market.provider.session(), Clone::clone(notice));
+    let expect =
+        |notice: &_| market.client.expect_indirect(market.provider.session(), Clone::clone(notice));
     let _recorded_by_command = lost.iter().map(expect).collect::<Result<Vec<_>, _>>()?;
     market.left_unknown.lock().extend(lost);
     for nth in 1..=2 {
         let after_index = applied_index(cluster).await;
         let exit = aftermath.note(run_once(cluster, folder, nth).await).flatten();
-        aftermath.reconciliations.push(ReconcileRun { after_index, through_index: applied_index(cluster).await, exit });
+        aftermath.reconciliations.push(ReconcileRun {
+            after_index,
+            through_index: applied_index(cluster).await,
+            exit,
+        });
     }
     Ok(())
 }
 
 /// Returns the command's exit code, and keeps its output in the run's folder.
 async fn run_once(cluster: &Cluster, folder: &RunFolder, nth: u32) -> anyhow::Result<Option<i32>> {
-    let commands = cluster.member_commands().context("traffic.reconcile needs nodes that the tool started")?;
-    let output = commands.reconcile(&folder.statement().canonicalize()?, &cluster.addresses()).await?;
+    let commands =
+        cluster.member_commands().context("traffic.reconcile needs nodes that the tool started")?;
+    let output =
+        commands.reconcile(&folder.statement().canonicalize()?, &cluster.addresses()).await?;
     let name = format!("reconcile-{nth}.txt");
     std::fs::write(folder.root().join(&name), [output.stdout, output.stderr].concat())
         .with_context(|| format!("writing {name}"))?;
@@ -56,5 +63,11 @@ async fn run_once(cluster: &Cluster, folder: &RunFolder, nth: u32) -> anyhow::Re
 
 /// Covers every acknowledged write, because the leader applies one before it responds.
 async fn applied_index(cluster: &Cluster) -> u64 {
-    cluster.statuses().await.iter().map(|(_, status)| status.applied_index).max().unwrap_or_default()
+    cluster
+        .statuses()
+        .await
+        .iter()
+        .map(|(_, status)| status.applied_index)
+        .max()
+        .unwrap_or_default()
 }

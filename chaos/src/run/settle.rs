@@ -14,7 +14,9 @@ use crate::client::Transport;
 use crate::cluster::live::earlier_runs;
 use crate::cluster::{Cluster, Node};
 use crate::history::cluster::repair::RepairSample;
-use crate::history::{Consistency, EarlierRun, HistoryClosed, LiveFacts, Outcome, Purpose, Request, RunFolder};
+use crate::history::{
+    Consistency, EarlierRun, HistoryClosed, LiveFacts, Outcome, Purpose, Request, RunFolder,
+};
 use crate::limits;
 use crate::proto::admin::{GetSerialKeysRequest, GetSerialKeysResponse};
 use crate::scenario::{Clients, Scenario, Share};
@@ -34,7 +36,9 @@ const WINDOW_AWAITED_MAX: Duration = Duration::from_secs(30);
 pub(super) async fn dead_end(cluster: &Cluster) -> Option<String> {
     let statuses = join_all(cluster.nodes().iter().map(Node::status_patiently)).await;
     let why = statuses.iter().flatten().find_map(|status| RepairSample::of(status).dead_end())?;
-    Some(format!("the cluster has stopped, so unknown outcomes were not looked up: a node reports {why}"))
+    Some(format!(
+        "the cluster has stopped, so unknown outcomes were not looked up: a node reports {why}"
+    ))
 }
 
 /// Waits until no node can still be processing an abandoned call. A call that is absent after one
@@ -60,16 +64,27 @@ fn server_deadline(clients: &Clients) -> Duration {
 ///
 /// # Errors
 /// The history can no longer be written.
-pub(super) async fn resolve_unknowns(market: &Workload, bound: Duration) -> Result<(), HistoryClosed> {
+pub(super) async fn resolve_unknowns(
+    market: &Workload,
+    bound: Duration,
+) -> Result<(), HistoryClosed> {
     let left = std::mem::take(&mut *market.left_unknown.lock());
-    let questions = left.into_iter().filter_map(|request| lookup_for(&request)).zip(FIRST_SESSION..);
+    let questions =
+        left.into_iter().filter_map(|request| lookup_for(&request)).zip(FIRST_SESSION..);
     let asking = futures_util::stream::iter(questions)
         .map(|(request, session)| async move {
             let first_node = usize::try_from(session).unwrap_or_default();
             let way = Transport::Unary { deadline_on_wire: false };
             let intended_ns = market.client.recorder().now_ns();
             market
-                .until_known(RetryableCall { session, intended_ns, purpose: Purpose::Ask, request, first_node, way })
+                .until_known(RetryableCall {
+                    session,
+                    intended_ns,
+                    purpose: Purpose::Ask,
+                    request,
+                    first_node,
+                    way,
+                })
                 .await
                 .map(drop)
         })
@@ -86,10 +101,14 @@ fn lookup_for(request: &Request) -> Option<Request> {
         Request::PlaceOrder { order, .. }
         | Request::CancelOrder { order }
         | Request::VoidOrder { order }
-        | Request::VoidForSellerFault { order } => Some(Request::GetOrder { order: *order, consistency }),
+        | Request::VoidForSellerFault { order } => {
+            Some(Request::GetOrder { order: *order, consistency })
+        }
         Request::RecordPayment { payment, .. }
         | Request::SettleRefund { payment, .. }
-        | Request::ReversePayment { payment, .. } => Some(Request::GetPayment { payment: payment.clone(), consistency }),
+        | Request::ReversePayment { payment, .. } => {
+            Some(Request::GetPayment { payment: payment.clone(), consistency })
+        }
         Request::SetPolicy { .. } => Some(Request::GetPolicy),
         Request::StampDocument { .. }
         | Request::CorrectEntry { .. }
@@ -114,11 +133,18 @@ fn lookup_for(request: &Request) -> Option<Request> {
 /// Rotates to the second serial key, if every node has restarted with it. The fresh orders and the
 /// scans then show whether the open series have kept the first.
 pub(super) async fn rotate_serial_key(market: &Workload, cluster: &Cluster) -> anyhow::Result<()> {
-    let Some(GetSerialKeysResponse { keys, members, .. }) = serial_keys(cluster).await? else { return Ok(()) };
+    let Some(GetSerialKeysResponse { keys, members, .. }) = serial_keys(cluster).await? else {
+        return Ok(());
+    };
     let old = &keys.first().context("the ledger has series, but no serial key")?.key_check;
-    let held: Option<Vec<&String>> = members.iter().map(|member| member.key_checks.iter().find(|key| *key != old)).collect();
+    let held: Option<Vec<&String>> =
+        members.iter().map(|member| member.key_checks.iter().find(|key| *key != old)).collect();
     let Some(new) = held.as_ref().and_then(|held| held.first()) else { return Ok(()) };
-    let rotated = tokio::time::timeout(limits::FINISH_DEADLINE, operator::rotate_serial_key(market, old, new)).await;
+    let rotated = tokio::time::timeout(
+        limits::FINISH_DEADLINE,
+        operator::rotate_serial_key(market, old, new),
+    )
+    .await;
     Ok(rotated.context("the serial key could not be rotated after the heal")??)
 }
 
@@ -126,14 +152,22 @@ pub(super) async fn rotate_serial_key(market: &Workload, cluster: &Cluster) -> a
 async fn serial_keys(cluster: &Cluster) -> anyhow::Result<Option<GetSerialKeysResponse>> {
     let mut failures = Vec::new();
     for node in cluster.nodes() {
-        match tokio::time::timeout(limits::ADMIN_DEADLINE, node.admin_api().get_serial_keys(GetSerialKeysRequest {})).await {
+        match tokio::time::timeout(
+            limits::ADMIN_DEADLINE,
+            node.admin_api().get_serial_keys(GetSerialKeysRequest {}),
+        )
+        .await
+        {
             Ok(Ok(keys)) => return Ok(Some(keys.into_inner())),
             Ok(Err(status)) if status.code() == tonic::Code::Unimplemented => return Ok(None),
             Ok(Err(status)) => failures.push(format!("node {}: {}", node.id(), status.message())),
             Err(_) => failures.push(format!("node {}: timeout", node.id())),
         }
     }
-    bail!("the serial key was not rotated, because no node listed its keys after the heal: {}", failures.join("; "))
+    bail!(
+        "the serial key was not rotated, because no node listed its keys after the heal: {}",
+        failures.join("; ")
+    )
 }
 
 /// Places new orders through each node in turn, and pays them. A node must accept its own orders,
@@ -148,7 +182,8 @@ pub(super) async fn place_fresh_orders(
     let mut turns: VecDeque<usize> = (0..nodes).collect();
     for number in (scenario.buyers() + 1..).take(limits::FRESH_ORDERS as usize) {
         let elapsed_ms = market.client.recorder().now_ns() / 1_000_000;
-        let buyer = market.with_current_series(plan::buyer(scenario, seed, number, epoch_ms + elapsed_ms));
+        let buyer =
+            market.with_current_series(plan::buyer(scenario, seed, number, epoch_ms + elapsed_ms));
         let place = RetryableCall {
             session: number,
             intended_ns: market.client.recorder().now_ns(),
@@ -158,7 +193,10 @@ pub(super) async fn place_fresh_orders(
             way: Transport::Unary { deadline_on_wire: false },
         };
         // A healthy cluster refuses the order if the series is sold out.
-        if matches!(place_in_turn(market, &mut turns, place, scenario.bounds.known.get()).await?, Outcome::Refused { .. }) {
+        if matches!(
+            place_in_turn(market, &mut turns, place, scenario.bounds.known.get()).await?,
+            Outcome::Refused { .. }
+        ) {
             continue;
         }
         let mut charge = buyer.payments[0].clone();
@@ -166,10 +204,21 @@ pub(super) async fn place_fresh_orders(
         charge.repeat_after_ms = None;
         charge.loss = None;
         charge.overtaken_by = None;
-        let answer = tokio::time::timeout(scenario.bounds.known.get(), market.provider.charge(market, charge)).await;
-        ensure!(matches!(answer, Ok(Ok(Outcome::Written(_)))), "a fresh payment did not succeed after the heal: {answer:?}");
+        let answer = tokio::time::timeout(
+            scenario.bounds.known.get(),
+            market.provider.charge(market, charge),
+        )
+        .await;
+        ensure!(
+            matches!(answer, Ok(Ok(Outcome::Written(_)))),
+            "a fresh payment did not succeed after the heal: {answer:?}"
+        );
     }
-    ensure!(turns.len() == nodes, "only {} of {nodes} nodes accepted their fresh orders after the heal", turns.len());
+    ensure!(
+        turns.len() == nodes,
+        "only {} of {nodes} nodes accepted their fresh orders after the heal",
+        turns.len()
+    );
     Ok(())
 }
 
@@ -182,7 +231,9 @@ async fn place_in_turn(
     within: Duration,
 ) -> anyhow::Result<Outcome> {
     while let Some(first_node) = turns.pop_front() {
-        if let Some(outcome) = market.until_known_there(RetryableCall { first_node, ..place.clone() }, within).await? {
+        if let Some(outcome) =
+            market.until_known_there(RetryableCall { first_node, ..place.clone() }, within).await?
+        {
             turns.push_back(first_node);
             return Ok(outcome);
         }
@@ -194,16 +245,27 @@ async fn place_in_turn(
 /// live cluster never rests, so there every replica must reach an index that was the highest then.
 pub(super) async fn converge(cluster: &Cluster, payment_window: Duration) -> anyhow::Result<()> {
     let start = Instant::now();
-    let expiry = if payment_window <= WINDOW_AWAITED_MAX { payment_window + EXPIRY_SLACK } else { Duration::ZERO };
+    let expiry = if payment_window <= WINDOW_AWAITED_MAX {
+        payment_window + EXPIRY_SLACK
+    } else {
+        Duration::ZERO
+    };
     let mut before = None;
     let mut target = None;
     loop {
         let statuses = cluster.statuses().await;
-        let positions: Vec<(u64, u64)> =
-            statuses.iter().map(|(_, status)| (status.applied_index, status.last_log_index)).collect();
+        let positions: Vec<(u64, u64)> = statuses
+            .iter()
+            .map(|(_, status)| (status.applied_index, status.last_log_index))
+            .collect();
         let are_equal = positions.len() == cluster.nodes().len()
-            && positions.iter().all(|(applied, last)| (applied, last) == (&positions[0].0, applied));
-        let waiting: u64 = statuses.iter().map(|(_, status)| status.totals.unwrap_or_default().orders_awaiting_payment).sum();
+            && positions
+                .iter()
+                .all(|(applied, last)| (applied, last) == (&positions[0].0, applied));
+        let waiting: u64 = statuses
+            .iter()
+            .map(|(_, status)| status.totals.unwrap_or_default().orders_awaiting_payment)
+            .sum();
         let is_quiet = waiting == 0 || start.elapsed() > expiry;
         let has_converged = if cluster.live().is_some() {
             let applied = || positions.iter().map(|(applied, _)| *applied);
@@ -233,7 +295,9 @@ pub(super) async fn revisit_earlier_runs(
     seed: u64,
     folder: &RunFolder,
 ) -> anyhow::Result<()> {
-    let runs = earlier_runs::retry(cluster, seed).await.context("retrying the requests of earlier drills")?;
+    let runs = earlier_runs::retry(cluster, seed)
+        .await
+        .context("retrying the requests of earlier drills")?;
     EarlierRun::write_all(&runs, folder).context("writing earlier-runs.json")?;
     earlier_runs::register(cluster, live).await.context("registering this drill for later ones")
 }
@@ -251,7 +315,13 @@ mod tests {
         scenario.bounds.known = Span::from_millis(100);
         let error = place_fresh_orders(&market, &scenario, 1, 0).await.unwrap_err();
         assert_eq!(error.to_string(), "no node accepted a fresh order after the heal");
-        let mut calls: Vec<_> = recorded.read(market).await.invokes.into_iter().map(|call| (call.node, call.request)).collect();
+        let mut calls: Vec<_> = recorded
+            .read(market)
+            .await
+            .invokes
+            .into_iter()
+            .map(|call| (call.node, call.request))
+            .collect();
         calls.dedup();
         assert_eq!(calls, [1, 2, 3].map(|node| (node, calls[0].1.clone())));
     }
@@ -265,6 +335,9 @@ mod tests {
             server_deadline(&scenario.clients).as_secs()
         };
         assert_eq!([deadline(400, "0%"), deadline(90_000, "0%")], [5, 5], "it was told nothing");
-        assert_eq!([deadline(400, "20%"), deadline(9_000, "20%"), deadline(90_000, "20%")], [5, 9, 60]);
+        assert_eq!(
+            [deadline(400, "20%"), deadline(9_000, "20%"), deadline(90_000, "20%")],
+            [5, 9, 60]
+        );
     }
 }

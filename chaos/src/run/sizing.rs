@@ -24,8 +24,13 @@ pub(super) async fn size_load(
         return Ok(scenario.clone());
     }
     progress.enter("pace");
-    progress.say(&format!("measuring the cluster's capacity for {} s", limits::CAPACITY_PROBE_LENGTH.as_secs()));
-    let capacity_per_s = capacity_probe::measure_capacity(market, scenario, options.seed, facts.started_at_ms).await?;
+    progress.say(&format!(
+        "measuring the cluster's capacity for {} s",
+        limits::CAPACITY_PROBE_LENGTH.as_secs()
+    ));
+    let capacity_per_s =
+        capacity_probe::measure_capacity(market, scenario, options.seed, facts.started_at_ms)
+            .await?;
     let sized = scenario.where_served(capacity_per_s);
     let orders_per_s = sized.traffic.orders.per_second();
     let orders_per_s_max = scenario.traffic.orders.per_second();
@@ -37,7 +42,8 @@ pub(super) async fn size_load(
     Ok(sized)
 }
 
-/// The names of the failures of 2024 that a run must exercise, which depends on its number of buyers.
+/// The names of the failures of 2024 that a run must exercise, which depends on its number of
+/// buyers.
 pub(super) fn provoked(scenario: &Scenario) -> Vec<String> {
     scenario.provoked().into_iter().map(|failure| failure.name().to_owned()).collect()
 }

@@ -22,7 +22,12 @@ pub struct Alerts {
 
 impl Default for Alerts {
     fn default() -> Self {
-        Self { fire: BTreeSet::new(), quiet: BTreeSet::new(), abort: BTreeSet::new(), wait: Span::from_millis(120_000) }
+        Self {
+            fire: BTreeSet::new(),
+            quiet: BTreeSet::new(),
+            abort: BTreeSet::new(),
+            wait: Span::from_millis(120_000),
+        }
     }
 }
 
@@ -31,7 +36,10 @@ impl Alerts {
 
     /// The alerts that it names.
     pub fn names(&self) -> impl Iterator<Item = &String> {
-        self.fire.iter().chain(self.quiet.iter().filter(|name| *name != Self::OTHERS)).chain(&self.abort)
+        self.fire
+            .iter()
+            .chain(self.quiet.iter().filter(|name| *name != Self::OTHERS))
+            .chain(&self.abort)
     }
 
     #[must_use]
@@ -44,7 +52,11 @@ impl Alerts {
     pub fn check(&self) -> anyhow::Result<()> {
         for (key, names) in [("quiet", &self.quiet), ("abort", &self.abort)] {
             let both = self.fire.intersection(names).next();
-            ensure!(both.is_none(), "{} is in both alerts.fire and alerts.{key}: remove one", both.map_or("", String::as_str));
+            ensure!(
+                both.is_none(),
+                "{} is in both alerts.fire and alerts.{key}: remove one",
+                both.map_or("", String::as_str)
+            );
         }
         Ok(())
     }

@@ -80,7 +80,8 @@ pub fn applicants_by(hour: f64) -> f64 {
         Some(pair) => {
             let (from, from_total) = pair[0];
             let (to, to_total) = pair[1];
-            let passed = (activity_by(hour) - activity_by(from)) / (activity_by(to) - activity_by(from));
+            let passed =
+                (activity_by(hour) - activity_by(from)) / (activity_by(to) - activity_by(from));
             from_total + passed * (to_total - from_total)
         }
         None => CASN2024_TOTALS[CASN2024_TOTALS.len() - 1].1,
@@ -107,12 +108,17 @@ pub fn arrived_by(arrivals: Arrivals, total: u32, elapsed_ms: u64, length_ms: u6
         return total;
     }
     let share = arrivals.share_by(
-        f64::from(u32::try_from(elapsed_ms).unwrap_or(u32::MAX)) / f64::from(u32::try_from(length_ms).unwrap_or(u32::MAX)),
+        f64::from(u32::try_from(elapsed_ms).unwrap_or(u32::MAX))
+            / f64::from(u32::try_from(length_ms).unwrap_or(u32::MAX)),
     );
     floor(f64::from(total) * share).min(total)
 }
 
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a share of a u32, checked to be within it")]
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "a share of a u32, checked to be within it"
+)]
 fn floor(value: f64) -> u32 {
     assert!((0.0..=f64::from(u32::MAX)).contains(&value));
     value as u32
@@ -130,14 +136,21 @@ mod tests {
     #[test]
     fn curve_meets_every_published_total() {
         for (hour, total) in CASN2024_TOTALS {
-            assert!((applicants_by(hour) - total).abs() < 1.0, "at hour {hour}: {} instead of {total}", applicants_by(hour));
+            assert!(
+                (applicants_by(hour) - total).abs() < 1.0,
+                "at hour {hour}: {} instead of {total}",
+                applicants_by(hour)
+            );
         }
     }
 
     #[test]
     fn arrivals_are_monotonic_and_complete() {
         for arrivals in [Arrivals::Casn2024, Arrivals::Steady, Arrivals::Surge] {
-            let counts: Vec<u32> = (0..=60_000).step_by(7).map(|ms| arrived_by(arrivals, 144_000, ms, 60_000)).collect();
+            let counts: Vec<u32> = (0..=60_000)
+                .step_by(7)
+                .map(|ms| arrived_by(arrivals, 144_000, ms, 60_000))
+                .collect();
             assert!(counts.is_sorted());
             assert_eq!(arrived_by(arrivals, 144_000, 60_000, 60_000), 144_000);
             assert_eq!(counts[0], 0);
@@ -146,7 +159,8 @@ mod tests {
 
     #[test]
     fn surge_ramps_to_three_times_base_rate() {
-        let in_a_tenth_from = |share| Arrivals::Surge.share_by(share + 0.1) - Arrivals::Surge.share_by(share);
+        let in_a_tenth_from =
+            |share| Arrivals::Surge.share_by(share + 0.1) - Arrivals::Surge.share_by(share);
         let ratio = |share| in_a_tenth_from(share) / in_a_tenth_from(0.0);
         for (share, times) in [(0.05, 1.0), (0.225, 2.0), (0.4, 3.0), (0.9, 3.0)] {
             assert!((ratio(share) - times).abs() < 1e-9, "{share}: {}", ratio(share));

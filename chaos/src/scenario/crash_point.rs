@@ -42,7 +42,9 @@ impl CrashPoint {
     /// purges the log afterwards.
     #[must_use]
     pub fn is_of_snapshots(self) -> bool {
-        ["ledger.flush", "snapshot.build", "snapshot.remove", "log.purge"].iter().any(|step| self.0.starts_with(step))
+        ["ledger.flush", "snapshot.build", "snapshot.remove", "log.purge"]
+            .iter()
+            .any(|step| self.0.starts_with(step))
     }
 }
 
@@ -51,7 +53,12 @@ impl<'de> Deserialize<'de> for CrashPoint {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
         let known = Self::ALL.into_iter().find(|name| *name == text);
-        let unknown = || D::Error::custom(format!("{text:?} is not a crash point; expected one of {}", Self::ALL.join(", ")));
+        let unknown = || {
+            D::Error::custom(format!(
+                "{text:?} is not a crash point; expected one of {}",
+                Self::ALL.join(", ")
+            ))
+        };
         known.map(Self).ok_or_else(unknown)
     }
 }

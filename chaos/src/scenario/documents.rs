@@ -99,7 +99,8 @@ impl Scenario {
     /// The total number of buyers who send documents.
     pub(crate) fn document_buyers(&self) -> u32 {
         let per_s = self.documents.map_or(0, |documents| documents.buyers.per_second());
-        u32::try_from(self.traffic_length().as_millis() * u128::from(per_s) / 1_000).unwrap_or(u32::MAX)
+        u32::try_from(self.traffic_length().as_millis() * u128::from(per_s) / 1_000)
+            .unwrap_or(u32::MAX)
     }
 
     /// The least count of each use case and mishap that makes V31 conclusive.
@@ -110,8 +111,13 @@ impl Scenario {
             (FaultKind::KillSealer, "retried"),
             (FaultKind::KillLeader, "leader_kills"),
         ];
-        let mishaps = mishaps.into_iter().filter(|(kind, _)| self.required.faults.get(kind).is_some_and(|count| *count > 0));
-        let names = documents.use_cases().map(|(use_case, _)| use_case.name()).chain(mishaps.map(|(_, name)| name));
+        let mishaps = mishaps
+            .into_iter()
+            .filter(|(kind, _)| self.required.faults.get(kind).is_some_and(|count| *count > 0));
+        let names = documents
+            .use_cases()
+            .map(|(use_case, _)| use_case.name())
+            .chain(mishaps.map(|(_, name)| name));
         names.chain(["stamps"]).map(|name| (name.to_owned(), 1)).collect()
     }
 }

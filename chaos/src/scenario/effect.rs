@@ -117,7 +117,11 @@ impl FaultEffect {
             Self::LimitsCpu => ExclusionGroup::Processors,
             Self::WrongsClocks => ExclusionGroup::Clocks,
             Self::Pauses => ExclusionGroup::Pauses,
-            Self::Cuts | Self::Resets | Self::Slows | Self::LosesPackets | Self::CorruptsPackets => ExclusionGroup::Links,
+            Self::Cuts
+            | Self::Resets
+            | Self::Slows
+            | Self::LosesPackets
+            | Self::CorruptsPackets => ExclusionGroup::Links,
         }
     }
 }

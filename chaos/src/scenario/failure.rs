@@ -15,7 +15,13 @@ pub enum FailureOf2024 {
 
 impl FailureOf2024 {
     /// In the order of the published reports.
-    pub const ALL: [Self; 5] = [Self::PaidButNoQuota, Self::PaidTwice, Self::BurnedStamp, Self::Unreachable, Self::Unknown];
+    pub const ALL: [Self; 5] = [
+        Self::PaidButNoQuota,
+        Self::PaidTwice,
+        Self::BurnedStamp,
+        Self::Unreachable,
+        Self::Unknown,
+    ];
 
     /// The name used in scenarios and verdicts.
     #[must_use]

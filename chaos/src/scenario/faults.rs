@@ -5,7 +5,10 @@ use std::ops::Not;
 
 use serde::{Deserialize, Serialize};
 
-use super::{CrashPoint, ExclusionGroup, FaultEffect, FaultKind, FaultsWhen, Limit, Packets, Parameters, Span};
+use super::{
+    CrashPoint, ExclusionGroup, FaultEffect, FaultKind, FaultsWhen, Limit, Packets, Parameters,
+    Span,
+};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
@@ -48,7 +51,8 @@ impl Faults {
     /// Whether a fault needs control groups.
     #[must_use]
     pub fn need_groups(&self) -> bool {
-        self.kinds().any(|kind| matches!(kind.effect(), FaultEffect::LimitsCpu | FaultEffect::LimitsMemory))
+        self.kinds()
+            .any(|kind| matches!(kind.effect(), FaultEffect::LimitsCpu | FaultEffect::LimitsMemory))
     }
 
     /// Whether the tool must be able to set another process's descriptor limit.
@@ -61,7 +65,10 @@ impl Faults {
     #[must_use]
     pub fn need_controls(&self) -> bool {
         self.kinds().any(|kind| {
-            matches!(kind.effect(), FaultEffect::WrongsClocks | FaultEffect::Crashes | FaultEffect::InterruptsInstalls)
+            matches!(
+                kind.effect(),
+                FaultEffect::WrongsClocks | FaultEffect::Crashes | FaultEffect::InterruptsInstalls
+            )
         })
     }
 
@@ -72,7 +79,8 @@ impl Faults {
     }
 
     pub(crate) fn kinds(&self) -> impl Iterator<Item = FaultKind> {
-        let timed = self.random.iter().map(|one| one.kind).chain(self.at.iter().map(|one| one.kind));
+        let timed =
+            self.random.iter().map(|one| one.kind).chain(self.at.iter().map(|one| one.kind));
         timed.chain(self.when.iter().flat_map(|when| when.faults.iter().map(|one| one.kind)))
     }
 }
@@ -135,7 +143,9 @@ impl RandomFaults {
 impl FaultAt {
     /// The times at which it fires in a fault phase of this length.
     pub(crate) fn times_ms(&self, phase: Span) -> impl Iterator<Item = u64> {
-        let next = move |at_ms: &u64| Some(at_ms + self.every?.ms()).filter(|next_ms| *next_ms < phase.ms());
+        let next = move |at_ms: &u64| {
+            Some(at_ms + self.every?.ms()).filter(|next_ms| *next_ms < phase.ms())
+        };
         std::iter::successors(Some(self.at.ms()), next)
     }
 

@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use super::FaultEffect;
 
-/// Takes one row for each kind: its name in scenarios, its [`FaultEffect`], the role of its target, and
-/// the minimum cluster size.
+/// Takes one row for each kind: its name in scenarios, its [`FaultEffect`], the role of its target,
+/// and the minimum cluster size.
 macro_rules! kinds {
     ($( $(#[$doc:meta])* $kind:ident $name:literal $effect:ident $role:literal $nodes_min:literal; )*) => {
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Deserialize, Serialize)]
@@ -228,15 +228,24 @@ impl FaultKind {
     /// Whether the targets get SIGTERM, and must exit with 0.
     #[must_use]
     pub const fn is_orderly(self) -> bool {
-        matches!(self, Self::StopLeader | Self::StopFollower | Self::UpgradeNode | Self::RollBackNode)
+        matches!(
+            self,
+            Self::StopLeader | Self::StopFollower | Self::UpgradeNode | Self::RollBackNode
+        )
     }
 
     /// Whether the targets are unavailable to the other nodes while the fault lasts. All other
     /// kinds leave some connected majority.
     #[must_use]
     pub const fn takes_away(self) -> bool {
-        let is_of_links =
-            matches!(self, Self::Bridge | Self::MajoritiesRing | Self::SlowLeader | Self::LossyLinks | Self::CorruptLinks);
+        let is_of_links = matches!(
+            self,
+            Self::Bridge
+                | Self::MajoritiesRing
+                | Self::SlowLeader
+                | Self::LossyLinks
+                | Self::CorruptLinks
+        );
         !is_of_links
             && !matches!(
                 self.effect(),

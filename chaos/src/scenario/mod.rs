@@ -183,11 +183,17 @@ pub struct Cluster {
 
 impl Cluster {
     pub(crate) fn distrusts_restarts(&self) -> bool {
-        self.config.get("repair").and_then(|repair| repair.get("distrust_restarts")?.as_bool()).unwrap_or_default()
+        self.config
+            .get("repair")
+            .and_then(|repair| repair.get("distrust_restarts")?.as_bool())
+            .unwrap_or_default()
     }
 
     pub(crate) fn has_serial_leases(&self) -> bool {
-        self.config.get("backup").and_then(|backup| backup.get("serial_leases")?.as_bool()).unwrap_or_default()
+        self.config
+            .get("backup")
+            .and_then(|backup| backup.get("serial_leases")?.as_bool())
+            .unwrap_or_default()
     }
 
     /// The start of every account id. With roles, a portal orders only under its own name.
@@ -270,10 +276,13 @@ impl Scenario {
     pub fn load(path_or_name: &str) -> anyhow::Result<(Self, String)> {
         let path = Path::new(path_or_name);
         let text = match BUILT_IN.iter().find(|(name, _)| *name == path_or_name) {
-            _ if path.is_file() => std::fs::read_to_string(path).with_context(|| format!("reading {path_or_name}"))?,
+            _ if path.is_file() => {
+                std::fs::read_to_string(path).with_context(|| format!("reading {path_or_name}"))?
+            }
             Some((_, text)) => (*text).to_owned(),
             None => bail!(
-                "{path_or_name} is neither a file nor a built-in scenario; the built-in scenarios are {}",
+                "{path_or_name} is neither a file nor a built-in scenario; the built-in scenarios \
+                 are {}",
                 BUILT_IN.map(|(name, _)| name).join(", ")
             ),
         };
@@ -328,7 +337,8 @@ impl Scenario {
         }
         if let Some(share) = self.traffic.capacity_share {
             let mean = u64::from(per_s) * u64::from(share.ppm()) / u64::from(Share::WHOLE);
-            paced.traffic.orders = Rate::new(u32::try_from(mean).unwrap_or(per_s).max(1)).min(self.traffic.orders);
+            paced.traffic.orders =
+                Rate::new(u32::try_from(mean).unwrap_or(per_s).max(1)).min(self.traffic.orders);
         }
         paced
     }
@@ -336,7 +346,9 @@ impl Scenario {
     /// The total number of buyers.
     #[must_use]
     pub fn buyers(&self) -> u32 {
-        let buyers = self.traffic_length().as_millis() * u128::from(self.traffic.orders.per_second()) / 1_000;
+        let buyers = self.traffic_length().as_millis()
+            * u128::from(self.traffic.orders.per_second())
+            / 1_000;
         u32::try_from(buyers).expect("checked: rate and length are bounded")
     }
 
@@ -346,7 +358,11 @@ impl Scenario {
     pub fn stay_max(&self) -> Duration {
         let traffic = &self.traffic;
         let is_ever_late = traffic.shares.pay_late > Share::default();
-        let late = if is_ever_late { traffic.payment_window.get() + limits::LATE_PAYMENT_MAX } else { Duration::ZERO };
+        let late = if is_ever_late {
+            traffic.payment_window.get() + limits::LATE_PAYMENT_MAX
+        } else {
+            Duration::ZERO
+        };
         traffic.think_time_max.get()
             + late
             + traffic.notice_delay_max.get()
@@ -365,7 +381,9 @@ impl Scenario {
             whole_again_ms: Some(bounds.whole_again.ms()),
             goodput_share: bounds.goodput_share,
             memory_bytes: bounds.memory.map(Size::bytes),
-            growth_share: bounds.growth.map(|share| f64::from(share.ppm()) / f64::from(Share::WHOLE)),
+            growth_share: bounds
+                .growth
+                .map(|share| f64::from(share.ppm()) / f64::from(Share::WHOLE)),
         }
     }
 
@@ -377,7 +395,8 @@ impl Scenario {
         provoked.insert(FailureOf2024::PaidButNoQuota);
         // A bulk load may end the run before most buyers have arrived.
         let buyers = if self.traffic.bulk.is_some() { 0 } else { self.buyers() };
-        let double_payments = u64::from(buyers) * u64::from(shares.double_payment.ppm()) / u64::from(Share::WHOLE);
+        let double_payments =
+            u64::from(buyers) * u64::from(shares.double_payment.ppm()) / u64::from(Share::WHOLE);
         if double_payments >= limits::DOUBLE_PAYMENTS_EXPECTED_MIN {
             provoked.insert(FailureOf2024::PaidTwice);
         }
@@ -397,10 +416,17 @@ impl Scenario {
             role: role.into(),
             ..RequiredFault::default()
         };
-        let faults = self.required.faults.iter().map(|(kind, count)| required(kind.name(), *count, kind.role()));
+        let faults = self
+            .required
+            .faults
+            .iter()
+            .map(|(kind, count)| required(kind.name(), *count, kind.role()));
         let installs = self.required.snapshot_installs;
         let disaster = self.disaster.as_ref().map(|disaster| required(disaster.kind.name(), 1, ""));
-        faults.chain(disaster).chain((installs > 0).then(|| required(Required::SNAPSHOT_INSTALLS, installs, ""))).collect()
+        faults
+            .chain(disaster)
+            .chain((installs > 0).then(|| required(Required::SNAPSHOT_INSTALLS, installs, "")))
+            .collect()
     }
 }
 

@@ -126,8 +126,11 @@ impl Refunds {
 impl Cluster {
     /// The nodes' `refunds.request_timeout`.
     pub(crate) fn refund_request_timeout(&self) -> Duration {
-        let given = self.config.get("refunds").and_then(|refunds| refunds.get("request_timeout")?.as_str());
-        given.and_then(|text| humantime::parse_duration(text).ok()).unwrap_or(limits::REFUND_REQUEST_TIMEOUT)
+        let given =
+            self.config.get("refunds").and_then(|refunds| refunds.get("request_timeout")?.as_str());
+        given
+            .and_then(|text| humantime::parse_duration(text).ok())
+            .unwrap_or(limits::REFUND_REQUEST_TIMEOUT)
     }
 }
 
@@ -135,12 +138,24 @@ impl Scenario {
     /// The least count of each kind of refund and mishap that makes V30 conclusive.
     pub(crate) fn required_refunds(&self) -> BTreeMap<String, u64> {
         let Some(refunds) = &self.refunds else { return BTreeMap::new() };
-        let mishaps = Mishap::ALL.into_iter().filter(|mishap| refunds.asks_for(*mishap)).map(Mishap::name);
+        let mishaps =
+            Mishap::ALL.into_iter().filter(|mishap| refunds.asks_for(*mishap)).map(Mishap::name);
         let partial = (self.traffic.shares.void > Share::default()).then_some("partial");
         let shares = &self.traffic.shares;
-        let whole = [shares.wrong_amount, shares.double_payment].into_iter().any(|it| it > Share::default()).then_some("whole");
+        let whole = [shares.wrong_amount, shares.double_payment]
+            .into_iter()
+            .any(|it| it > Share::default())
+            .then_some("whole");
         let restored = self.disaster.as_ref().map(|_| "lost_and_looked_up");
-        let kinds = ["midtrans", "xendit", "link"].into_iter().chain(partial).chain(whole).chain(restored).chain(mishaps);
-        kinds.map(|kind| (kind.to_owned(), 1)).chain([("due".to_owned(), refunds.at_least.into())]).collect()
+        let kinds = ["midtrans", "xendit", "link"]
+            .into_iter()
+            .chain(partial)
+            .chain(whole)
+            .chain(restored)
+            .chain(mishaps);
+        kinds
+            .map(|kind| (kind.to_owned(), 1))
+            .chain([("due".to_owned(), refunds.at_least.into())])
+            .collect()
     }
 }

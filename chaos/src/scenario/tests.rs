@@ -40,7 +40,10 @@ fn traffic_preset_fills_omitted_keys() {
     let (bridge, _) = Scenario::load("bridge").expect("built in");
     let (pause, _) = Scenario::load("pause-leader").expect("built in");
     assert_ne!(bridge.traffic.orders, pause.traffic.orders);
-    assert_eq!(Shares { through_rest: Share::from_percent(30), ..bridge.traffic.shares }, pause.traffic.shares);
+    assert_eq!(
+        Shares { through_rest: Share::from_percent(30), ..bridge.traffic.shares },
+        pause.traffic.shares
+    );
     let error = error_of(&smoke_with("[traffic]", "[traffic]\nlike = \"sunday\""));
     assert!(error.contains("ordinary") && error.contains("sunday"), "{error}");
     let error = error_of(&smoke_with("[traffic.shares]", "[traffic.shares]\ncancl = \"3%\""));
@@ -50,10 +53,14 @@ fn traffic_preset_fills_omitted_keys() {
 #[test]
 fn fault_parameters_and_cluster_size_are_validated() {
     let with = |kind: &str, more: &str| {
-        let fault = format!("[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{more}\n[required]");
+        let fault = format!(
+            "[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{more}\n[required]"
+        );
         Scenario::parse(&smoke_with("[required]", &fault)).map_err(|error| format!("{error:#}"))
     };
-    assert!(with("slow-leader", "delay = \"5ms\"").is_ok_and(|scenario| scenario.faults.need_network()));
+    assert!(
+        with("slow-leader", "delay = \"5ms\"").is_ok_and(|scenario| scenario.faults.need_network())
+    );
     for (kind, more, expected) in [
         ("slow-leader", "", "needs a value for delay"),
         ("clock-ahead-leader", "", "needs a value for offset"),
@@ -75,14 +82,19 @@ fn fault_parameters_and_cluster_size_are_validated() {
 #[test]
 fn lost_disk_cannot_be_combined_with_network_faults() {
     let with = |kind: &str, network: &str| {
-        let fault = format!("[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{network}\n[required]");
+        let fault = format!(
+            "[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{network}\n[required]"
+        );
         Scenario::parse(&smoke_with("[required]", &fault)).map_err(|error| format!("{error:#}"))
     };
     assert!(with("lose-disk-follower", "").is_ok_and(|scenario| !scenario.faults.need_disks()));
     let cut = "[[faults.at]]\nkind = \"isolate-leader\"\nat = \"9s\"\nlasts = \"1s\"\n";
     for network in [cut, "[network]\nback_end = \"switch\"\n"] {
         let error = with("lose-disk-follower", network).expect_err(network);
-        assert!(error.contains("faults.at: lose-disk-follower cannot be combined with network faults"), "{error}");
+        assert!(
+            error.contains("faults.at: lose-disk-follower cannot be combined with network faults"),
+            "{error}"
+        );
     }
     let error = with("lose-disk-follower", "offset = \"1h\"").expect_err("it has none");
     assert!(error.contains("lose-disk-follower does not take offset"), "{error}");
@@ -91,23 +103,43 @@ fn lost_disk_cannot_be_combined_with_network_faults() {
 #[test]
 fn limit_must_match_fault_kind() {
     let with = |kind: &str, limit: &str| {
-        let fault = format!("[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{limit}\n[required]");
+        let fault = format!(
+            "[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{limit}\n[required]"
+        );
         Scenario::parse(&smoke_with("[required]", &fault)).map_err(|error| format!("{error:#}"))
     };
     let cpu = "limit = { cpu = \"10%\" }";
     let memory = "limit = { memory = \"32MiB\" }";
     let descriptors = "limit = { descriptors = 4 }";
-    assert!(with("limit-cpu-leader", cpu).is_ok_and(|one| one.faults.need_groups() && !one.faults.need_descriptors()));
+    assert!(
+        with("limit-cpu-leader", cpu)
+            .is_ok_and(|one| one.faults.need_groups() && !one.faults.need_descriptors())
+    );
     assert!(with("limit-memory-follower", memory).is_ok_and(|one| one.faults.need_groups()));
-    assert!(with("limit-descriptors-leader", descriptors).is_ok_and(|one| one.faults.need_descriptors()));
+    assert!(
+        with("limit-descriptors-leader", descriptors)
+            .is_ok_and(|one| one.faults.need_descriptors())
+    );
     for (kind, limit, expected) in [
         ("limit-cpu-leader", "", "limit-cpu-leader needs a value for limit"),
         ("kill-leader", cpu, "kill-leader does not take limit"),
         ("limit-cpu-leader", memory, "limit-cpu-leader does not take limit.memory"),
         ("limit-memory-leader", descriptors, "limit-memory-leader does not take limit.descriptors"),
-        ("limit-cpu-follower", "limit = { cpu = \"0.5%\" }", "faults.at.limit.cpu must be 1% to 100%, but is 0.5%"),
-        ("limit-memory-leader", "limit = { memory = \"4KiB\" }", "faults.at.limit.memory (bytes) must be 1048576 to"),
-        ("limit-descriptors-leader", "limit = { descriptors = 257 }", "faults.at.limit.descriptors must be 0 to 256"),
+        (
+            "limit-cpu-follower",
+            "limit = { cpu = \"0.5%\" }",
+            "faults.at.limit.cpu must be 1% to 100%, but is 0.5%",
+        ),
+        (
+            "limit-memory-leader",
+            "limit = { memory = \"4KiB\" }",
+            "faults.at.limit.memory (bytes) must be 1048576 to",
+        ),
+        (
+            "limit-descriptors-leader",
+            "limit = { descriptors = 257 }",
+            "faults.at.limit.descriptors must be 0 to 256",
+        ),
         ("limit-cpu-leader", "limit = { disk = \"10%\" }", "unknown variant `disk`"),
     ] {
         let error = with(kind, limit).expect_err(kind);
@@ -127,8 +159,10 @@ fn surge_scales_with_capacity_up_to_scenario_limit() {
 
 #[test]
 fn capacity_share_scales_the_rate_up_to_the_scenarios_limit() {
-    let scenario = Scenario::parse(&smoke_with("[traffic]", "[traffic]\ncapacity_share = \"25%\"")).expect("valid");
-    let rates = [1, 400, 2_000, u32::MAX].map(|capacity| scenario.where_served(capacity).traffic.orders.per_second());
+    let scenario = Scenario::parse(&smoke_with("[traffic]", "[traffic]\ncapacity_share = \"25%\""))
+        .expect("valid");
+    let rates = [1, 400, 2_000, u32::MAX]
+        .map(|capacity| scenario.where_served(capacity).traffic.orders.per_second());
     assert_eq!(rates, [1, 100, 500, 500]);
     let (fixed, _) = Scenario::load("smoke").expect("built in");
     assert_eq!(fixed.where_served(1), fixed);
@@ -140,14 +174,18 @@ fn capacity_share_rejects_zero_excess_and_ambiguity() {
     assert!(error.contains("traffic.capacity_share must be above 0%"), "{error}");
     let error = error_of(&smoke_with("[traffic]", "[traffic]\ncapacity_share = \"101%\""));
     assert!(error.contains("capacity_share"), "{error}");
-    let error =
-        error_of(&smoke_with("arrivals = \"steady\"", "arrivals = \"surge\"\ntimes_served = 3\ncapacity_share = \"9%\""));
+    let error = error_of(&smoke_with(
+        "arrivals = \"steady\"",
+        "arrivals = \"surge\"\ntimes_served = 3\ncapacity_share = \"9%\"",
+    ));
     assert!(error.contains("both set the rate"), "{error}");
 }
 
 #[test]
 fn cluster_cpu_limit_is_validated() {
-    let with = |cpu: &str| Scenario::parse(&smoke_with("nodes = 3\n", &format!("nodes = 3\ncpu = \"{cpu}\"\n")));
+    let with = |cpu: &str| {
+        Scenario::parse(&smoke_with("nodes = 3\n", &format!("nodes = 3\ncpu = \"{cpu}\"\n")))
+    };
     assert!(with("20%").expect("valid").needs_groups());
     let error = format!("{:#}", with("0.5%").expect_err("a hundredth at least"));
     assert!(error.contains("cluster.cpu must be 1% to 100%, but is 0.5%"), "{error}");
@@ -156,11 +194,18 @@ fn cluster_cpu_limit_is_validated() {
 #[test]
 fn provoked_failures_combine_traffic_and_declared_ones() {
     use FailureOf2024::{BurnedStamp, PaidButNoQuota, PaidTwice, Unknown};
-    let provoked = |text: &str| Scenario::parse(text).unwrap().provoked().into_iter().collect::<Vec<_>>();
+    let provoked =
+        |text: &str| Scenario::parse(text).unwrap().provoked().into_iter().collect::<Vec<_>>();
     let by_buyers = smoke_with("provokes = [\"unreachable\"]\n", "");
     assert_eq!(provoked(&by_buyers), [PaidButNoQuota, PaidTwice, Unknown]);
-    let few = by_buyers.replace("orders = \"500/s\"", "orders = \"5/s\"").replace("settle_refund", "# settle_refund");
-    assert_eq!(provoked(&few), [PaidButNoQuota], "two double payments may both meet an order that was not issued");
+    let few = by_buyers
+        .replace("orders = \"500/s\"", "orders = \"5/s\"")
+        .replace("settle_refund", "# settle_refund");
+    assert_eq!(
+        provoked(&few),
+        [PaidButNoQuota],
+        "two double payments may both meet an order that was not issued"
+    );
     let named = smoke_with("\"unreachable\"", "\"burned-stamp\"");
     assert_eq!(provoked(&named), [PaidButNoQuota, PaidTwice, BurnedStamp, Unknown]);
     assert!(error_of(&smoke_with("\"unreachable\"", "\"out-of-ink\"")).contains("out-of-ink"));
@@ -169,11 +214,15 @@ fn provoked_failures_combine_traffic_and_declared_ones() {
 #[test]
 fn conditions_and_their_overlapping_faults_are_validated() {
     let with = |key: &str, value: &str| {
-        let text = BUILT_IN.iter().find(|(name, _)| *name == "paid-and-paused").expect("built in").1;
+        let text =
+            BUILT_IN.iter().find(|(name, _)| *name == "paid-and-paused").expect("built in").1;
         assert!(text.contains(key), "the scenario has no {key}");
         Scenario::parse(&text.replacen(key, value, 1)).map_err(|error| format!("{error:#}"))
     };
-    assert!(with("times = 4", "times = 4\nwithin = \"15s\"").is_ok_and(|scenario| scenario.faults.need_network()));
+    assert!(
+        with("times = 4", "times = 4\nwithin = \"15s\"")
+            .is_ok_and(|scenario| scenario.faults.need_network())
+    );
     let with_fault = |kind: &str, more: &str| {
         let first = "[[faults.when.faults]]\n";
         with(first, &format!("{first}kind = \"{kind}\"\nlasts = \"1s\"\n{more}\n{first}"))
@@ -183,16 +232,28 @@ fn conditions_and_their_overlapping_faults_are_validated() {
         (with("orders_awaiting_payment", "orders_awaiting"), "orders_awaiting"),
         (with("orders_awaiting_payment = { at_least = 50 }", ""), "names no measure"),
         (with("at_least = 50", "at_least = 0"), "at_least must be 1 to"),
-        (with("at_least = 50", "at_least = 50, again_below = 51"), "again_below must be 1 to 50, but is 51"),
+        (
+            with("at_least = 50", "at_least = 50, again_below = 51"),
+            "again_below must be 1 to 50, but is 51",
+        ),
         (with("at_least = 50", "at_least = 50, at_most = 90"), "at_most"),
         (with("times = 4", "times = 0"), "faults.when.times must be 1 to"),
         (with("required = 2", "required = 5"), "faults.when.required must be 0 to 4, but is 5"),
-        (with("times = 4", "times = 4\nwithin = \"23s\""), "faults.when.within must be at most 15s 900ms"),
+        (
+            with("times = 4", "times = 4\nwithin = \"23s\""),
+            "faults.when.within must be at most 15s 900ms",
+        ),
         (with("apart = \"3s\"", "apart = \"3s\"\npause = \"1s\""), "pause"),
         (with("lasts = \"2s\"", "lasts = \"9s\""), "faults.when.faults.lasts must be 0s to 8s"),
         (with_fault("pause-follower", ""), "pause-leader and pause-follower overlap"),
-        (with_fault("slow-leader", "delay = \"5ms\""), "mute-leader-to-one and slow-leader overlap"),
-        (with("kind = \"mute-leader-to-one\"", "kind = \"bridge\""), "bridge must be the only fault"),
+        (
+            with_fault("slow-leader", "delay = \"5ms\""),
+            "mute-leader-to-one and slow-leader overlap",
+        ),
+        (
+            with("kind = \"mute-leader-to-one\"", "kind = \"bridge\""),
+            "bridge must be the only fault",
+        ),
     ] {
         let error = refused.expect_err(expected);
         assert!(error.contains(expected), "{error}");
@@ -202,15 +263,22 @@ fn conditions_and_their_overlapping_faults_are_validated() {
 #[test]
 fn beside_faults_need_hosts_of_another_group() {
     let with = |kind: &str, lasts: &str| {
-        let random =
-            |kind: &str, more: &str| format!("[[faults.random]]\nkind = \"{kind}\"\ncount = 2\nlasts_min = \"1s\"\n{more}\n\n");
+        let random = |kind: &str, more: &str| {
+            format!(
+                "[[faults.random]]\nkind = \"{kind}\"\ncount = 2\nlasts_min = \"1s\"\n{more}\n\n"
+            )
+        };
         let host = random("isolate-leader", &format!("lasts_max = \"{lasts}\""));
         let faults = host + &random(kind, "lasts_max = \"1s\"\nbeside = true") + "[required]";
         Scenario::parse(&smoke_with("[required]", &faults)).map_err(|error| format!("{error:#}"))
     };
     assert!(with("kill-follower", "2s").is_ok());
     for (kind, lasts, expected) in [
-        ("mute-leader", "2s", "each of 2 faults needs its own host, but only 0 can overlap with mute-leader"),
+        (
+            "mute-leader",
+            "2s",
+            "each of 2 faults needs its own host, but only 0 can overlap with mute-leader",
+        ),
         ("kill-follower", "9s", "faults.random.lasts_max must be 1s to 8s, but is 9s"),
     ] {
         let error = with(kind, lasts).expect_err(kind);
@@ -221,25 +289,56 @@ fn beside_faults_need_hosts_of_another_group() {
 #[test]
 fn packet_faults_need_switch_and_valid_parameters() {
     let with = |back_end: &str, kind: &str, more: &str| {
-        let fault = format!("[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{more}\n[required]");
-        let text = smoke_with("[required]", &fault) + &format!("\n[network]\nback_end = \"{back_end}\"\n");
+        let fault = format!(
+            "[[faults.at]]\nkind = \"{kind}\"\nat = \"1s\"\nlasts = \"1s\"\n{more}\n[required]"
+        );
+        let text =
+            smoke_with("[required]", &fault) + &format!("\n[network]\nback_end = \"{back_end}\"\n");
         Scenario::parse(&text).map_err(|error| format!("{error:#}"))
     };
     let lossy = "packets = { loss = \"20%\" }";
     let corrupt = "packets = { corrupt = \"1%\", bytes_per_s = \"64KiB\" }";
-    assert!(with("switch", "lossy-links", &format!("{lossy}\ndelay = \"5ms\"")).is_ok_and(|one| one.needs_network()));
+    assert!(
+        with("switch", "lossy-links", &format!("{lossy}\ndelay = \"5ms\""))
+            .is_ok_and(|one| one.needs_network())
+    );
     assert!(with("switch", "corrupt-links", corrupt).is_ok());
     assert!(with("nftables", "mute-leader", "").is_ok());
     for (back_end, kind, more, expected) in [
-        ("proxies", "lossy-links", lossy, "lossy-links is not supported by network.back_end \"proxies\""),
+        (
+            "proxies",
+            "lossy-links",
+            lossy,
+            "lossy-links is not supported by network.back_end \"proxies\"",
+        ),
         ("nftables", "slow-leader", "delay = \"5ms\"", "slow-leader is not supported"),
-        ("switch", "reset-leader", "", "reset-leader is not supported by network.back_end \"switch\""),
+        (
+            "switch",
+            "reset-leader",
+            "",
+            "reset-leader is not supported by network.back_end \"switch\"",
+        ),
         ("switch", "lossy-links", "", "lossy-links needs a value for packets"),
         ("switch", "lossy-links", corrupt, "needs packets.loss above 0%"),
         ("switch", "corrupt-links", lossy, "needs packets.corrupt above 0%"),
-        ("switch", "slow-leader", &format!("delay = \"5ms\"\n{lossy}"), "slow-leader does not take packets"),
-        ("switch", "lossy-links", "packets = { loss = \"51%\" }", "packets.loss must be 0% to 50%, but is 51%"),
-        ("switch", "lossy-links", "packets = { loss = \"1%\", bytes_per_s = \"1KiB\" }", "bytes_per_s (bytes) must be 16384"),
+        (
+            "switch",
+            "slow-leader",
+            &format!("delay = \"5ms\"\n{lossy}"),
+            "slow-leader does not take packets",
+        ),
+        (
+            "switch",
+            "lossy-links",
+            "packets = { loss = \"51%\" }",
+            "packets.loss must be 0% to 50%, but is 51%",
+        ),
+        (
+            "switch",
+            "lossy-links",
+            "packets = { loss = \"1%\", bytes_per_s = \"1KiB\" }",
+            "bytes_per_s (bytes) must be 16384",
+        ),
         ("switch", "lossy-links", "packets = { los = \"1%\" }", "unknown field `los`"),
         ("hub", "mute-leader", "", "unknown variant `hub`"),
     ] {
@@ -264,7 +363,8 @@ fn out_of_range_error_names_key_and_range() {
 
 #[test]
 fn unknown_requirement_is_named_in_error() {
-    let error = error_of(&smoke_with("kill-leader = 1\n", "kill-leader = 1\nsnapshot_instals = 1\n"));
+    let error =
+        error_of(&smoke_with("kill-leader = 1\n", "kill-leader = 1\nsnapshot_instals = 1\n"));
     assert!(error.contains("snapshot_instals"), "{error}");
     let text = smoke_with("kill-leader = 1\n", "kill-leader = 1\nsnapshot_installs = 2\n");
     assert_eq!(Scenario::parse(&text).expect("valid").required.snapshot_installs, 2);
@@ -280,9 +380,13 @@ fn invalid_series_code_is_rejected() {
 
 #[test]
 fn guards_are_validated() {
-    let with = |guard: &str| Scenario::parse(&smoke_with("[guards]", &format!("[guards]\n{guard}")));
-    let money = |more: &str| format!("money_at_risk = {{ above_idr = 5000000, lasts = \"5s\"{more} }}");
-    let guards = with(&format!("quorum_margin = 1\nno_contact = \"20s\"\n{}", money(""))).expect("valid").guards;
+    let with =
+        |guard: &str| Scenario::parse(&smoke_with("[guards]", &format!("[guards]\n{guard}")));
+    let money =
+        |more: &str| format!("money_at_risk = {{ above_idr = 5000000, lasts = \"5s\"{more} }}");
+    let guards = with(&format!("quorum_margin = 1\nno_contact = \"20s\"\n{}", money("")))
+        .expect("valid")
+        .guards;
     assert_eq!((guards.nodes_left_min(3), Guards::default().nodes_left_min(3)), (Some(3), None));
     for (guard, expected) in [
         ("quorum_margin = 2".to_owned(), "guards.quorum_margin must be 0 to 1, but is 2"),
@@ -326,7 +430,9 @@ fn tls_changes_nothing_else_and_is_refused_where_it_cannot_work() {
     let text_of = |name| Scenario::load(name).unwrap().1;
     let upgrade = format!("{:#}", Scenario::with_tls(&text_of("rolling-upgrade")).unwrap_err());
     assert!(upgrade.contains("cluster.tls cannot be combined with an upgrade"), "{upgrade}");
-    let rotation = Scenario::parse(&text_of("certificate-rotation").replace("tls = true", "")).unwrap_err().to_string();
+    let rotation = Scenario::parse(&text_of("certificate-rotation").replace("tls = true", ""))
+        .unwrap_err()
+        .to_string();
     assert!(rotation.contains("rotate-certificates needs cluster.tls"), "{rotation}");
 }
 
@@ -338,9 +444,14 @@ fn incidents_need_a_cluster_that_stays_at_feature_level_one() {
         check::check(&scenario).unwrap_err().to_string()
     };
     let add_fees = |traffic: &mut Traffic| traffic.shares.fee = traffic.shares.void;
-    assert!(refusal("rolling-upgrade", add_fees).contains("shares.fee cannot be combined with an upgrade"));
+    assert!(
+        refusal("rolling-upgrade", add_fees)
+            .contains("shares.fee cannot be combined with an upgrade")
+    );
     assert!(refusal("lose-majority", add_fees).contains("with a disaster"));
-    assert!(refusal("smoke", |traffic| traffic.reconcile = true).contains("traffic.reconcile needs"));
+    assert!(
+        refusal("smoke", |traffic| traffic.reconcile = true).contains("traffic.reconcile needs")
+    );
 }
 
 #[test]
@@ -348,13 +459,20 @@ fn rest_is_off_by_default_and_refused_in_an_upgrade() {
     let (mut upgrade, _) = Scenario::load("rolling-upgrade").unwrap();
     assert!(!upgrade.traffic.uses_rest());
     upgrade.traffic.shares.through_rest = Share::from_percent(1);
-    assert!(check::check(&upgrade).unwrap_err().to_string().contains("through_rest cannot be combined with an upgrade"));
+    assert!(
+        check::check(&upgrade)
+            .unwrap_err()
+            .to_string()
+            .contains("through_rest cannot be combined with an upgrade")
+    );
 }
 
 #[test]
 fn full_registration_kills_leader_and_follower_in_turn_every_ten_seconds() {
     let faults = crate::faults::plan::plan(&Scenario::load("casn2024-full").unwrap().0, 1).faults;
-    let expected = (0..900_000).step_by(10_000).zip([FaultKind::KillLeader, FaultKind::KillFollower].into_iter().cycle());
+    let expected = (0..900_000)
+        .step_by(10_000)
+        .zip([FaultKind::KillLeader, FaultKind::KillFollower].into_iter().cycle());
     assert!(faults.iter().map(|fault| (fault.at_ms, fault.kind)).eq(expected), "{faults:?}");
 }
 
@@ -384,7 +502,11 @@ fn invalid_refunds_are_rejected() {
         ("at_least = 10000", "at_least = 0", "refunds.at_least must be"),
         ("stall_max = \"45s\"", "stall_max = \"5s\"", "refunds.stall_max must be"),
         ("low_balance = \"2s\"", "low_balance = \"1min\"", "refunds.low_balance must be"),
-        ("daily_cap_idr = 10000000", "daily_cap_idr = 10000", "refunds.daily_cap_idr must be 60000"),
+        (
+            "daily_cap_idr = 10000000",
+            "daily_cap_idr = 10000",
+            "refunds.daily_cap_idr must be 60000",
+        ),
         ("bounce = \"2%\"", "bounce = \"60%\"", "refunds.shares.bounce must be at most 50%"),
         ("bounce = ", "bounces = ", "bounces"),
         ("settle_refund = \"0%\"", "", "traffic.shares.settle_refund; set that to \"0%\""),
@@ -402,8 +524,14 @@ fn refund_scenarios_require_what_they_ask_for() {
     let required = |name| Scenario::load(name).unwrap().0.required_refunds();
     let rush = required("refund-rush");
     let restore = required("refund-restore");
-    assert_eq!((rush["due"], rush["lost_response"], rush["bounce"], rush["daily_cap"], rush.len()), (10_000, 1, 1, 1, 17));
-    assert!(restore.contains_key("lost_and_looked_up") && !restore.contains_key("bounce"), "{restore:?}");
+    assert_eq!(
+        (rush["due"], rush["lost_response"], rush["bounce"], rush["daily_cap"], rush.len()),
+        (10_000, 1, 1, 1, 17)
+    );
+    assert!(
+        restore.contains_key("lost_and_looked_up") && !restore.contains_key("bounce"),
+        "{restore:?}"
+    );
     assert!(required("smoke").is_empty());
 }
 
@@ -421,7 +549,8 @@ fn invalid_documents_are_rejected() {
         let error = error_of(&text.replace(from, to));
         assert!(error.contains(expected), "{error}");
     }
-    let error = error_of(&Scenario::load("leader-kill").unwrap().1.replace("kill-leader", "kill-sealer"));
+    let error =
+        error_of(&Scenario::load("leader-kill").unwrap().1.replace("kill-leader", "kill-sealer"));
     assert!(error.contains("kill-sealer needs [documents]"), "{error}");
 }
 
@@ -429,7 +558,12 @@ fn invalid_documents_are_rejected() {
 fn document_scenario_requires_what_it_asks_for() {
     let (mut scenario, _) = Scenario::load("stamp-documents").unwrap();
     let required = scenario.required_documents();
-    assert!(["two_stamps", "interrupted", "retried", "leader_kills"].iter().all(|name| required[*name] == 1), "{required:?}");
+    assert!(
+        ["two_stamps", "interrupted", "retried", "leader_kills"]
+            .iter()
+            .all(|name| required[*name] == 1),
+        "{required:?}"
+    );
     scenario.required.faults.clear();
     assert_eq!(scenario.required_documents().len(), required.len() - 3);
     assert!(Scenario::load("smoke").unwrap().0.required_documents().is_empty());
@@ -443,7 +577,11 @@ fn portals_are_checked() {
         ("portal-webhooks", "portals.webhooks.errors = '97%'", "together must be below 100%"),
         ("portal-webhooks", "cluster.tls = true", "portals cannot be combined with cluster.tls"),
         ("noisy-portal", "portals.flood.batch = 0", "portals.flood.batch"),
-        ("noisy-portal", "traffic.shares.through_stream = '1%'", "only gRPC calls carry a portal's key"),
+        (
+            "noisy-portal",
+            "traffic.shares.through_stream = '1%'",
+            "only gRPC calls carry a portal's key",
+        ),
     ] {
         let mut file: toml::Table = Scenario::load(name).unwrap().1.parse().unwrap();
         merge(&mut file, &change.parse().unwrap());

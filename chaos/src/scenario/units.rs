@@ -42,9 +42,9 @@ impl TryFrom<String> for Span {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        humantime::parse_duration(&text)
-            .map(Self)
-            .map_err(|cause| format!("\"{text}\" is not a duration such as \"400ms\" or \"5s\": {cause}"))
+        humantime::parse_duration(&text).map(Self).map_err(|cause| {
+            format!("\"{text}\" is not a duration such as \"400ms\" or \"5s\": {cause}")
+        })
     }
 }
 
@@ -116,10 +116,13 @@ impl TryFrom<String> for Size {
     fn try_from(text: String) -> Result<Self, String> {
         const UNITS: [(&str, u64); 3] = [("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30)];
         let parse = || {
-            let (number, unit) = UNITS.iter().find_map(|(name, unit)| Some((text.strip_suffix(name)?, unit)))?;
+            let (number, unit) =
+                UNITS.iter().find_map(|(name, unit)| Some((text.strip_suffix(name)?, unit)))?;
             number.trim().parse::<u64>().ok()?.checked_mul(*unit)
         };
-        parse().map(Self).ok_or_else(|| format!("\"{text}\" is not a size such as \"512MiB\" or \"4GiB\""))
+        parse()
+            .map(Self)
+            .ok_or_else(|| format!("\"{text}\" is not a size such as \"512MiB\" or \"4GiB\""))
     }
 }
 
@@ -131,7 +134,11 @@ impl From<Size> for String {
 
 impl fmt::Display for Size {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if self.0.is_multiple_of(1 << 30) { write!(f, "{}GiB", self.0 >> 30) } else { write!(f, "{}KiB", self.0 >> 10) }
+        if self.0.is_multiple_of(1 << 30) {
+            write!(f, "{}GiB", self.0 >> 30)
+        } else {
+            write!(f, "{}KiB", self.0 >> 10)
+        }
     }
 }
 

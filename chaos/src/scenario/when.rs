@@ -40,7 +40,8 @@ impl FaultsWhen {
     /// Planned time from the firing until the last fault is undone.
     #[must_use]
     pub fn length(&self) -> Span {
-        let ends = self.fire_after().zip(&self.faults).map(|(at, fault)| at.get() + fault.lasts.get());
+        let ends =
+            self.fire_after().zip(&self.faults).map(|(at, fault)| at.get() + fault.lasts.get());
         ends.max().unwrap_or_default().into()
     }
 
@@ -120,18 +121,29 @@ impl Measure {
     pub fn of(self, leader: &GetStatusResponse) -> u64 {
         let totals = leader.totals.unwrap_or_default();
         // A new leader knows nothing about a member that has not responded yet.
-        let others = || leader.members.iter().filter(|member| member.node_id != leader.node_id && member.matched_index > 0);
+        let others = || {
+            leader
+                .members
+                .iter()
+                .filter(|member| member.node_id != leader.node_id && member.matched_index > 0)
+        };
         match self {
             Self::OrdersAwaitingPayment => totals.orders_awaiting_payment,
             Self::OrdersIssued => totals.orders_issued,
             Self::RefundsDue => totals.refunds_due,
             Self::EntriesToApply => leader.committed_index.saturating_sub(leader.applied_index),
-            Self::EntriesSinceSnapshot => leader.applied_index.saturating_sub(leader.snapshot_index),
+            Self::EntriesSinceSnapshot => {
+                leader.applied_index.saturating_sub(leader.snapshot_index)
+            }
             Self::EntriesBehind => {
-                let lacks = |member: &Member| leader.last_log_index.saturating_sub(member.matched_index);
+                let lacks =
+                    |member: &Member| leader.last_log_index.saturating_sub(member.matched_index);
                 others().filter(|member| member.voter).map(lacks).max().unwrap_or_default()
             }
-            Self::MembersNeedSnapshot => others().filter(|member| member.matched_index < leader.purged_index).map(|_| 1).sum(),
+            Self::MembersNeedSnapshot => others()
+                .filter(|member| member.matched_index < leader.purged_index)
+                .map(|_| 1)
+                .sum(),
             Self::Term => leader.term,
         }
     }
@@ -167,7 +179,12 @@ mod tests {
 
     #[test]
     fn measures_come_from_leader_status() {
-        let member = |node_id, matched_index, voter| Member { node_id, matched_index, voter, ..Member::default() };
+        let member = |node_id, matched_index, voter| Member {
+            node_id,
+            matched_index,
+            voter,
+            ..Member::default()
+        };
         let leader = GetStatusResponse {
             node_id: 1,
             term: 7,
@@ -184,7 +201,12 @@ mod tests {
                 member(4, 10, false),
                 member(5, 0, true),
             ],
-            totals: Some(Totals { orders_awaiting_payment: 50, orders_issued: 60, refunds_due: 3, ..Totals::default() }),
+            totals: Some(Totals {
+                orders_awaiting_payment: 50,
+                orders_issued: 60,
+                refunds_due: 3,
+                ..Totals::default()
+            }),
             ..GetStatusResponse::default()
         };
         for (measure, expected) in [
@@ -198,7 +220,11 @@ mod tests {
             (Measure::Term, 7),
         ] {
             assert_eq!(measure.of(&leader), expected, "{}", measure.name());
-            assert_eq!(toml::Value::try_from(measure).unwrap().as_str(), Some(measure.name()), "as scenarios write it");
+            assert_eq!(
+                toml::Value::try_from(measure).unwrap().as_str(),
+                Some(measure.name()),
+                "as scenarios write it"
+            );
         }
     }
 
@@ -215,8 +241,18 @@ mod tests {
             limit: None,
         };
         let faults = vec![fault(0, 2_000), fault(300, 100), fault(300, 500)];
-        let when = FaultsWhen { times: 1, required: 1, within: None, apart: Span::default(), state: State::default(), faults };
+        let when = FaultsWhen {
+            times: 1,
+            required: 1,
+            within: None,
+            apart: Span::default(),
+            state: State::default(),
+            faults,
+        };
         assert_eq!(when.fire_after().map(Span::ms).collect::<Vec<_>>(), [0, 300, 600]);
-        assert_eq!((when.length().ms(), when.fires_within(Span::from_millis(9_000)).ms()), (2_000, 7_000));
+        assert_eq!(
+            (when.length().ms(), when.fires_within(Span::from_millis(9_000)).ms()),
+            (2_000, 7_000)
+        );
     }
 }

@@ -11,7 +11,8 @@ use tokio::sync::watch;
 
 use crate::client::{Call, CallResult, Gateway, Transport};
 use crate::history::{
-    HistoryClosed, OrderList, OrderState, Outcome, PaymentList, PaymentState, Period, Purpose, Read, ReadAnswer, Request,
+    HistoryClosed, OrderList, OrderState, Outcome, PaymentList, PaymentState, Period, Purpose,
+    Read, ReadAnswer, Request,
 };
 use crate::limits;
 use crate::scenario::{Scenario, Share, Span};
@@ -32,14 +33,29 @@ pub struct Auditor {
 impl Auditor {
     /// Returns `None` if the scenario has no auditor.
     #[must_use]
-    pub fn new(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Option<Self> {
+    pub fn new(
+        market: &Arc<Workload>,
+        scenario: &Scenario,
+        seed: u64,
+        epoch_ms: u64,
+    ) -> Option<Self> {
         let interval = scenario.traffic.audit_interval?;
         let random = ChaCha8Rng::seed_from_u64(seed);
         let accounts = scenario.traffic.accounts;
         let account_prefix = scenario.cluster.account_prefix();
         let mut returned = vec![PaymentState::RefundDue, PaymentState::Refunded];
-        returned.extend((scenario.traffic.shares.reversal > Share::default()).then_some(PaymentState::Reversed));
-        Some(Self { market: Arc::clone(market), random, interval, accounts, account_prefix, returned, epoch_ms })
+        returned.extend(
+            (scenario.traffic.shares.reversal > Share::default()).then_some(PaymentState::Reversed),
+        );
+        Some(Self {
+            market: Arc::clone(market),
+            random,
+            interval,
+            accounts,
+            account_prefix,
+            returned,
+            epoch_ms,
+        })
     }
 
     /// Runs until `stop`, and returns between two pages.
@@ -64,11 +80,23 @@ impl Auditor {
         let period = self.draw_period();
         match self.random.random_range(0..4) {
             0 => {
-                let account = Some(format!("{}{}", self.account_prefix, self.random.random_range(0..self.accounts)).into());
-                Request::ListOrders(Box::new(OrderList { account, page_size, ..OrderList::default() }))
+                let account = Some(
+                    format!(
+                        "{}{}",
+                        self.account_prefix,
+                        self.random.random_range(0..self.accounts)
+                    )
+                    .into(),
+                );
+                Request::ListOrders(Box::new(OrderList {
+                    account,
+                    page_size,
+                    ..OrderList::default()
+                }))
             }
             1 => {
-                let states = ORDER_STATE_FILTERS[self.random.random_range(0..ORDER_STATE_FILTERS.len())];
+                let states =
+                    ORDER_STATE_FILTERS[self.random.random_range(0..ORDER_STATE_FILTERS.len())];
                 Request::ListOrders(Box::new(OrderList {
                     states: states.to_vec(),
                     placed: period,
@@ -78,11 +106,20 @@ impl Auditor {
             }
             2 => {
                 let states = self.returned.clone();
-                Request::ListPayments(Box::new(PaymentList { states, page_size, ..PaymentList::default() }))
+                Request::ListPayments(Box::new(PaymentList {
+                    states,
+                    page_size,
+                    ..PaymentList::default()
+                }))
             }
             _ => {
                 let gateway = Some(Gateway::Xendit.name().into());
-                Request::ListPayments(Box::new(PaymentList { gateway, recorded: period, page_size, ..PaymentList::default() }))
+                Request::ListPayments(Box::new(PaymentList {
+                    gateway,
+                    recorded: period,
+                    page_size,
+                    ..PaymentList::default()
+                }))
             }
         }
     }
@@ -97,7 +134,12 @@ impl Auditor {
     }
 
     /// Reads the pages of one list, all from the same node.
-    async fn read_pages(&self, mut list: Request, node: u16, stop: &watch::Receiver<bool>) -> Result<(), HistoryClosed> {
+    async fn read_pages(
+        &self,
+        mut list: Request,
+        node: u16,
+        stop: &watch::Receiver<bool>,
+    ) -> Result<(), HistoryClosed> {
         for _ in 0..limits::AUDIT_PAGES_MAX {
             if *stop.borrow() {
                 break;
@@ -110,7 +152,11 @@ impl Auditor {
                 request: list.clone(),
                 way: Transport::Unary { deadline_on_wire: false },
             };
-            let CallResult::Sent(_, Outcome::Read(page)) = self.market.client.send(call, None).await? else { break };
+            let CallResult::Sent(_, Outcome::Read(page)) =
+                self.market.client.send(call, None).await?
+            else {
+                break;
+            };
             if !advance_page(&mut list, page) {
                 break;
             }
@@ -138,7 +184,11 @@ fn advance_page(list: &mut Request, page: Read) -> bool {
             !list.page_token.is_empty()
         }
         (Request::ListPayments(list), ReadAnswer::Payments { payments, next_page_token }) => {
-            list.after = payments.into_iter().next_back().map(|payment| payment.payment).or(list.after.take());
+            list.after = payments
+                .into_iter()
+                .next_back()
+                .map(|payment| payment.payment)
+                .or(list.after.take());
             list.page_token = next_page_token;
             list.as_of = page.read_index;
             !list.page_token.is_empty()

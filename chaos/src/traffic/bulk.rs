@@ -18,7 +18,10 @@ use super::Workload;
 use super::charge::payment_name;
 use super::retry::{Backoff, is_known};
 use crate::client::{BatchCall, CallResult, Gateway};
-use crate::history::{HistoryClosed, OrderId, Outcome, PaymentOutcome, ProviderEvent, ProviderStep, Purpose, Record, Request};
+use crate::history::{
+    HistoryClosed, OrderId, Outcome, PaymentOutcome, ProviderEvent, ProviderStep, Purpose, Record,
+    Request,
+};
 use crate::scenario::{Bulk, Scenario};
 
 /// Keeps the random streams of batches apart from those of buyers.
@@ -38,10 +41,23 @@ pub(crate) struct BulkLoad {
 
 impl BulkLoad {
     /// Returns `None` if the scenario has no bulk load.
-    pub(crate) fn new(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Option<Self> {
+    pub(crate) fn new(
+        market: &Arc<Workload>,
+        scenario: &Scenario,
+        seed: u64,
+        epoch_ms: u64,
+    ) -> Option<Self> {
         let bulk = scenario.traffic.bulk.clone()?;
         let market = Arc::clone(market);
-        Some(Self { market, scenario: scenario.clone(), bulk, seed, epoch_ms, next: 0.into(), first_node: 0.into() })
+        Some(Self {
+            market,
+            scenario: scenario.clone(),
+            bulk,
+            seed,
+            epoch_ms,
+            next: 0.into(),
+            first_node: 0.into(),
+        })
     }
 
     /// Sends further batches to this node first.
@@ -87,10 +103,13 @@ impl BulkLoad {
             tail[3..7].copy_from_slice(&number.to_be_bytes());
             rng.fill(&mut tail[7..]);
             Request::PlaceOrder {
-                order: uuid::Builder::from_unix_timestamp_millis(now_ms, &tail).into_uuid().into_bytes(),
+                order: uuid::Builder::from_unix_timestamp_millis(now_ms, &tail)
+                    .into_uuid()
+                    .into_bytes(),
                 account: ecow::eco_format!("{prefix}{}", rng.random_range(0..traffic.accounts)),
                 series,
-                quantity: rng.random_range(traffic.stamps_per_order_min..=traffic.stamps_per_order_max),
+                quantity: rng
+                    .random_range(traffic.stamps_per_order_min..=traffic.stamps_per_order_max),
             }
         };
         numbers.map(order).collect()
@@ -102,7 +121,9 @@ impl BulkLoad {
         let face_value_idr = i64::from(self.scenario.traffic.series[0].face_value_idr);
         let mut payments = Vec::with_capacity(numbers.len());
         self.until_known(session, self.orders(numbers), |request, outcome| {
-            if let (&Request::PlaceOrder { order, quantity, .. }, Outcome::Written(_)) = (request, outcome) {
+            if let (&Request::PlaceOrder { order, quantity, .. }, Outcome::Written(_)) =
+                (request, outcome)
+            {
                 let payment = payment_name(Gateway::Midtrans, session, 1, order);
                 let amount_idr = i64::from(quantity) * face_value_idr;
                 payments.push(Request::RecordPayment { payment, order, amount_idr, details: None });
@@ -111,12 +132,16 @@ impl BulkLoad {
         .await?;
         gauges.placed.fetch_add(payments.len() as u64, Ordering::Relaxed);
         let at_ns = recorder.now_ns();
-        for charge in payments.iter().filter_map(|payment| booking(payment, at_ns, ProviderStep::ChargeAccepted)) {
+        for charge in payments
+            .iter()
+            .filter_map(|payment| booking(payment, at_ns, ProviderStep::ChargeAccepted))
+        {
             recorder.record(charge)?;
         }
         let mut issued = Vec::with_capacity(payments.len());
         self.until_known(session, payments, |request, outcome| {
-            if let (&Request::RecordPayment { order, amount_idr, .. }, Outcome::Written(written)) = (request, outcome)
+            if let (&Request::RecordPayment { order, amount_idr, .. }, Outcome::Written(written)) =
+                (request, outcome)
                 && written.answer.payment_outcome() == Some(PaymentOutcome::Applied)
             {
                 gauges.issued.fetch_add(1, Ordering::Relaxed);
@@ -133,11 +158,14 @@ impl BulkLoad {
     /// Puts every stamp on a document of its own. `issued` has each order with its quantity.
     async fn stamp(&self, session: u32, issued: &[(OrderId, i64)]) -> Result<(), HistoryClosed> {
         let stamping = |order: OrderId, nth: i64| {
-            let document = Sha256::new().chain_update(order).chain_update(nth.to_be_bytes()).finalize().into();
+            let document =
+                Sha256::new().chain_update(order).chain_update(nth.to_be_bytes()).finalize().into();
             Request::StampDocument { order, document }
         };
-        let stampings: Vec<_> =
-            issued.iter().flat_map(|&(order, quantity)| (0..quantity).map(move |nth| stamping(order, nth))).collect();
+        let stampings: Vec<_> = issued
+            .iter()
+            .flat_map(|&(order, quantity)| (0..quantity).map(move |nth| stamping(order, nth)))
+            .collect();
         for batch in stampings.chunks(self.bulk.batch as usize) {
             self.until_known(session, batch.to_vec(), |_, _| {}).await?;
         }
@@ -157,20 +185,35 @@ impl BulkLoad {
         let intended_ns = recorder.now_ns();
         let mut backoff = Backoff::new(&market.clients, nodes.len(), session);
         let mut pending = PendingBatch { market, requests };
-        for (nth, &node) in (1..).zip(nodes.iter().cycle().skip(self.first_node.load(Ordering::Relaxed))) {
+        for (nth, &node) in
+            (1..).zip(nodes.iter().cycle().skip(self.first_node.load(Ordering::Relaxed)))
+        {
             let purpose = if nth == 1 { Purpose::Traffic } else { Purpose::Retry };
-            let call = BatchCall { session, intended_ns, node, purpose, requests: &pending.requests };
-            let sent = |request: &Request, op, at_ns| booking(request, at_ns, ProviderStep::NoticeSent { nth, op });
+            let call =
+                BatchCall { session, intended_ns, node, purpose, requests: &pending.requests };
+            let sent = |request: &Request, op, at_ns| {
+                booking(request, at_ns, ProviderStep::NoticeSent { nth, op })
+            };
             let results = market.client.send_batch(call, sent).await?;
             let at_ns = recorder.now_ns();
             let mut failure = None;
-            for (request, (op, outcome)) in std::mem::take(&mut pending.requests).into_iter().zip(results) {
-                let answered = ProviderStep::NoticeAnswered { nth, op, accepted: matches!(outcome, Outcome::Written(_)) };
-                booking(&request, at_ns, answered).map_or(Ok(()), |record| recorder.record(record))?;
+            for (request, (op, outcome)) in
+                std::mem::take(&mut pending.requests).into_iter().zip(results)
+            {
+                let answered = ProviderStep::NoticeAnswered {
+                    nth,
+                    op,
+                    accepted: matches!(outcome, Outcome::Written(_)),
+                };
+                booking(&request, at_ns, answered)
+                    .map_or(Ok(()), |record| recorder.record(record))?;
                 if is_known(&outcome) {
                     on_known(&request, &outcome);
                 } else {
-                    market.gauges.unknown.fetch_add(matches!(outcome, Outcome::Unknown { .. }).into(), Ordering::Relaxed);
+                    market.gauges.unknown.fetch_add(
+                        matches!(outcome, Outcome::Unknown { .. }).into(),
+                        Ordering::Relaxed,
+                    );
                     pending.requests.push(request);
                     failure = Some(CallResult::Sent(op, outcome));
                 }
@@ -185,10 +228,17 @@ impl BulkLoad {
 /// The entry in the provider's books, if the request is a payment.
 fn booking(request: &Request, at_ns: u64, step: ProviderStep) -> Option<Record> {
     let Request::RecordPayment { payment, order, amount_idr, .. } = request else { return None };
-    Some(Record::Provider(ProviderEvent { at_ns, payment: payment.clone(), order: *order, amount_idr: *amount_idr, step }))
+    Some(Record::Provider(ProviderEvent {
+        at_ns,
+        payment: payment.clone(),
+        order: *order,
+        amount_idr: *amount_idr,
+        step,
+    }))
 }
 
-/// Requests without a known outcome. If their sender is cancelled, they are looked up after the heal.
+/// Requests without a known outcome. If their sender is cancelled, they are looked up after the
+/// heal.
 struct PendingBatch<'a> {
     market: &'a Workload,
     requests: Vec<Request>,
@@ -220,7 +270,8 @@ mod tests {
     async fn retry_repeats_the_batch_and_cancelling_leaves_it_unknown() {
         // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let (market, recorded) = test_workload(&[silent.local_addr().unwrap().port(), UNUSED_PORT], |_| {});
+        let (market, recorded) =
+            test_workload(&[silent.local_addr().unwrap().port(), UNUSED_PORT], |_| {});
         let load = registration(&market);
         load.prefer(2);
         let mut buying = Box::pin(load.buy(1, 0..2));
@@ -233,8 +284,14 @@ mod tests {
         let left = market.left_unknown.lock().clone();
         let Recorded { invokes, outcomes, provider } = recorded.read(market).await;
         assert!(invokes.iter().map(|call| &call.request).eq(left.iter().chain(&left)));
-        assert_eq!(invokes.iter().map(|call| (call.node, call.batch)).collect::<Vec<_>>(), [(2, 1), (2, 1), (1, 3), (1, 3)]);
-        assert!(matches!(outcomes[..], [_, _, Outcome::Unknown { .. }, Outcome::Unknown { .. }]), "{outcomes:?}");
+        assert_eq!(
+            invokes.iter().map(|call| (call.node, call.batch)).collect::<Vec<_>>(),
+            [(2, 1), (2, 1), (1, 3), (1, 3)]
+        );
+        assert!(
+            matches!(outcomes[..], [_, _, Outcome::Unknown { .. }, Outcome::Unknown { .. }]),
+            "{outcomes:?}"
+        );
         assert!(provider.is_empty(), "an order is not paid before it is acknowledged");
     }
 }

@@ -10,14 +10,18 @@ use super::retry::RetryableCall;
 use super::{Workload, incidents};
 use crate::client::{Transport, consistency};
 use crate::history::{
-    Consistency, Digest, HistoryClosed, Outcome, PaymentOutcome, Purpose, Read, ReadAnswer, Request, SerialsSeen, WriteAnswer,
-    Written,
+    Consistency, Digest, HistoryClosed, Outcome, PaymentOutcome, Purpose, Read, ReadAnswer,
+    Request, SerialsSeen, WriteAnswer, Written,
 };
 use crate::limits;
 
 /// # Errors
 /// The history can no longer be written.
-pub(super) async fn buy(market: &Arc<Workload>, plan: Buyer, intended_ns: u64) -> Result<(), HistoryClosed> {
+pub(super) async fn buy(
+    market: &Arc<Workload>,
+    plan: Buyer,
+    intended_ns: u64,
+) -> Result<(), HistoryClosed> {
     let mut visit = BuyerSession { market, calls: 0, plan: &plan, has_left: false };
     let placed = visit.write(Purpose::Traffic, plan.place(), Some(intended_ns)).await?;
     let Some(Outcome::Written(_)) = placed else {
@@ -116,10 +120,14 @@ impl BuyerSession<'_> {
             AfterIssue::Stamps { documents, again, then_voids } => {
                 let twice = documents.first().filter(|_| *again);
                 for (nth, document) in documents.iter().chain(twice).enumerate() {
-                    let purpose = if nth < documents.len() { Purpose::Traffic } else { Purpose::Duplicate };
+                    let purpose =
+                        if nth < documents.len() { Purpose::Traffic } else { Purpose::Duplicate };
                     let document = *document;
                     if self.market.records.is_some() {
-                        tokio::time::sleep(limits::STAMPING_PAUSE_MAX * document[0].into() / u8::MAX.into()).await;
+                        tokio::time::sleep(
+                            limits::STAMPING_PAUSE_MAX * document[0].into() / u8::MAX.into(),
+                        )
+                        .await;
                     }
                     self.write(purpose, Request::StampDocument { order, document }, None).await?;
                 }
@@ -128,7 +136,9 @@ impl BuyerSession<'_> {
                     self.write(Purpose::Traffic, Request::VoidOrder { order }, None).await?;
                 }
                 match issued {
-                    Some(serials) if plan.verifies_serial => self.verify(&serials, documents.last().copied()).await,
+                    Some(serials) if plan.verifies_serial => {
+                        self.verify(&serials, documents.last().copied()).await
+                    }
                     _ => Ok(()),
                 }
             }
@@ -143,8 +153,10 @@ impl BuyerSession<'_> {
         if let Some(document) = beside {
             let mut other = BuyerSession { calls: self.calls + 1, ..*self };
             let stamp = Request::StampDocument { order, document };
-            let (voided, stamped) =
-                tokio::join!(self.write(Purpose::Traffic, void.clone(), None), other.write(Purpose::Traffic, stamp, None));
+            let (voided, stamped) = tokio::join!(
+                self.write(Purpose::Traffic, void.clone(), None),
+                other.write(Purpose::Traffic, stamp, None)
+            );
             voided?;
             stamped?;
         } else {
@@ -158,14 +170,22 @@ impl BuyerSession<'_> {
     }
 
     /// Follows up on a payment. Returns the serials if it was applied.
-    async fn follow_up_payment(&mut self, charge: &Charge, answer: &Outcome) -> Result<Option<SerialsSeen>, HistoryClosed> {
+    async fn follow_up_payment(
+        &mut self,
+        charge: &Charge,
+        answer: &Outcome,
+    ) -> Result<Option<SerialsSeen>, HistoryClosed> {
         let Outcome::Written(Written { answer, .. }) = answer else { return Ok(None) };
         let is_applied = answer.payment_outcome() == Some(PaymentOutcome::Applied);
         if is_applied {
             self.market.gauges.issued.fetch_add(1, Ordering::Relaxed);
         }
         if self.plan.payment_again_with_other_body {
-            let way = if let Transport::Webhook(_) = charge.way { charge.way } else { self.write_transport() };
+            let way = if let Transport::Webhook(_) = charge.way {
+                charge.way
+            } else {
+                self.write_transport()
+            };
             self.send(Purpose::Conflict, charge.notice_with_other_body(), None, way).await?;
         }
         self.read_order().await?;
@@ -175,7 +195,9 @@ impl BuyerSession<'_> {
         }
         let serials = match answer {
             WriteAnswer::Recorded { serials, .. } => serials.clone(),
-            WriteAnswer::Noticed { .. } if is_applied && self.plan.wants_serials() => self.read_serials().await?,
+            WriteAnswer::Noticed { .. } if is_applied && self.plan.wants_serials() => {
+                self.read_serials().await?
+            }
             _ => None,
         };
         if let (Some(serials), true) = (&serials, self.plan.verifies_serial) {
@@ -186,7 +208,8 @@ impl BuyerSession<'_> {
 
     /// Reads the serials from the order, because the response to a webhook goes to the gateway.
     async fn read_serials(&mut self) -> Result<Option<SerialsSeen>, HistoryClosed> {
-        let order = Request::GetOrder { order: self.plan.order, consistency: Consistency::Linearizable };
+        let order =
+            Request::GetOrder { order: self.plan.order, consistency: Consistency::Linearizable };
         match self.read(order).await? {
             Some(Outcome::Read(Read { answer: ReadAnswer::Order(order), .. })) => Ok(order.serials),
             _ => Ok(None),
@@ -194,10 +217,17 @@ impl BuyerSession<'_> {
     }
 
     /// Verifies the first stamp's code, with `document` if given, and a forgery of that code.
-    async fn verify(&mut self, serials: &SerialsSeen, document: Option<Digest>) -> Result<(), HistoryClosed> {
+    async fn verify(
+        &mut self,
+        serials: &SerialsSeen,
+        document: Option<Digest>,
+    ) -> Result<(), HistoryClosed> {
         let consistency = consistency(self.plan.asks_stale);
         let codes = &self.market.codes;
-        for code in [codes.code(serials.series, serials.first_number), codes.forged(serials.series, serials.first_number)] {
+        for code in [
+            codes.code(serials.series, serials.first_number),
+            codes.forged(serials.series, serials.first_number),
+        ] {
             self.read(Request::VerifySerial { code: code.into(), consistency, document }).await?;
         }
         Ok(())
@@ -245,7 +275,14 @@ impl BuyerSession<'_> {
         let intended_ns = intended_ns.unwrap_or_else(|| self.market.client.recorder().now_ns());
         let first_node = self.plan.first_node + self.calls;
         self.calls += 1;
-        let wish = RetryableCall { session: self.plan.number, intended_ns, purpose, request, first_node, way };
+        let wish = RetryableCall {
+            session: self.plan.number,
+            intended_ns,
+            purpose,
+            request,
+            first_node,
+            way,
+        };
         if !self.plan.believes_not_done {
             return self.market.until_known(wish).await;
         }
@@ -258,7 +295,13 @@ impl BuyerSession<'_> {
 impl Workload {
     /// Sends the buyer of a sealed series to its successor, once that is open.
     pub(crate) fn with_current_series(&self, buyer: Buyer) -> Buyer {
-        Buyer { series: self.records.as_ref().map_or(buyer.series, |records| records.current_series(buyer.series)), ..buyer }
+        Buyer {
+            series: self
+                .records
+                .as_ref()
+                .map_or(buyer.series, |records| records.current_series(buyer.series)),
+            ..buyer
+        }
     }
 }
 
@@ -283,13 +326,21 @@ mod tests {
     async fn buyer_that_believes_not_done_sends_nothing_more() {
         let (market, recorded) = test_workload(&[UNUSED_PORT], |_| {});
         let (scenario, _) = Scenario::load("smoke").unwrap();
-        let plan = Buyer { believes_not_done: true, through_stream: false, ..plan::buyer(&scenario, 1, 1, 0) };
+        let plan = Buyer {
+            believes_not_done: true,
+            through_stream: false,
+            ..plan::buyer(&scenario, 1, 1, 0)
+        };
         let mut visit = BuyerSession { market: &market, plan: &plan, calls: 0, has_left: false };
         let outcome = visit.write(Purpose::Traffic, plan.place(), None).await;
         assert!(matches!(outcome, Ok(Some(Outcome::NotDone { .. }))), "{outcome:?}");
         assert_eq!(visit.write(Purpose::Traffic, plan.place(), None).await, Ok(None));
         assert_eq!(visit.pay().await, Ok(None));
         let Recorded { invokes, provider, .. } = recorded.read(market).await;
-        assert_eq!((invokes.len(), provider.len()), (1, 0), "nothing is sent any more, and nothing paid");
+        assert_eq!(
+            (invokes.len(), provider.len()),
+            (1, 0),
+            "nothing is sent any more, and nothing paid"
+        );
     }
 }

@@ -23,7 +23,12 @@ const FIRST_BUYER: u32 = 1 << 29;
 ///
 /// # Errors
 /// None was issued, or the history can no longer be written.
-pub async fn measure_capacity(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> anyhow::Result<u32> {
+pub async fn measure_capacity(
+    market: &Arc<Workload>,
+    scenario: &Scenario,
+    seed: u64,
+    epoch_ms: u64,
+) -> anyhow::Result<u32> {
     let (scenario, concurrency) = probe_scenario(scenario);
     let scenario = Arc::new(scenario);
     let next = Arc::new(AtomicU32::new(FIRST_BUYER));
@@ -48,26 +53,33 @@ pub async fn measure_capacity(market: &Arc<Workload>, scenario: &Scenario, seed:
     let before = market.gauges.issued.load(Ordering::Relaxed);
     sleep_until(end).await;
     let issued = market.gauges.issued.load(Ordering::Relaxed) - before;
-    let took_ms = u64::try_from(from.elapsed().as_millis()).context("the probe's duration is out of range")?;
+    let took_ms = u64::try_from(from.elapsed().as_millis())
+        .context("the probe's duration is out of range")?;
     while let Some(left) = buyers.join_next().await {
         left.context("a buyer panicked")??;
     }
-    ensure!(issued > 0, "the cluster issued nothing in {took_ms} ms, before any fault was injected");
+    ensure!(
+        issued > 0,
+        "the cluster issued nothing in {took_ms} ms, before any fault was injected"
+    );
     u32::try_from(issued * 1_000 / took_ms.max(1)).context("the measured capacity is out of range")
 }
 
-/// How the probe's buyers behave, and how many there are. A surge is probed with its own buyers, because
-/// V22 compares its goodput with the probe's. Otherwise buyers never pause, so that the result measures
-/// the cluster and not the scenario's think time.
+/// How the probe's buyers behave, and how many there are. A surge is probed with its own buyers,
+/// because V22 compares its goodput with the probe's. Otherwise buyers never pause, so that the
+/// result measures the cluster and not the scenario's think time.
 fn probe_scenario(scenario: &Scenario) -> (Scenario, u32) {
     let mut probe = scenario.clone();
     let traffic = &mut probe.traffic;
     if traffic.capacity_share.is_none() {
         return (probe, limits::SURGE_PROBE_BUYERS);
     }
-    for pause in
-        [&mut traffic.think_time_max, &mut traffic.notice_delay_max, &mut traffic.repeat_delay_max, &mut traffic.void_delay_max]
-    {
+    for pause in [
+        &mut traffic.think_time_max,
+        &mut traffic.notice_delay_max,
+        &mut traffic.repeat_delay_max,
+        &mut traffic.void_delay_max,
+    ] {
         *pause = Span::default();
     }
     traffic.shares.pay_late = Share::default();

@@ -72,7 +72,8 @@ impl Charge {
         let gateway = GATEWAYS[rng.random_range(0..GATEWAYS.len())];
         let notice_delay_ms = rng.random_range(0..=traffic.notice_delay_max.ms());
         let concurrent = draw(rng, shares.concurrent_notice);
-        let repeat_after_ms = draw(rng, shares.repeated_notice).then(|| rng.random_range(0..=traffic.repeat_delay_max.ms()));
+        let repeat_after_ms = draw(rng, shares.repeated_notice)
+            .then(|| rng.random_range(0..=traffic.repeat_delay_max.ms()));
         let first_node = rng.random_range(0..usize::from(scenario.cluster.nodes));
         let through_stream = draw(rng, shares.through_stream);
         let webhook = draw(rng, shares.through_webhook).then_some(gateway);
@@ -82,7 +83,9 @@ impl Charge {
             None if through_stream => Transport::Stream,
             None => Transport::Unary { deadline_on_wire: false },
         };
-        let forgery = webhook.filter(|_| is_forged).map(|gateway| payment_name(gateway, buyer, nth + FORGED_FROM, order));
+        let forgery = webhook
+            .filter(|_| is_forged)
+            .map(|gateway| payment_name(gateway, buyer, nth + FORGED_FROM, order));
         let payment = payment_name(gateway, buyer, nth, order);
         Self {
             notice_delay_ms,
@@ -125,25 +128,40 @@ impl Charge {
     }
 
     fn report(&self, payment: PaymentName, amount_idr: i64) -> Request {
-        let other_ids = self.has_second_id.then(|| second_id(&payment).into()).into_iter().collect();
+        let other_ids =
+            self.has_second_id.then(|| second_id(&payment).into()).into_iter().collect();
         let method = self.method.map(|method| method.name.into());
-        let details = PaymentDetails { fee_idr: self.fee_idr, other_ids, exclusive_id: None, method }.stated();
+        let details =
+            PaymentDetails { fee_idr: self.fee_idr, other_ids, exclusive_id: None, method }
+                .stated();
         Request::RecordPayment { payment, order: self.order, amount_idr, details }
     }
 
     /// A look-up, a repeat and a conflict, each of which names the payment only by its second id.
     /// The payment must have been recorded with both.
     pub(super) fn calls_by_second_id(&self) -> [(Purpose, Request); 3] {
-        let payment = PaymentName { gateway: self.payment.gateway.clone(), payment_id: self.second_id().into() };
+        let payment = PaymentName {
+            gateway: self.payment.gateway.clone(),
+            payment_id: self.second_id().into(),
+        };
         let alone = Self { payment: payment.clone(), has_second_id: false, ..self.clone() };
         let get = Request::GetPayment { payment, consistency: Consistency::Linearizable };
-        [(Purpose::Traffic, get), (Purpose::Duplicate, alone.notice()), (Purpose::Conflict, alone.notice_with_other_body())]
+        [
+            (Purpose::Traffic, get),
+            (Purpose::Duplicate, alone.notice()),
+            (Purpose::Conflict, alone.notice_with_other_body()),
+        ]
     }
 
     /// A second charge with the same details.
     pub(super) fn repeated(&self, buyer: u32, nth: u32) -> Self {
-        let gateway = if let Transport::Webhook(gateway) = self.way { gateway } else { GATEWAYS[0] };
-        Self { payment: payment_name(gateway, buyer, nth, self.order), forgery: None, ..self.clone() }
+        let gateway =
+            if let Transport::Webhook(gateway) = self.way { gateway } else { GATEWAYS[0] };
+        Self {
+            payment: payment_name(gateway, buyer, nth, self.order),
+            forgery: None,
+            ..self.clone()
+        }
     }
 
     #[must_use]

@@ -20,8 +20,8 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 
 use crate::history::{
-    HistoryClosed, Outcome, PaymentName, Place, ProviderEvent, ProviderStep, Purpose, Read, ReadAnswer, Record, RefundSeen,
-    RefundStep, Request, Text,
+    HistoryClosed, Outcome, PaymentName, Place, ProviderEvent, ProviderStep, Purpose, Read,
+    ReadAnswer, Record, RefundSeen, RefundStep, Request, Text,
 };
 use crate::limits;
 use crate::proto::admin::refund_command::Retry;
@@ -90,15 +90,19 @@ impl Clerk {
 
     /// Handles what is unfinished, and every page of refunds due once.
     async fn settle_all_due(&self, stop: &watch::Receiver<bool>) -> Result<(), HistoryClosed> {
-        let claims = self.market.records.is_none() && self.market.client.finds_refund_service().await;
+        let claims =
+            self.market.records.is_none() && self.market.client.finds_refund_service().await;
         let unfinished = std::mem::take(&mut *self.unfinished.lock());
         self.settle_each(unfinished.into_values().collect(), claims).await?;
         let mut page_token: Text = "".into();
         let mut after: Option<Place> = None;
         while !*stop.borrow() {
-            let list = Request::ListRefundsDue { page_size: limits::REFUND_PAGE, page_token, after };
-            let Some(Outcome::Read(Read { answer: ReadAnswer::RefundsDue { refunds, next_page_token }, .. })) =
-                self.send(Purpose::Traffic, list).await?
+            let list =
+                Request::ListRefundsDue { page_size: limits::REFUND_PAGE, page_token, after };
+            let Some(Outcome::Read(Read {
+                answer: ReadAnswer::RefundsDue { refunds, next_page_token },
+                ..
+            })) = self.send(Purpose::Traffic, list).await?
             else {
                 return Ok(());
             };
@@ -112,7 +116,11 @@ impl Clerk {
         Ok(())
     }
 
-    async fn settle_each(&self, refunds: Vec<RefundSeen>, claims: bool) -> Result<(), HistoryClosed> {
+    async fn settle_each(
+        &self,
+        refunds: Vec<RefundSeen>,
+        claims: bool,
+    ) -> Result<(), HistoryClosed> {
         // No operator lets a payout run go on with a list from a cluster that is gone.
         let listed_before_disaster = self.is_before_disaster();
         futures_util::stream::iter(refunds)
@@ -131,7 +139,9 @@ impl Clerk {
         let payment = &refund.payment;
         let amount_idr = refund.amount_idr;
         let [drawn, drawn_again] = draw(self.seed, payment);
-        if drawn % Share::WHOLE >= self.share.ppm() || self.market.provider.is_kept_from_clerk(payment) {
+        if drawn % Share::WHOLE >= self.share.ppm()
+            || self.market.provider.is_kept_from_clerk(payment)
+        {
             return Ok(());
         }
         self.unfinished.lock().remove(payment);
@@ -141,7 +151,12 @@ impl Clerk {
         match stage {
             Some(Stage::Paid(amount_idr, reference)) => {
                 return self
-                    .settle(Purpose::Retry, &refund, settlement(payment, amount_idr, &reference), claims)
+                    .settle(
+                        Purpose::Retry,
+                        &refund,
+                        settlement(payment, amount_idr, &reference),
+                        claims,
+                    )
                     .await
                     .map(drop);
             }
@@ -153,12 +168,17 @@ impl Clerk {
         let is_mistaken = is_new && drawn_again % Share::WHOLE < self.wrong_share.ppm();
         // A wrong settlement that a node still held could succeed after a bounce. A retry would
         // hand the refund to the leader, if that paid any.
-        let is_manual = refund.payout.as_ref().is_some_and(|payout| payout.obstacle == "automatic_off");
-        let mishap = (claims && is_new && is_manual && !is_on_purpose && !is_mistaken).then_some(drawn_again % MISHAP_ONE_IN);
+        let is_manual =
+            refund.payout.as_ref().is_some_and(|payout| payout.obstacle == "automatic_off");
+        let mishap = (claims && is_new && is_manual && !is_on_purpose && !is_mistaken)
+            .then_some(drawn_again % MISHAP_ONE_IN);
         if is_on_purpose {
             self.send(Purpose::Conflict, settlement(payment, amount_idr + 1, &reference)).await?;
         }
-        if is_mistaken && let Some(entry) = self.market.enter_wrongly(settlement(payment, amount_idr, "never-paid")).await? {
+        if is_mistaken
+            && let Some(entry) =
+                self.market.enter_wrongly(settlement(payment, amount_idr, "never-paid")).await?
+        {
             self.market.correct(payment, entry).await?;
         }
         if claims && !self.claim(&refund, mishap == Some(0)).await? {
@@ -169,10 +189,16 @@ impl Clerk {
         }
         self.books.lock().insert(payment.clone(), Stage::Paid(amount_idr, reference.clone()));
         pay_out(&self.market, &refund, &reference)?;
-        let is_settled = self.settle(Purpose::Traffic, &refund, settlement(payment, amount_idr, &reference), claims).await?;
+        let is_settled = self
+            .settle(Purpose::Traffic, &refund, settlement(payment, amount_idr, &reference), claims)
+            .await?;
         if is_on_purpose {
             self.send(Purpose::Duplicate, settlement(payment, amount_idr, &reference)).await?;
-            self.send(Purpose::Conflict, settlement(payment, amount_idr, &format!("{reference}-b"))).await?;
+            self.send(
+                Purpose::Conflict,
+                settlement(payment, amount_idr, &format!("{reference}-b")),
+            )
+            .await?;
         }
         if is_settled && mishap == Some(1) { self.bounce(&refund, reference).await } else { Ok(()) }
     }
@@ -223,17 +249,35 @@ impl Clerk {
     async fn bounce(&self, refund: &RefundSeen, reference: Text) -> Result<(), HistoryClosed> {
         book(&self.market, refund, ProviderStep::TransferFailed { reference: reference.clone() })?;
         self.market
-            .insist_twice(Request::refund_step(&refund.payment, RefundStep::FailTransfer(reference.to_string())))
+            .insist_twice(Request::refund_step(
+                &refund.payment,
+                RefundStep::FailTransfer(reference.to_string()),
+            ))
             .await?;
         self.books.lock().insert(refund.payment.clone(), Stage::Bounced);
-        self.send(Purpose::Duplicate, settlement(&refund.payment, refund.amount_idr, &reference)).await.map(drop)
+        self.send(Purpose::Duplicate, settlement(&refund.payment, refund.amount_idr, &reference))
+            .await
+            .map(drop)
     }
 
-    async fn send(&self, purpose: Purpose, request: Request) -> Result<Option<Outcome>, HistoryClosed> {
+    async fn send(
+        &self,
+        purpose: Purpose,
+        request: Request,
+    ) -> Result<Option<Outcome>, HistoryClosed> {
         let session = self.market.provider.session();
         let intended_ns = self.market.client.recorder().now_ns();
         let first_node = usize::try_from(session).unwrap_or_default();
-        self.market.until_known(RetryableCall { session, intended_ns, purpose, request, first_node, way: UNARY }).await
+        self.market
+            .until_known(RetryableCall {
+                session,
+                intended_ns,
+                purpose,
+                request,
+                first_node,
+                way: UNARY,
+            })
+            .await
     }
 }
 
@@ -249,14 +293,21 @@ fn settlement(payment: &PaymentName, amount_idr: i64, reference: &str) -> Reques
 /// Two numbers that depend only on the seed and the payment.
 pub(super) fn draw(seed: u64, payment: &PaymentName) -> [u32; 2] {
     let mut hasher = blake3::Hasher::new();
-    hasher.update(&seed.to_le_bytes()).update(payment.gateway.as_bytes()).update(payment.payment_id.as_bytes());
+    hasher
+        .update(&seed.to_le_bytes())
+        .update(payment.gateway.as_bytes())
+        .update(payment.payment_id.as_bytes());
     let hash = hasher.finalize();
     let (words, _) = hash.as_bytes().as_chunks();
     [words[0], words[1]].map(u32::from_le_bytes)
 }
 
 /// Enters a payout in the provider's books.
-pub(super) fn pay_out(market: &Workload, refund: &RefundSeen, reference: &Text) -> Result<(), HistoryClosed> {
+pub(super) fn pay_out(
+    market: &Workload,
+    refund: &RefundSeen,
+    reference: &Text,
+) -> Result<(), HistoryClosed> {
     book(market, refund, ProviderStep::PaidOut { reference: reference.clone() })
 }
 
@@ -265,5 +316,11 @@ fn book(market: &Workload, refund: &RefundSeen, step: ProviderStep) -> Result<()
     let payment = refund.payment.clone();
     let order = refund.order;
     let amount_idr = refund.amount_idr;
-    recorder.record(Record::Provider(ProviderEvent { at_ns: recorder.now_ns(), payment, order, amount_idr, step }))
+    recorder.record(Record::Provider(ProviderEvent {
+        at_ns: recorder.now_ns(),
+        payment,
+        order,
+        amount_idr,
+        step,
+    }))
 }

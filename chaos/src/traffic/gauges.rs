@@ -30,7 +30,10 @@ impl Default for Gauges {
             unknown: AtomicU64::default(),
             unknown_now: AtomicU64::default(),
             shed: AtomicU64::default(),
-            latency_us: Mutex::new(Histogram::new_with_max(LATENCY_US_MAX, 2).expect("the histogram's bounds are valid")),
+            latency_us: Mutex::new(
+                Histogram::new_with_max(LATENCY_US_MAX, 2)
+                    .expect("the histogram's bounds are valid"),
+            ),
         }
     }
 }

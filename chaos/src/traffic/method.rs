@@ -8,9 +8,13 @@ pub(super) struct Method {
     pub(super) at_xendit: &'static str,
 }
 
-pub(super) const VIRTUAL_ACCOUNT: Method =
-    Method { name: "virtual_account", at_midtrans: "bank_transfer", at_xendit: "BCA_VIRTUAL_ACCOUNT" };
-pub(super) const SHOPEEPAY: Method = Method { name: "shopeepay", at_midtrans: "shopeepay", at_xendit: "SHOPEEPAY" };
+pub(super) const VIRTUAL_ACCOUNT: Method = Method {
+    name: "virtual_account",
+    at_midtrans: "bank_transfer",
+    at_xendit: "BCA_VIRTUAL_ACCOUNT",
+};
+pub(super) const SHOPEEPAY: Method =
+    Method { name: "shopeepay", at_midtrans: "shopeepay", at_xendit: "SHOPEEPAY" };
 pub(super) const QRIS: Method = Method { name: "qris", at_midtrans: "qris", at_xendit: "QRIS" };
 
 /// Each is as likely as the others.

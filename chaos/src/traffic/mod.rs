@@ -66,7 +66,12 @@ pub struct Workload {
 
 impl Workload {
     #[must_use]
-    pub fn new(client: Client, scenario: &Scenario, gauges: Arc<Gauges>, codes: SerialCodes) -> Arc<Self> {
+    pub fn new(
+        client: Client,
+        scenario: &Scenario,
+        gauges: Arc<Gauges>,
+        codes: SerialCodes,
+    ) -> Arc<Self> {
         if scenario.disaster.is_some() {
             client.receipts.start_keeping();
         }
@@ -132,12 +137,18 @@ pub async fn run_arrivals(market: &Arc<Workload>, scenario: &Scenario, seed: u64
     while arrived < buyers && !market.history_is_closed() {
         ticks.tick().await;
         let now = start.elapsed();
-        let due = arrived_by(scenario.traffic.arrivals, buyers, u64::try_from(now.as_millis()).unwrap_or(u64::MAX), length_ms);
+        let due = arrived_by(
+            scenario.traffic.arrivals,
+            buyers,
+            u64::try_from(now.as_millis()).unwrap_or(u64::MAX),
+            length_ms,
+        );
         let count = due - arrived;
         for nth in 1..=count {
             // Spread evenly between the previous tick and this one.
             let intended = start + looked + (now - looked) * nth / count;
-            let intended_ms = epoch_ms + u64::try_from((intended - start).as_millis()).unwrap_or_default();
+            let intended_ms =
+                epoch_ms + u64::try_from((intended - start).as_millis()).unwrap_or_default();
             spawn_buyer(market, &scenario, seed, arrived + nth, intended, intended_ms);
         }
         if count > 0 {
@@ -147,11 +158,19 @@ pub async fn run_arrivals(market: &Arc<Workload>, scenario: &Scenario, seed: u64
     }
 }
 
-fn spawn_buyer(market: &Arc<Workload>, scenario: &Arc<Scenario>, seed: u64, number: u32, intended: Instant, intended_ms: u64) {
+fn spawn_buyer(
+    market: &Arc<Workload>,
+    scenario: &Arc<Scenario>,
+    seed: u64,
+    number: u32,
+    intended: Instant,
+    intended_ms: u64,
+) {
     let its_market = Arc::clone(market);
     let scenario = Arc::clone(scenario);
     let is_admitted = market.buyers.admit(async move {
-        let plan = its_market.with_current_series(plan::buyer(&scenario, seed, number, intended_ms));
+        let plan =
+            its_market.with_current_series(plan::buyer(&scenario, seed, number, intended_ms));
         let intended_ns = its_market.client.recorder().clock().ns_of(intended);
         let bought = buyer::buy(&its_market, plan, intended_ns).await;
         its_market.note_closed(bought);
@@ -165,7 +184,9 @@ fn spawn_buyer(market: &Arc<Workload>, scenario: &Arc<Scenario>, seed: u64, numb
 pub(crate) mod tests {
     use super::*;
     use crate::client::{GatewaySecrets, NodeAddress};
-    use crate::history::{HistoryReader, HistoryWriter, Invoke, Outcome, ProviderEvent, Record, RunClock};
+    use crate::history::{
+        HistoryReader, HistoryWriter, Invoke, Outcome, ProviderEvent, Record, RunClock,
+    };
     use crate::host::network::Dialer;
 
     /// The history of a test's traffic, to be read once the traffic has been dropped.
@@ -182,17 +203,28 @@ pub(crate) mod tests {
     }
 
     /// Traffic state for the smoke scenario, with nodes at these local ports.
-    pub(crate) fn test_workload(ports: &[u16], change: impl FnOnce(&mut Clients)) -> (Arc<Workload>, TestHistory) {
+    pub(crate) fn test_workload(
+        ports: &[u16],
+        change: impl FnOnce(&mut Clients),
+    ) -> (Arc<Workload>, TestHistory) {
         let folder = tempfile::tempdir().unwrap();
-        let (writer, recorder) = HistoryWriter::create(&folder.path().join("history.bin"), RunClock::start()).unwrap();
+        let (writer, recorder) =
+            HistoryWriter::create(&folder.path().join("history.bin"), RunClock::start()).unwrap();
         let (mut scenario, _) = Scenario::load("smoke").unwrap();
         change(&mut scenario.clients);
         let address = |(port, node): (&u16, u16)| {
             let address = || format!("127.0.0.1:{port}");
-            NodeAddress { node, client: address(), admin: address(), webhook: address(), door: Dialer::default() }
+            NodeAddress {
+                node,
+                client: address(),
+                admin: address(),
+                webhook: address(),
+                door: Dialer::default(),
+            }
         };
         let addresses: Vec<_> = ports.iter().zip(1..).map(address).collect();
-        let client = Client::new(&addresses, &GatewaySecrets::default(), &recorder, &scenario.clients);
+        let client =
+            Client::new(&addresses, &GatewaySecrets::default(), &recorder, &scenario.clients);
         let market = Workload::new(client, &scenario, Arc::default(), SerialCodes::new([0; 32]));
         (market, TestHistory { folder, writer })
     }

@@ -14,9 +14,17 @@ const SESSION: u32 = 0;
 
 /// # Errors
 /// The request is refused, or its outcome stays unknown.
-pub async fn open_series(market: &Workload, series: &Series, payment_window: Span) -> anyhow::Result<()> {
+pub async fn open_series(
+    market: &Workload,
+    series: &Series,
+    payment_window: Span,
+) -> anyhow::Result<()> {
     let request = Request::OpenSeries {
-        series: series.code.as_bytes().try_into().context("a series code must have three characters")?,
+        series: series
+            .code
+            .as_bytes()
+            .try_into()
+            .context("a series code must have three characters")?,
         first_number: series.first_number,
         capacity: series.capacity,
         face_value_idr: i64::from(series.face_value_idr),
@@ -24,7 +32,9 @@ pub async fn open_series(market: &Workload, series: &Series, payment_window: Spa
     };
     match send(market, Purpose::Traffic, request).await? {
         Some(Outcome::Written(_)) => Ok(()),
-        Some(Outcome::Refused { reason, .. }) => bail!("series {} was refused: {reason}", series.code),
+        Some(Outcome::Refused { reason, .. }) => {
+            bail!("series {} was refused: {reason}", series.code)
+        }
         other => bail!("series {} could not be opened: {other:?}", series.code),
     }
 }
@@ -37,7 +47,11 @@ pub async fn open_series(market: &Workload, series: &Series, payment_window: Spa
 pub async fn set_policy(market: &Workload, policy: &Policy) -> Result<(), HistoryClosed> {
     let void_window_ms = i64::try_from(policy.void_window.ms()).expect("checked: at most 366 days");
     let percent = policy.void_refund_percent;
-    let set = |version, void_refund_percent| Request::SetPolicy { version, void_refund_percent, void_window_ms };
+    let set = |version, void_refund_percent| Request::SetPolicy {
+        version,
+        void_refund_percent,
+        void_window_ms,
+    };
     let other_percent = if percent == 100 { 99 } else { percent + 1 };
     send(market, Purpose::Traffic, Request::GetPolicy).await?;
     send(market, Purpose::Conflict, set(2, percent)).await?;
@@ -47,32 +61,63 @@ pub async fn set_policy(market: &Workload, policy: &Policy) -> Result<(), Histor
     send(market, Purpose::Traffic, Request::GetPolicy).await.map(drop)
 }
 
-/// Sets a refund policy that leaves all refunds to the clerk, between versions that must be refused.
+/// Sets a refund policy that leaves all refunds to the clerk, between versions that must be
+/// refused.
 pub(crate) async fn set_refund_policy(market: &Workload) -> Result<(), HistoryClosed> {
     use Purpose::{Conflict, Duplicate, Traffic};
     if !market.client.finds_refund_service().await {
         return Ok(());
     }
-    for (purpose, version, daily_cap_idr) in
-        [(Conflict, 3, 1), (Traffic, 1, 1), (Duplicate, 1, 1), (Conflict, 1, 2), (Conflict, 3, 1), (Traffic, 2, 2)]
-    {
-        let set = Request::SetRefundPolicy(RefundPolicy { version, daily_cap_idr, ..RefundPolicy::default() });
+    for (purpose, version, daily_cap_idr) in [
+        (Conflict, 3, 1),
+        (Traffic, 1, 1),
+        (Duplicate, 1, 1),
+        (Conflict, 1, 2),
+        (Conflict, 3, 1),
+        (Traffic, 2, 2),
+    ] {
+        let set = Request::SetRefundPolicy(RefundPolicy {
+            version,
+            daily_cap_idr,
+            ..RefundPolicy::default()
+        });
         market.insist(purpose, set, Transport::Unary { deadline_on_wire: false }).await?;
     }
     Ok(())
 }
 
 /// Rotates the serial key and repeats that, and tries to return to the `old` key.
-pub(crate) async fn rotate_serial_key(market: &Workload, old: &str, new: &str) -> Result<(), HistoryClosed> {
-    for (purpose, from, to) in [(Purpose::Traffic, old, new), (Purpose::Duplicate, old, new), (Purpose::Conflict, new, old)] {
+pub(crate) async fn rotate_serial_key(
+    market: &Workload,
+    old: &str,
+    new: &str,
+) -> Result<(), HistoryClosed> {
+    for (purpose, from, to) in [
+        (Purpose::Traffic, old, new),
+        (Purpose::Duplicate, old, new),
+        (Purpose::Conflict, new, old),
+    ] {
         let rotate = Request::RotateSerialKey { from: from.into(), to: to.into() };
         market.insist(purpose, rotate, Transport::Unary { deadline_on_wire: false }).await?;
     }
     Ok(())
 }
 
-pub(super) async fn send(market: &Workload, purpose: Purpose, request: Request) -> Result<Option<Outcome>, HistoryClosed> {
+pub(super) async fn send(
+    market: &Workload,
+    purpose: Purpose,
+    request: Request,
+) -> Result<Option<Outcome>, HistoryClosed> {
     let intended_ns = market.client.recorder().now_ns();
     let way = Transport::Unary { deadline_on_wire: false };
-    market.until_known(RetryableCall { session: SESSION, intended_ns, purpose, request, first_node: 0, way }).await
+    market
+        .until_known(RetryableCall {
+            session: SESSION,
+            intended_ns,
+            purpose,
+            request,
+            first_node: 0,
+            way,
+        })
+        .await
 }

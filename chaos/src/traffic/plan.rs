@@ -84,19 +84,26 @@ pub fn buyer(scenario: &Scenario, seed: u64, number: u32, intended_ms: u64) -> B
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     rng.set_stream(u64::from(number));
 
-    let order = uuid::Builder::from_unix_timestamp_millis(intended_ms, &rng.random()).into_uuid().into_bytes();
+    let order = uuid::Builder::from_unix_timestamp_millis(intended_ms, &rng.random())
+        .into_uuid()
+        .into_bytes();
     let drawn = rng.random_range(0..Share::WHOLE);
     let series = series_at(scenario, drawn);
     let quantity = rng.random_range(traffic.stamps_per_order_min..=traffic.stamps_per_order_max);
     let amount_idr = i64::from(quantity) * i64::from(series.face_value_idr);
-    let account = format!("{}{}", scenario.account_prefix_of(number), rng.random_range(0..traffic.accounts)).into();
+    let account =
+        format!("{}{}", scenario.account_prefix_of(number), rng.random_range(0..traffic.accounts))
+            .into();
     let first_node = rng.random_range(0..usize::from(scenario.cluster.nodes));
     let through_stream = draw(&mut rng, shares.through_stream);
     let ending = ending(scenario, &mut rng);
 
-    let no_order = uuid::Builder::from_unix_timestamp_millis(intended_ms, &rng.random()).into_uuid().into_bytes();
-    let [first, second, stray] = [(1, order), (2, order), (3, no_order)]
-        .map(|(nth, order)| Charge::draw(scenario, &mut rng, ChargeDetails { buyer: number, nth, order, amount_idr }));
+    let no_order = uuid::Builder::from_unix_timestamp_millis(intended_ms, &rng.random())
+        .into_uuid()
+        .into_bytes();
+    let [first, second, stray] = [(1, order), (2, order), (3, no_order)].map(|(nth, order)| {
+        Charge::draw(scenario, &mut rng, ChargeDetails { buyer: number, nth, order, amount_idr })
+    });
 
     let mut payments = vec![first];
     if draw(&mut rng, shares.wrong_amount) {
@@ -158,7 +165,8 @@ fn use_stamps(buyer: Buyer, scenario: &Scenario, rng: &mut ChaCha8Rng) -> Buyer 
     let after_issue = after_issue(scenario, buyer.quantity, rng);
     let voids = matches!(after_issue, AfterIssue::Voids { .. });
     let again = buyer.payments[0].repeated(buyer.number, 4);
-    let pays_after_void = (voids && draw(rng, scenario.traffic.shares.pay_after_cancel)).then_some(again);
+    let pays_after_void =
+        (voids && draw(rng, scenario.traffic.shares.pay_after_cancel)).then_some(again);
     let believes_not_done = draw(rng, scenario.traffic.shares.believe_not_done);
     Buyer { after_issue, pays_after_void, believes_not_done, ..buyer }
 }
@@ -168,7 +176,10 @@ fn after_issue(scenario: &Scenario, quantity: u32, rng: &mut ChaCha8Rng) -> Afte
     let drawn = rng.random_range(0..Share::WHOLE);
     if drawn < shares.void.ppm() {
         let after_ms = rng.random_range(0..=scenario.traffic.void_delay_max.ms());
-        return AfterIssue::Voids { after_ms, beside: draw(rng, shares.void_beside_stamp).then(|| rng.random()) };
+        return AfterIssue::Voids {
+            after_ms,
+            beside: draw(rng, shares.void_beside_stamp).then(|| rng.random()),
+        };
     }
     if drawn >= shares.void.ppm() + shares.stamp.ppm() {
         return AfterIssue::Keeps;
@@ -195,7 +206,8 @@ fn ending(scenario: &Scenario, rng: &mut ChaCha8Rng) -> Ending {
     let shares = &scenario.traffic.shares;
     let drawn = rng.random_range(0..Share::WHOLE);
     let pays_all_the_same = draw(rng, shares.pay_after_cancel);
-    let late_by_ms_max = u64::try_from(limits::LATE_PAYMENT_MAX.as_millis()).expect("the limit is a few seconds");
+    let late_by_ms_max =
+        u64::try_from(limits::LATE_PAYMENT_MAX.as_millis()).expect("the limit is a few seconds");
     let after_ms = scenario.traffic.payment_window.ms() + rng.random_range(0..=late_by_ms_max);
     let cancel = shares.cancel.ppm();
     let leave = shares.cancel.ppm() + shares.never_pay.ppm();
@@ -219,14 +231,28 @@ impl Buyer {
 
     #[must_use]
     pub fn place(&self) -> Request {
-        Request::PlaceOrder { order: self.order, account: self.account.clone(), series: self.series, quantity: self.quantity }
+        Request::PlaceOrder {
+            order: self.order,
+            account: self.account.clone(),
+            series: self.series,
+            quantity: self.quantity,
+        }
     }
 
     /// The same id, one stamp more.
     #[must_use]
     pub fn place_with_other_body(&self) -> Request {
-        let quantity = if self.quantity < limits::STAMPS_PER_ORDER_MAX { self.quantity + 1 } else { self.quantity - 1 };
-        Request::PlaceOrder { order: self.order, account: self.account.clone(), series: self.series, quantity }
+        let quantity = if self.quantity < limits::STAMPS_PER_ORDER_MAX {
+            self.quantity + 1
+        } else {
+            self.quantity - 1
+        };
+        Request::PlaceOrder {
+            order: self.order,
+            account: self.account.clone(),
+            series: self.series,
+            quantity,
+        }
     }
 }
 
@@ -251,13 +277,16 @@ mod tests {
         let mut without = with_rest.clone();
         without.traffic.shares.through_rest = Share::default();
         assert!(with_rest.traffic.uses_rest());
-        assert!((1..500).all(|number| buyer(&with_rest, 7, number, 0) == buyer(&without, 7, number, 0)));
+        assert!(
+            (1..500).all(|number| buyer(&with_rest, 7, number, 0) == buyer(&without, 7, number, 0))
+        );
     }
 
     #[test]
     fn ids_are_unique_and_order_ids_follow_time() {
         let (scenario, _) = Scenario::load("casn2024-leader-kill").unwrap();
-        let buyers: Vec<Buyer> = (1..2_000).map(|number| buyer(&scenario, 7, number, u64::from(number))).collect();
+        let buyers: Vec<Buyer> =
+            (1..2_000).map(|number| buyer(&scenario, 7, number, u64::from(number))).collect();
         assert!(buyers.is_sorted_by_key(|buyer| buyer.order));
         let payments: Vec<_> = buyers
             .iter()
@@ -277,10 +306,18 @@ mod tests {
         assert!(any(&|buyer| matches!(buyer.ending, Ending::Leaves)));
         assert!(any(&|buyer| buyer.payments.len() > 1 && buyer.payments[1].order == buyer.order));
         assert!(any(&|buyer| buyer.payments.iter().any(|charge| charge.order != buyer.order)));
-        assert!(any(&|buyer| buyer.payments[0].concurrent && buyer.payments[0].repeat_after_ms.is_some()));
-        assert!(any(&|buyer| matches!(buyer.after_issue, AfterIssue::Voids { beside: Some(_), .. })));
+        assert!(any(
+            &|buyer| buyer.payments[0].concurrent && buyer.payments[0].repeat_after_ms.is_some()
+        ));
+        assert!(any(&|buyer| matches!(
+            buyer.after_issue,
+            AfterIssue::Voids { beside: Some(_), .. }
+        )));
         assert!(any(&|buyer| matches!(buyer.after_issue, AfterIssue::Stamps { again: true, .. })));
-        assert!(any(&|buyer| matches!(buyer.after_issue, AfterIssue::Stamps { then_voids: true, .. })));
+        assert!(any(&|buyer| matches!(
+            buyer.after_issue,
+            AfterIssue::Stamps { then_voids: true, .. }
+        )));
         assert!(any(&|buyer| buyer.pays_after_void.is_some()));
         assert!(any(&|buyer| buyer.believes_not_done));
         assert!(any(&|buyer| buyer.through_stream) && any(&|buyer| !buyer.through_stream));
@@ -289,8 +326,14 @@ mod tests {
         let any = |what: &dyn Fn(&Buyer) -> bool| buyers.iter().any(what);
         for gateway in GATEWAYS {
             let is_by_webhook = |charge: &Charge| charge.way == Transport::Webhook(gateway);
-            assert!(any(&|buyer| buyer.payments.iter().any(|charge| is_by_webhook(charge) && charge.forgery.is_some())));
-            assert!(any(&|buyer| buyer.payments.iter().any(|charge| is_by_webhook(charge) && charge.concurrent)));
+            assert!(any(&|buyer| buyer
+                .payments
+                .iter()
+                .any(|charge| is_by_webhook(charge) && charge.forgery.is_some())));
+            assert!(any(&|buyer| buyer
+                .payments
+                .iter()
+                .any(|charge| is_by_webhook(charge) && charge.concurrent)));
         }
     }
 }

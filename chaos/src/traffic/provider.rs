@@ -14,7 +14,9 @@ use parking_lot::Mutex;
 use tokio::sync::{oneshot, watch};
 
 use crate::client::{Call, CallResult, ExtraRecord};
-use crate::history::{HistoryClosed, Outcome, PaymentName, ProviderEvent, ProviderStep, Purpose, Record, Request};
+use crate::history::{
+    HistoryClosed, Outcome, PaymentName, ProviderEvent, ProviderStep, Purpose, Record, Request,
+};
 use crate::scenario::Scenario;
 use crate::traffic::Workload;
 use crate::traffic::charge::{Charge, Loss};
@@ -72,7 +74,12 @@ impl Default for Provider {
 
 impl Provider {
     pub(super) fn of(scenario: &Scenario) -> Self {
-        Self { statement: Statement::new(scenario.traffic.loses_notices() || scenario.disaster.is_some()), ..Self::default() }
+        Self {
+            statement: Statement::new(
+                scenario.traffic.loses_notices() || scenario.disaster.is_some(),
+            ),
+            ..Self::default()
+        }
     }
 
     pub(super) fn keep_from_clerk(&self, payment: &PaymentName) {
@@ -88,20 +95,30 @@ impl Provider {
     pub fn charge(&self, market: &Arc<Workload>, charge: Charge) -> oneshot::Receiver<Outcome> {
         let (answered, first_answer) = oneshot::channel();
         let charged_ns = market.client.recorder().now_ns();
-        let mut recorded = market.client.recorder().record(event(charged_ns, &charge, ProviderStep::ChargeAccepted));
+        let mut recorded = market.client.recorder().record(event(
+            charged_ns,
+            &charge,
+            ProviderStep::ChargeAccepted,
+        ));
         if charge.fee_idr > 0 {
-            recorded = recorded.and_then(|()| market.book(&charge, charge.fee_idr, ProviderStep::FeeAdded));
+            recorded = recorded
+                .and_then(|()| market.book(&charge, charge.fee_idr, ProviderStep::FeeAdded));
         }
         self.statement.note_charge(&charge, charged_ns);
         self.accounts.open(&charge);
         let may_notify = recorded.is_ok();
         market.note_closed(recorded);
         if may_notify {
-            let delivery = Delivery { charge: Arc::new(charge), sent: Arc::default(), market: Arc::clone(market) };
+            let delivery = Delivery {
+                charge: Arc::new(charge),
+                sent: Arc::default(),
+                market: Arc::clone(market),
+            };
             if let Some(forged) = delivery.charge.forged_notice() {
                 let delivery = delivery.clone();
                 let _is_admitted = self.deliveries.admit(async move {
-                    let refused = delivery.deliver(&forged, Purpose::Forged, 0, charged_ns).await.map(drop);
+                    let refused =
+                        delivery.deliver(&forged, Purpose::Forged, 0, charged_ns).await.map(drop);
                     delivery.market.note_closed(refused);
                 });
             }
@@ -147,11 +164,22 @@ impl Provider {
 
 impl Workload {
     /// Enters an amount that belongs to a charge in the provider's books.
-    pub(super) fn book(&self, charge: &Charge, amount_idr: i64, step: ProviderStep) -> Result<(), HistoryClosed> {
+    pub(super) fn book(
+        &self,
+        charge: &Charge,
+        amount_idr: i64,
+        step: ProviderStep,
+    ) -> Result<(), HistoryClosed> {
         let recorder = self.client.recorder();
         let payment = charge.payment.clone();
         let order = charge.order;
-        recorder.record(Record::Provider(ProviderEvent { at_ns: recorder.now_ns(), payment, order, amount_idr, step }))
+        recorder.record(Record::Provider(ProviderEvent {
+            at_ns: recorder.now_ns(),
+            payment,
+            order,
+            amount_idr,
+            step,
+        }))
     }
 }
 
@@ -172,18 +200,26 @@ struct Delivery {
 }
 
 impl Delivery {
-    async fn notify(self, charged_ns: u64, answered: oneshot::Sender<Outcome>) -> Result<(), HistoryClosed> {
+    async fn notify(
+        self,
+        charged_ns: u64,
+        answered: oneshot::Sender<Outcome>,
+    ) -> Result<(), HistoryClosed> {
         let mut due_ns = self.wait_until_due(charged_ns, self.charge.notice_delay_ms).await;
         let notice = self.charge.notice();
         if let Some(reversal) = &self.charge.overtaken_by {
             // A node records the payment together with a reversal that it cannot place.
-            let _recorded_by_node = self.market.client.expect_indirect(self.market.provider.session(), notice.clone())?;
+            let _recorded_by_node = self
+                .market
+                .client
+                .expect_indirect(self.market.provider.session(), notice.clone())?;
             Box::pin(self.market.reverse(&self.charge, reversal)).await?;
             due_ns = self.market.client.recorder().now_ns();
         }
         let first = self.deliver(&notice, Purpose::Traffic, 0, due_ns);
         let outcome = if self.charge.concurrent {
-            let (first, second) = tokio::join!(first, self.deliver(&notice, Purpose::Duplicate, 1, due_ns));
+            let (first, second) =
+                tokio::join!(first, self.deliver(&notice, Purpose::Duplicate, 1, due_ns));
             first?.or(second?)
         } else {
             first.await?
@@ -248,7 +284,9 @@ impl Delivery {
                 way: self.charge.way,
             };
             let charge = Arc::clone(&self.charge);
-            let note: ExtraRecord = Box::new(move |op, at_ns| event(at_ns, &charge, ProviderStep::NoticeSent { nth, op }));
+            let note: ExtraRecord = Box::new(move |op, at_ns| {
+                event(at_ns, &charge, ProviderStep::NoticeSent { nth, op })
+            });
             let answer = open.send(call, is_ours.then_some(note)).await?;
             let backoff = pause.after(&answer);
             if let CallResult::Sent(op, outcome) = answer {
@@ -279,8 +317,9 @@ mod tests {
         // Accepts connections and never responds, so every attempt times out.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let attempt = crate::scenario::Span::from_millis(5);
-        let (market, recorded) =
-            test_workload(&[silent.local_addr().unwrap().port()], |clients| clients.attempt_deadline = attempt);
+        let (market, recorded) = test_workload(&[silent.local_addr().unwrap().port()], |clients| {
+            clients.attempt_deadline = attempt
+        });
         let payment = PaymentName { gateway: "gateway-a".into(), payment_id: "p-1".into() };
         let charge = Charge { notice_delay_ms: 7, ..Charge::plain(payment, [1; 16], 10_000) };
         drop(market.provider.charge(&market, charge));
@@ -292,7 +331,10 @@ mod tests {
         drop(silent);
         let Recorded { invokes, provider, .. } = recorded.read(market).await;
         let due_ns = provider[0].at_ns + 7_000_000;
-        assert!(invokes.len() >= 3 && invokes.iter().all(|call| call.intended_ns == due_ns), "{invokes:?}");
+        assert!(
+            invokes.len() >= 3 && invokes.iter().all(|call| call.intended_ns == due_ns),
+            "{invokes:?}"
+        );
     }
 
     #[tokio::test]
@@ -302,7 +344,9 @@ mod tests {
         let down = provider.trouble(Duration::MAX);
         let mut notice = Box::pin(provider.wait_while_withheld());
         assert!(!down.keeps_one_back());
-        assert!(futures_util::FutureExt::now_or_never(&mut notice).is_none() && down.keeps_one_back());
+        assert!(
+            futures_util::FutureExt::now_or_never(&mut notice).is_none() && down.keeps_one_back()
+        );
         drop(down);
         assert!(notice.await);
         let _slow = provider.trouble(Duration::from_millis(1));

@@ -37,7 +37,13 @@ impl Workload {
     /// # Errors
     /// The history can no longer be written.
     pub async fn until_known(&self, wish: RetryableCall) -> Result<Option<Outcome>, HistoryClosed> {
-        self.retry_until(wish, self.client.node_ids().collect(), self.clients.attempts_max, is_known).await
+        self.retry_until(
+            wish,
+            self.client.node_ids().collect(),
+            self.clients.attempts_max,
+            is_known,
+        )
+        .await
     }
 
     /// Like [`Self::until_known`], but every attempt goes to the first node, so that no other can
@@ -46,21 +52,37 @@ impl Workload {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub async fn until_known_there(&self, wish: RetryableCall, within: Duration) -> Result<Option<Outcome>, HistoryClosed> {
+    pub async fn until_known_there(
+        &self,
+        wish: RetryableCall,
+        within: Duration,
+    ) -> Result<Option<Outcome>, HistoryClosed> {
         let nodes: Vec<u16> = self.client.node_ids().collect();
         let first = nodes[wish.first_node % nodes.len()];
-        tokio::time::timeout(within, self.retry_until(wish, vec![first], limits::ATTEMPTS_MAX, is_known))
-            .await
-            .unwrap_or(Ok(None))
+        tokio::time::timeout(
+            within,
+            self.retry_until(wish, vec![first], limits::ATTEMPTS_MAX, is_known),
+        )
+        .await
+        .unwrap_or(Ok(None))
     }
 
     /// Like [`Self::until_known`], but *not done* is final too.
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub(crate) async fn until_answered(&self, wish: RetryableCall) -> Result<Option<Outcome>, HistoryClosed> {
+    pub(crate) async fn until_answered(
+        &self,
+        wish: RetryableCall,
+    ) -> Result<Option<Outcome>, HistoryClosed> {
         let is_answered = |outcome: &Outcome| !matches!(outcome, Outcome::Unknown { .. });
-        self.retry_until(wish, self.client.node_ids().collect(), self.clients.attempts_max, is_answered).await
+        self.retry_until(
+            wish,
+            self.client.node_ids().collect(),
+            self.clients.attempts_max,
+            is_answered,
+        )
+        .await
     }
 
     /// Like [`Self::until_known`], but it never gives up.
@@ -74,12 +96,14 @@ impl Workload {
             was_unknown.fetch_or(matches!(outcome, Outcome::Unknown { .. }), Ordering::Relaxed);
             is_known(outcome)
         };
-        let outcome = self.retry_until(wish, self.client.node_ids().collect(), u32::MAX, is_last).await?;
+        let outcome =
+            self.retry_until(wish, self.client.node_ids().collect(), u32::MAX, is_last).await?;
         // An attempt that a node still holds would repeat the wrong entry after its correction.
         if is_mistake && was_unknown.into_inner() {
             tokio::time::sleep(limits::SERVER_DEADLINE).await;
         }
-        Ok(outcome.expect("no run lasts for so many attempts, and one with a disaster has no incidents"))
+        Ok(outcome
+            .expect("no run lasts for so many attempts, and one with a disaster has no incidents"))
     }
 
     async fn retry_until(
@@ -93,7 +117,8 @@ impl Workload {
         let mut open = PendingRequest::new(self, wish.request.clone());
         let mut purpose = wish.purpose;
         for attempt in 0..attempts_max as usize {
-            if self.records.as_ref().is_some_and(|records| records.forbids(purpose, &wish.request)) {
+            if self.records.as_ref().is_some_and(|records| records.forbids(purpose, &wish.request))
+            {
                 break;
             }
             let call = Call {
@@ -168,17 +193,28 @@ impl<'a> PendingRequest<'a> {
         Self { market, request: Some(request), attempts: 0, in_flight: false, unknowns: 0 }
     }
 
-    /// Sends one attempt, through REST if the seed says so, and records whether its outcome is unknown.
-    pub(crate) async fn send(&mut self, call: Call, beside: Option<ExtraRecord>) -> Result<CallResult, HistoryClosed> {
-        let _permit = if self.unknowns > 0 { self.market.retry_budget.of(&call.request).acquire().await.ok() } else { None };
+    /// Sends one attempt, through REST if the seed says so, and records whether its outcome is
+    /// unknown.
+    pub(crate) async fn send(
+        &mut self,
+        call: Call,
+        beside: Option<ExtraRecord>,
+    ) -> Result<CallResult, HistoryClosed> {
+        let _permit = if self.unknowns > 0 {
+            self.market.retry_budget.of(&call.request).acquire().await.ok()
+        } else {
+            None
+        };
         let purpose = call.purpose;
         let way = call.way;
-        let call = Call { way: self.market.client.rest_share.transport(&call, self.attempts), ..call };
+        let call =
+            Call { way: self.market.client.rest_share.transport(&call, self.attempts), ..call };
         self.attempts += 1;
         self.in_flight = true;
         let answer = self.market.client.send_after(self.unknowns, call, beside).await;
         self.in_flight = false;
-        if let (Some(records), Some(request), Ok(CallResult::Sent(_, outcome))) = (&self.market.records, &self.request, &answer)
+        if let (Some(records), Some(request), Ok(CallResult::Sent(_, outcome))) =
+            (&self.market.records, &self.request, &answer)
         {
             records.note_response(request, outcome, self.market.client.receipts.of(outcome));
         }
@@ -200,7 +236,8 @@ impl<'a> PendingRequest<'a> {
     /// Records that a response has settled the request, including its attempts without a response.
     pub(crate) fn mark_known(&mut self) {
         // A restore may lose this response, so the outcome is looked up again in the end.
-        let may_be_lost = self.market.records.as_ref().is_some_and(ClientRecords::is_before_disaster);
+        let may_be_lost =
+            self.market.records.as_ref().is_some_and(ClientRecords::is_before_disaster);
         if !may_be_lost {
             self.request = None;
         }
@@ -266,7 +303,8 @@ mod tests {
     fn pauses(nodes: usize, answer: &CallResult) -> [u128; 8] {
         let retry_pause = Span::from_millis(200);
         let retry_pause_max = Span::from_millis(2_000);
-        let mut pause = Backoff::new(&Clients { retry_pause, retry_pause_max, ..Clients::default() }, nodes, 0);
+        let mut pause =
+            Backoff::new(&Clients { retry_pause, retry_pause_max, ..Clients::default() }, nodes, 0);
         std::array::from_fn(|_| pause.after(answer).as_millis())
     }
 
@@ -276,7 +314,10 @@ mod tests {
 
     #[test]
     fn backoff_doubles_up_to_maximum() {
-        assert_eq!(pauses(3, &not_done("OVERLOADED")), [150, 300, 600, 1_200, 1_500, 1_500, 1_500, 1_500]);
+        assert_eq!(
+            pauses(3, &not_done("OVERLOADED")),
+            [150, 300, 600, 1_200, 1_500, 1_500, 1_500, 1_500]
+        );
     }
 
     /// Otherwise a buyer that reaches the last node to restart, or an isolated old leader, sleeps
@@ -302,21 +343,30 @@ mod tests {
 
     #[tokio::test]
     async fn pinned_request_stays_on_one_node_and_outlasts_buyer_attempts() {
-        let (market, recorded) = test_workload(&[UNUSED_PORT; 3], |clients| clients.attempts_max = 1);
-        let mut sending =
-            Box::pin(market.until_known_there(RetryableCall { first_node: 4, ..cancel_call(1) }, Duration::from_secs(60)));
+        let (market, recorded) =
+            test_workload(&[UNUSED_PORT; 3], |clients| clients.attempts_max = 1);
+        let mut sending = Box::pin(market.until_known_there(
+            RetryableCall { first_node: 4, ..cancel_call(1) },
+            Duration::from_secs(60),
+        ));
         while market.client.recorder().ops_so_far() < 3 {
             assert!(futures_util::poll!(&mut sending).is_pending());
             tokio::task::yield_now().await;
         }
         drop(sending);
-        assert_eq!(recorded.read(market).await.invokes.iter().map(|call| call.node).collect::<Vec<_>>(), [2; 3]);
+        assert_eq!(
+            recorded.read(market).await.invokes.iter().map(|call| call.node).collect::<Vec<_>>(),
+            [2; 3]
+        );
     }
 
     #[tokio::test]
     async fn not_done_is_final_for_until_answered() {
         let (market, recorded) = test_workload(&[UNUSED_PORT], |_| {});
-        assert!(matches!(market.until_answered(cancel_call(1)).await, Ok(Some(Outcome::NotDone { .. }))));
+        assert!(matches!(
+            market.until_answered(cancel_call(1)).await,
+            Ok(Some(Outcome::NotDone { .. }))
+        ));
         assert!(market.left_unknown.lock().is_empty());
         assert_eq!(recorded.read(market).await.invokes.len(), 1);
     }
@@ -327,8 +377,12 @@ mod tests {
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let attempt = Span::from_millis(5);
         let ports = [silent.local_addr().unwrap().port(), UNUSED_PORT];
-        let (market, _history) = test_workload(&ports, |clients| clients.attempt_deadline = attempt);
-        assert!(matches!(market.until_answered(cancel_call(1)).await, Ok(Some(Outcome::NotDone { .. }))));
+        let (market, _history) =
+            test_workload(&ports, |clients| clients.attempt_deadline = attempt);
+        assert!(matches!(
+            market.until_answered(cancel_call(1)).await,
+            Ok(Some(Outcome::NotDone { .. }))
+        ));
         assert_eq!(market.left_unknown.lock().len(), 1);
     }
 
@@ -355,9 +409,12 @@ mod tests {
         // Accepts connections and never responds.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let attempt = Span::from_millis(5);
-        let (market, _history) = test_workload(&[silent.local_addr().unwrap().port()], |it| it.attempt_deadline = attempt);
+        let (market, _history) = test_workload(&[silent.local_addr().unwrap().port()], |it| {
+            it.attempt_deadline = attempt
+        });
         let budget = market.retry_budget.of(&cancel_call(1).request);
-        let all = budget.try_acquire_many(u32::try_from(limits::RETRIES_IN_FLIGHT_MAX).unwrap()).unwrap();
+        let all =
+            budget.try_acquire_many(u32::try_from(limits::RETRIES_IN_FLIGHT_MAX).unwrap()).unwrap();
         let mut sending = Box::pin(market.until_known(cancel_call(1)));
         assert!(tokio::time::timeout(Duration::from_millis(200), &mut sending).await.is_err());
         assert_eq!(market.client.recorder().ops_so_far(), 1, "only the first attempt is free");
@@ -371,6 +428,13 @@ mod tests {
     fn cancel_call(intended_ns: u64) -> RetryableCall {
         let request = Request::CancelOrder { order: [1; 16] };
         let way = Transport::Unary { deadline_on_wire: false };
-        RetryableCall { session: 1, intended_ns, purpose: Purpose::Traffic, request, first_node: 0, way }
+        RetryableCall {
+            session: 1,
+            intended_ns,
+            purpose: Purpose::Traffic,
+            request,
+            first_node: 0,
+            way,
+        }
     }
 }

@@ -39,7 +39,8 @@ impl Statement {
 
     pub(super) fn note_charge(&self, charge: &Charge, charged_ns: u64) {
         if self.is_kept && charge.is_of(Gateway::Midtrans) {
-            let row = Row { charged_ns, amount_idr: charge.amount_idr, returned_idr: 0, kind: None };
+            let row =
+                Row { charged_ns, amount_idr: charge.amount_idr, returned_idr: 0, kind: None };
             self.rows.lock().insert(charge.payment.payment_id.clone(), row);
         }
     }
@@ -84,8 +85,13 @@ impl Statement {
         is_listed: impl Fn(&PaymentId) -> bool,
     ) -> io::Result<()> {
         let start = UNIX_EPOCH + Duration::from_millis(epoch_ms) + WIB_OFFSET;
-        writeln!(out, "Date & time,Order ID,Channel,Transaction type,Amount,Transaction status,Transaction ID")?;
-        for (id, Row { charged_ns, amount_idr, returned_idr, kind }) in self.rows.lock().iter().filter(|(id, _)| is_listed(id))
+        writeln!(
+            out,
+            "Date & time,Order ID,Channel,Transaction type,Amount,Transaction status,Transaction \
+             ID"
+        )?;
+        for (id, Row { charged_ns, amount_idr, returned_idr, kind }) in
+            self.rows.lock().iter().filter(|(id, _)| is_listed(id))
         {
             let time = humantime::format_rfc3339_seconds(start + Duration::from_nanos(*charged_ns))
                 .to_string()

@@ -33,7 +33,8 @@ impl<'a> Sample<'a> {
 pub(crate) fn samples(page: &str) -> impl Iterator<Item = Sample<'_>> {
     page.lines().filter(|line| !line.starts_with('#')).filter_map(|line| {
         let (series, value) = line.rsplit_once(' ')?;
-        let (name, labels) = series.strip_suffix('}').and_then(|open| open.split_once('{')).unwrap_or((series, ""));
+        let (name, labels) =
+            series.strip_suffix('}').and_then(|open| open.split_once('{')).unwrap_or((series, ""));
         Some(Sample { name, labels, value: value.parse().ok()? })
     })
 }
@@ -44,14 +45,18 @@ mod tests {
 
     #[test]
     fn comments_and_fractions_are_skipped() {
-        let page = "# HELP up Always 1\nup 1\ntook_seconds_sum 0.5\n\ncalls_total{code=\"OK\"} 7\n# EOF\n";
-        let found: Vec<_> = samples(page).map(|sample| (sample.name, sample.label("code"), sample.value)).collect();
+        let page =
+            "# HELP up Always 1\nup 1\ntook_seconds_sum 0.5\n\ncalls_total{code=\"OK\"} 7\n# EOF\n";
+        let found: Vec<_> =
+            samples(page).map(|sample| (sample.name, sample.label("code"), sample.value)).collect();
         assert_eq!(found, [("up", None, 1), ("calls_total", Some("OK"), 7)]);
     }
 
     #[test]
     fn label_is_found_by_its_whole_name_whatever_the_values_hold() {
-        let sample = samples(r#"calls_total{grpc_code="a, b}",note="\",code=\"\\",code="OK"} 1"#).next().unwrap();
+        let sample = samples(r#"calls_total{grpc_code="a, b}",note="\",code=\"\\",code="OK"} 1"#)
+            .next()
+            .unwrap();
         let labels = ["grpc_code", "note", "code", "other"].map(|name| sample.label(name));
         assert_eq!(labels, [Some("a, b}"), Some(r#"\",code=\"\\"#), Some("OK"), None]);
     }

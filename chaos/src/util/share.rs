@@ -4,7 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// A part of a whole: `"2.5%"`. Kept in parts per million, so that draws from a seed are integer arithmetic.
+/// A part of a whole: `"2.5%"`. Kept in parts per million, so that draws from a seed are integer
+/// arithmetic.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Share(u32);
@@ -34,7 +35,11 @@ impl TryFrom<String> for Share {
                 None => (text.strip_suffix('%')?.trim(), String::new()),
             };
             // Four digits after the point of a percentage are parts per million.
-            let fraction: u32 = if fraction.len() <= 4 { format!("{fraction:0<4}").parse().ok()? } else { return None };
+            let fraction: u32 = if fraction.len() <= 4 {
+                format!("{fraction:0<4}").parse().ok()?
+            } else {
+                return None;
+            };
             whole.parse::<u32>().ok()?.checked_mul(10_000)?.checked_add(fraction)
         };
         parse()

@@ -76,7 +76,10 @@ pub fn wall_time(since_1970_ms: u64) -> String {
     const YEAR_10000_MS: u64 = 253_402_300_800_000;
     match since_1970_ms {
         0 => "-".into(),
-        1..YEAR_10000_MS => humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(since_1970_ms)).to_string(),
+        1..YEAR_10000_MS => {
+            humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(since_1970_ms))
+                .to_string()
+        }
         _ => format!("{since_1970_ms} ms after 1970"),
     }
 }
@@ -117,7 +120,10 @@ mod tests {
     #[test]
     fn percentile_uses_nearest_rank() {
         let hundred: Vec<u64> = (1..=100).collect();
-        assert_eq!([50, 95, 99, 100].map(|percent| percentile(&hundred, percent)), [50, 95, 99, 100].map(Some));
+        assert_eq!(
+            [50, 95, 99, 100].map(|percent| percentile(&hundred, percent)),
+            [50, 95, 99, 100].map(Some)
+        );
         assert_eq!(percentile(&[7, 9], 50), Some(7));
         assert_eq!(percentile::<u64>(&[], 50), None);
     }
@@ -134,7 +140,10 @@ mod tests {
     #[test]
     fn numbers_and_times_are_formatted_for_display() {
         assert_eq!([0, 999, 1_000, 1_234_567].map(grouped), ["0", "999", "1,000", "1,234,567"]);
-        assert_eq!([0.04, 4.24, 850.4, 2_345.0, 74_000.0].map(duration), ["0 ms", "4.2 ms", "850 ms", "2.35 s", "74 s"]);
+        assert_eq!(
+            [0.04, 4.24, 850.4, 2_345.0, 74_000.0].map(duration),
+            ["0 ms", "4.2 ms", "850 ms", "2.35 s", "74 s"]
+        );
         assert_eq!(timestamp(12_345.0), "12.345 s");
         assert_eq!([0, 1_700_000_000_123].map(wall_time), ["-", "2023-11-14T22:13:20.123Z"]);
         assert_eq!(wall_time(u64::MAX), "18446744073709551615 ms after 1970");

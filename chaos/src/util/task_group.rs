@@ -15,7 +15,11 @@ impl TaskGroup {
     #[must_use]
     pub fn new(places_max: u32) -> Self {
         let places = usize::try_from(places_max).expect("a u32 fits in a usize");
-        Self { permits: Arc::new(Semaphore::new(places)), capacity: places_max, cancelled: watch::Sender::new(()) }
+        Self {
+            permits: Arc::new(Semaphore::new(places)),
+            capacity: places_max,
+            cancelled: watch::Sender::new(()),
+        }
     }
 
     /// Spawns `task`. If the group is full, drops it and returns false.

@@ -11,7 +11,10 @@ use stampede_chaos::run::recheck::recheck;
 use crate::fixtures::{Run, clean};
 
 fn tool(arguments: &[&str]) -> Output {
-    Command::new(env!("CARGO_BIN_EXE_stampede-chaos")).args(arguments).output().expect("the tool starts")
+    Command::new(env!("CARGO_BIN_EXE_stampede-chaos"))
+        .args(arguments)
+        .output()
+        .expect("the tool starts")
 }
 
 /// Runs the tool, asserts that it exits with 0, and returns its output.
@@ -53,22 +56,40 @@ fn show_prints_the_results() {
     ] {
         assert!(text.lines().any(|said| said == line), "{line}\n{text}");
     }
-    assert_eq!(text.lines().filter(|line| line.contains("kill-leader") && line.contains("  yes  ")).count(), 2, "{text}");
+    assert_eq!(
+        text.lines()
+            .filter(|line| line.contains("kill-leader") && line.contains("  yes  "))
+            .count(),
+        2,
+        "{text}"
+    );
     let json = json_of(&["show", path(&folder)]);
     assert_eq!((&json["verdict"]["verdict"], &json["exit"]), (&"held".into(), &0.into()));
     assert_eq!(json["fault_kinds"][0]["landed"], 2);
-    assert!(json["verdict"]["fault_times"][0]["writes_after_ms"].as_f64().unwrap() >= 300.0, "{json:#}");
+    assert!(
+        json["verdict"]["fault_times"][0]["writes_after_ms"].as_f64().unwrap() >= 300.0,
+        "{json:#}"
+    );
 }
 
 #[test]
 fn closed_pipe_does_not_change_the_exit_code() {
     let drills = tempfile::tempdir().unwrap();
     let folder = write(&clean(7, 600, 12), &drills.path().join("one"));
-    for (arguments, code) in [(["recheck", path(&folder)], 0), (["plan", "smoke"], 0), (["plan", "no-such-scenario"], 64)] {
+    for (arguments, code) in [
+        (["recheck", path(&folder)], 0),
+        (["plan", "smoke"], 0),
+        (["plan", "no-such-scenario"], 64),
+    ] {
         let (reader, closed_pipe) = std::io::pipe().unwrap();
         drop(reader);
         let mut tool = Command::new(env!("CARGO_BIN_EXE_stampede-chaos"));
-        let ended = tool.args(arguments).stdout(closed_pipe.try_clone().unwrap()).stderr(closed_pipe).status().unwrap();
+        let ended = tool
+            .args(arguments)
+            .stdout(closed_pipe.try_clone().unwrap())
+            .stderr(closed_pipe)
+            .status()
+            .unwrap();
         assert_eq!(ended.code(), Some(code), "{arguments:?}");
     }
 }
@@ -77,7 +98,11 @@ fn closed_pipe_does_not_change_the_exit_code() {
 #[cfg(target_os = "linux")]
 fn write_error_on_stdout_is_a_tool_failure() {
     let full = fs::File::options().write(true).open("/dev/full").unwrap();
-    let ended = Command::new(env!("CARGO_BIN_EXE_stampede-chaos")).args(["plan", "smoke"]).stdout(full).output().unwrap();
+    let ended = Command::new(env!("CARGO_BIN_EXE_stampede-chaos"))
+        .args(["plan", "smoke"])
+        .stdout(full)
+        .output()
+        .unwrap();
     assert_eq!(ended.status.code(), Some(3));
     assert!(String::from_utf8_lossy(&ended.stderr).contains("failed to write the output"));
 }
@@ -89,7 +114,10 @@ fn show_reports_an_unchecked_run() {
     run.facts.exit = Some(4);
     let folder = run.write(&drills.path().join("guarded"));
     let text = stdout_of(&["show", path(&folder)]);
-    assert!(text.contains("verdict   not judged\nexit      4 (stopped by a guard, cleaned up)\n"), "{text}");
+    assert!(
+        text.contains("verdict   not judged\nexit      4 (stopped by a guard, cleaned up)\n"),
+        "{text}"
+    );
     assert!(text.contains(&format!("stampede-chaos recheck {}", path(&folder))), "{text}");
 }
 
@@ -112,14 +140,19 @@ fn list_is_newest_first_and_skips_corrupt_runs() {
     let output = tool(&list);
     assert_eq!(output.status.code(), Some(0));
     let text = String::from_utf8(output.stdout).unwrap();
-    let names: Vec<&str> = text.lines().map(|line| line.split_whitespace().last().unwrap()).collect();
+    let names: Vec<&str> =
+        text.lines().map(|line| line.split_whitespace().last().unwrap()).collect();
     assert_eq!(names, ["run", "newest", "middle", "oldest"], "{text}");
     let complaints = String::from_utf8(output.stderr).unwrap();
     assert_eq!(complaints.lines().count(), 2, "{complaints}");
-    assert!(complaints.contains("no-facts/run.json") && complaints.contains("no-verdict/verdict.json"), "{complaints}");
+    assert!(
+        complaints.contains("no-facts/run.json") && complaints.contains("no-verdict/verdict.json"),
+        "{complaints}"
+    );
 
     let json = json_of(&list);
-    let started: Vec<&Value> = json.as_array().unwrap().iter().map(|run| &run["started_at_ms"]).collect();
+    let started: Vec<&Value> =
+        json.as_array().unwrap().iter().map(|run| &run["started_at_ms"]).collect();
     assert_eq!(started, [3_000, 2_000, 1_000]);
     assert_eq!(json[0]["verdict"], "held");
 }
@@ -127,7 +160,8 @@ fn list_is_newest_first_and_skips_corrupt_runs() {
 #[test]
 fn diff_ignores_reworded_titles() {
     let drills = tempfile::tempdir().unwrap();
-    let [old, new] = ["old", "new"].map(|name| write(&clean(7, 600, 12), &drills.path().join(name)));
+    let [old, new] =
+        ["old", "new"].map(|name| write(&clean(7, 600, 12), &drills.path().join(name)));
     let mut verdict: Value = serde_json::from_slice(&fs::read(new.verdict()).unwrap()).unwrap();
     verdict["invariants"][0]["name"] = "an earlier title".into();
     verdict["failures_2024"][0]["what"] = "an earlier description".into();
@@ -162,9 +196,15 @@ fn diff_reports_differences_and_ratios() {
     let json = json_of(&["diff", path(&one), path(&other)]);
     let difference = |what: &str| {
         let all = json["differences"].as_array().unwrap();
-        all.iter().find(|one| one["what"].as_str().unwrap().starts_with(what)).cloned().unwrap_or_default()
+        all.iter()
+            .find(|one| one["what"].as_str().unwrap().starts_with(what))
+            .cloned()
+            .unwrap_or_default()
     };
-    assert_eq!((&difference("verdict")["a"], &difference("verdict")["b"]), (&"held".into(), &"violated".into()));
+    assert_eq!(
+        (&difference("verdict")["a"], &difference("verdict")["b"]),
+        (&"held".into(), &"violated".into())
+    );
     assert_eq!(difference("build of stampede")["b"], "version 2");
     assert!(difference("V11 ")["b"].as_str().unwrap().starts_with("violated"), "{json:#}");
     let ratio = difference("latency p50")["ratio"].as_f64().unwrap();

@@ -30,8 +30,16 @@ struct Export {
 impl Export {
     fn from_tool(tool: &mut Command) -> Self {
         let output = tool.output().unwrap();
-        let lines = String::from_utf8(output.stdout).unwrap().lines().map(|line| serde_json::from_str(line).unwrap()).collect();
-        Self { code: output.status.code().unwrap(), lines, stderr: String::from_utf8(output.stderr).unwrap() }
+        let lines = String::from_utf8(output.stdout)
+            .unwrap()
+            .lines()
+            .map(|line| serde_json::from_str(line).unwrap())
+            .collect();
+        Self {
+            code: output.status.code().unwrap(),
+            lines,
+            stderr: String::from_utf8(output.stderr).unwrap(),
+        }
     }
 
     fn of(run: &Run) -> Self {
@@ -52,7 +60,12 @@ impl Export {
 
     fn assert_incomplete(&self, why: &str) {
         let end = self.lines.last().unwrap();
-        assert_eq!((self.code, &end["type"], &end["complete"]), (2, &json!("end"), &json!(false)), "{}", self.stderr);
+        assert_eq!(
+            (self.code, &end["type"], &end["complete"]),
+            (2, &json!("end"), &json!(false)),
+            "{}",
+            self.stderr
+        );
         assert!(end["problems"][0].as_str().unwrap().contains(why), "{end}");
         assert!(self.stderr.contains(why), "{}", self.stderr);
     }
@@ -60,7 +73,14 @@ impl Export {
 
 fn run_with(records: impl IntoIterator<Item = Record>) -> Run {
     let (log, scans, events) = Default::default();
-    Run { facts: RunFacts::default(), records: records.into_iter().collect(), log, scans, events, old: None }
+    Run {
+        facts: RunFacts::default(),
+        records: records.into_iter().collect(),
+        log,
+        scans,
+        events,
+        old: None,
+    }
 }
 
 fn payment() -> PaymentName {
@@ -72,10 +92,16 @@ fn pay() -> Request {
 }
 
 fn paid() -> Outcome {
-    let codes = CodesSeen { count: 2, fold: u64::from_le_bytes([0x01, 0x23, 0x45, 0x67, 0x89, 0xab, 0xcd, 0xef]) };
+    let codes = CodesSeen {
+        count: 2,
+        fold: u64::from_le_bytes([0x01, 0x23, 0x45, 0x67, 0x89, 0xab, 0xcd, 0xef]),
+    };
     let serials = Some(SerialsSeen { series: *b"A24", first_number: 1_000, quantity: 2, codes });
     let receipt = Receipt { place: Place { log_index: 9, offset: 1 }, replayed: false, term: 2 };
-    Outcome::Written(Written { receipt, answer: WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials } })
+    Outcome::Written(Written {
+        receipt,
+        answer: WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials },
+    })
 }
 
 fn invoke(op: u64, request: Request) -> Record {
@@ -125,7 +151,10 @@ fn only_a_response_that_rules_out_an_effect_is_a_failure() {
     let late = Record::LateReturn(Return { op: OpId(4), at_ns: 7_000, outcome: paid() });
     let export = Export::of(&run_with(invokes.chain(answers).chain([late, END_MARK])));
 
-    let calls: Vec<Value> = export.all("call").map(|call| json!([call["op"], call["outcome"], call["response"]])).collect();
+    let calls: Vec<Value> = export
+        .all("call")
+        .map(|call| json!([call["op"], call["outcome"], call["response"]]))
+        .collect();
     let expected = [
         json!([1, "ok", {"type": "read", "read_index": 4, "ledger_time_ms": 8, "answer": {"type": "absent"}}]),
         json!([2, "failed", {"type": "refused", "reason": "ORDER_UNKNOWN", "field": "", "place": null, "term": 2}]),
@@ -144,18 +173,34 @@ fn only_a_response_that_rules_out_an_effect_is_a_failure() {
 #[test]
 fn digests_lists_and_protocol_messages_are_readable() {
     let reversal = manual_entry::Reversal { reference: "r-1".into(), kind: 2, amount: None };
-    let approval = refund_command::Command::Approve(ManualEntry { entry: Some(manual_entry::Entry::Reversal(reversal)) });
+    let approval = refund_command::Command::Approve(ManualEntry {
+        entry: Some(manual_entry::Entry::Reversal(reversal)),
+    });
     let requests = [
-        Request::VerifySerial { code: "a\n\"b".into(), consistency: Consistency::Stale, document: Some([0x0a; 32]) },
-        Request::ListOrders(Box::new(OrderList { states: vec![OrderState::AwaitingPayment], ..OrderList::default() })),
+        Request::VerifySerial {
+            code: "a\n\"b".into(),
+            consistency: Consistency::Stale,
+            document: Some([0x0a; 32]),
+        },
+        Request::ListOrders(Box::new(OrderList {
+            states: vec![OrderState::AwaitingPayment],
+            ..OrderList::default()
+        })),
         Request::Refund { payment: payment(), step: Box::new(approval) },
-        Request::Refund { payment: payment(), step: Box::new(refund_command::Command::Claim("b-1".into())) },
+        Request::Refund {
+            payment: payment(),
+            step: Box::new(refund_command::Command::Claim("b-1".into())),
+        },
     ];
     let order = Some(PresentOrder { state: 2, unused: 1 });
     let stamp = Some(PresentStamp { status: 99, seals: 0 });
-    let present =
-        Record::Present { at_ns: 1, first: Place::default(), state: PresentState { order, stamp, ..Default::default() } };
-    let calls = (1..).zip(requests).flat_map(|(op, request)| [invoke(op, request), answer(op, paid())]);
+    let present = Record::Present {
+        at_ns: 1,
+        first: Place::default(),
+        state: PresentState { order, stamp, ..Default::default() },
+    };
+    let calls =
+        (1..).zip(requests).flat_map(|(op, request)| [invoke(op, request), answer(op, paid())]);
     let export = Export::of(&run_with(calls.chain([present, END_MARK])));
 
     let [verify, list, approve, claim] = [1, 2, 3, 4].map(|line| &export.lines[line]["request"]);
@@ -163,9 +208,13 @@ fn digests_lists_and_protocol_messages_are_readable() {
         *verify,
         json!({"type": "verify_serial", "code": "a\n\"b", "consistency": "stale", "document": "0a".repeat(32)})
     );
-    assert_eq!(json!([export.lines[1]["is_write"], export.lines[1]["is_linearizable"]]), json!([false, false]));
+    assert_eq!(
+        json!([export.lines[1]["is_write"], export.lines[1]["is_linearizable"]]),
+        json!([false, false])
+    );
     assert_eq!(json!([list["type"], list["states"]]), json!(["list_orders", ["awaiting_payment"]]));
-    let entry = json!({"type": "reversal", "reference": "r-1", "kind": "chargeback", "amount": null});
+    let entry =
+        json!({"type": "reversal", "reference": "r-1", "kind": "chargeback", "amount": null});
     assert_eq!(approve["step"], json!({"type": "approve", "entry": entry}));
     assert_eq!(claim["step"], json!({"type": "claim", "batch": "b-1"}));
     let state = &export.all("present").next().unwrap()["state"];
@@ -182,9 +231,15 @@ fn every_record_is_exported_under_a_documented_type() {
     });
     assert_eq!(export.lines[0], header);
     let calls = run.records.iter().filter(|record| matches!(record, Record::Invoke(_))).count();
-    assert_eq!(export.lines.last().unwrap(), &json!({"type": "end", "complete": true, "calls": calls, "problems": []}));
+    assert_eq!(
+        export.lines.last().unwrap(),
+        &json!({"type": "end", "complete": true, "calls": calls, "problems": []})
+    );
     // A call's two records make one line.
-    assert_eq!((export.all("call").count(), export.lines.len()), (calls, run.records.len() - calls + 2));
+    assert_eq!(
+        (export.all("call").count(), export.lines.len()),
+        (calls, run.records.len() - calls + 2)
+    );
 
     let mut fault = export.all("fault").next().unwrap().clone();
     assert!(fault["at_ns"].take().is_u64());
@@ -192,7 +247,9 @@ fn every_record_is_exported_under_a_documented_type() {
         "type": "fault", "at_ns": null, "fault": 1, "stage": "injected", "kind": "kill-leader", "node": 1, "role": "leader", "term": 1,
     });
     assert_eq!(fault, kill);
-    for kind in export.lines.iter().map(|line| line["type"].as_str().unwrap()).collect::<BTreeSet<_>>() {
+    for kind in
+        export.lines.iter().map(|line| line["type"].as_str().unwrap()).collect::<BTreeSet<_>>()
+    {
         assert!(MANUAL.contains(&format!("`{kind}`")), "{kind}");
     }
 }
@@ -206,10 +263,15 @@ fn violations(export: &Export) -> BTreeSet<&'static str> {
     for call in export.all("call").filter(|call| call["outcome"] == "ok") {
         let order = call["request"]["order"].as_str();
         let answer = &call["response"]["answer"];
-        let is_after_placing = placed_ns.get(&order).is_some_and(|end_ns| *end_ns < number(&call["start_ns"]));
+        let is_after_placing =
+            placed_ns.get(&order).is_some_and(|end_ns| *end_ns < number(&call["start_ns"]));
         match answer["type"].as_str().unwrap() {
             "placed" => drop(placed_ns.entry(order).or_insert(number(&call["end_ns"]))),
-            "absent" if is_after_placing && call["request"]["type"] == "get_order" && call["is_linearizable"] == true => {
+            "absent"
+                if is_after_placing
+                    && call["request"]["type"] == "get_order"
+                    && call["is_linearizable"] == true =>
+            {
                 found.insert("an acknowledged order was not found");
             }
             "recorded" if !answer["serials"].is_null() => {
@@ -241,7 +303,11 @@ fn another_checker_finds_violations_in_the_lines_alone() {
         Vec::from_iter(violations(&Export::of(&run)))
     };
     let repeat_serials = |outcome: &mut Outcome| {
-        if let Outcome::Written(Written { answer: WriteAnswer::Recorded { serials: Some(serials), .. }, .. }) = outcome {
+        if let Outcome::Written(Written {
+            answer: WriteAnswer::Recorded { serials: Some(serials), .. },
+            ..
+        }) = outcome
+        {
             serials.first_number %= 100;
         }
     };
@@ -256,13 +322,22 @@ fn another_checker_finds_violations_in_the_lines_alone() {
 
 #[test]
 fn header_names_a_restore_and_the_calls_that_are_left_out() {
-    let shape = Shape { orders: 600, per_round: 12, capacity: 0, plain_percent: 0, audit_rounds: 15 };
+    let shape =
+        Shape { orders: 600, per_round: 12, capacity: 0, plain_percent: 0, audit_rounds: 15 };
     let run = restored(7, shape, Rehearsal::FLOOR);
-    let export = Export::after(&run, |folder| fs::write(folder.root().join("uploads.bin"), "").unwrap());
+    let export =
+        Export::after(&run, |folder| fs::write(folder.root().join("uploads.bin"), "").unwrap());
     let RestoreFacts { restored_ns, announced, .. } = run.old.unwrap().restore;
     let restore = json!({"restored_ns": restored_ns, "kept_through": announced.kept_through, "gaps": announced.gaps});
-    assert_eq!(json!([export.lines[0]["restore"], export.lines[0]["omitted"]]), json!([restore, ["uploads.bin"]]));
-    assert!(export.stderr.contains("the calls in uploads.bin are not part of the export"), "{}", export.stderr);
+    assert_eq!(
+        json!([export.lines[0]["restore"], export.lines[0]["omitted"]]),
+        json!([restore, ["uploads.bin"]])
+    );
+    assert!(
+        export.stderr.contains("the calls in uploads.bin are not part of the export"),
+        "{}",
+        export.stderr
+    );
 }
 
 #[test]
@@ -276,10 +351,14 @@ fn damaged_history_is_exported_up_to_the_damage() {
         })
     };
     let torn = (after(|bytes| bytes.truncate(bytes.len() - 1)), "torn after record 3");
-    let corrupt = (after(|bytes| *bytes.last_mut().unwrap() ^= 1), "record 4 of the history is corrupt");
+    let corrupt =
+        (after(|bytes| *bytes.last_mut().unwrap() ^= 1), "record 4 of the history is corrupt");
     for (export, why) in [torn, corrupt] {
         export.assert_incomplete(why);
-        let calls: Vec<Value> = export.all("call").map(|call| json!([call["op"], call["outcome"], call["end_ns"]])).collect();
+        let calls: Vec<Value> = export
+            .all("call")
+            .map(|call| json!([call["op"], call["outcome"], call["end_ns"]]))
+            .collect();
         assert_eq!(calls, [json!([1, "ok", 5_000]), json!([2, "unknown", null])]);
     }
 }
@@ -290,7 +369,10 @@ fn history_that_lacks_a_record_is_incomplete() {
         (vec![invoke(1, pay()), answer(1, paid())], "no end mark"),
         (vec![invoke(1, pay()), END_MARK], "lack their counterpart in the history: 1"),
         (vec![answer(1, paid()), END_MARK], "lack their counterpart in the history: 1"),
-        (vec![invoke(1, pay()), invoke(1, pay()), answer(1, paid()), END_MARK], "lack their counterpart in the history: 1"),
+        (
+            vec![invoke(1, pay()), invoke(1, pay()), answer(1, paid()), END_MARK],
+            "lack their counterpart in the history: 1",
+        ),
     ] {
         Export::of(&run_with(records)).assert_incomplete(why);
     }
@@ -304,7 +386,9 @@ fn run_is_found_by_name_and_nothing_is_written_without_a_history() {
     assert_eq!(export("monday").code, 0);
 
     fs::write(folder.history(), "something else").unwrap();
-    for (name, code, why) in [("monday", 3, "history.bin: not a history file"), ("tuesday", 64, "run not found")] {
+    for (name, code, why) in
+        [("monday", 3, "history.bin: not a history file"), ("tuesday", 64, "run not found")]
+    {
         let export = export(name);
         assert_eq!((export.code, export.lines.len()), (code, 0), "{name}");
         assert!(export.stderr.contains(why), "{}", export.stderr);

@@ -19,14 +19,22 @@ fn page_of(run: &Run) -> String {
 fn broken_run() -> Run {
     let mut run = clean(7, 600, 12);
     let is_issue = |outcome: &Outcome| {
-        matches!(outcome, Outcome::Written(Written { answer: WriteAnswer::Recorded { serials: Some(_), .. }, .. }))
+        matches!(
+            outcome,
+            Outcome::Written(Written {
+                answer: WriteAnswer::Recorded { serials: Some(_), .. },
+                ..
+            })
+        )
     };
     let issue = run.records.iter_mut().find_map(|record| match record {
         Record::Return(answer) if is_issue(&answer.outcome) => Some(answer),
         _ => None,
     });
-    let Outcome::Written(Written { answer: WriteAnswer::Recorded { serials: Some(serials), .. }, .. }) =
-        &mut issue.unwrap().outcome
+    let Outcome::Written(Written {
+        answer: WriteAnswer::Recorded { serials: Some(serials), .. },
+        ..
+    }) = &mut issue.unwrap().outcome
     else {
         panic!("it was picked as one")
     };
@@ -48,16 +56,26 @@ fn run_data_is_escaped() {
     for record in &mut run.records {
         match record {
             Record::Fault(event) => event.kind = HOSTILE.into(),
-            Record::Invoke(Invoke { request: Request::PlaceOrder { account, .. }, .. }) => *account = HOSTILE.into(),
-            Record::Invoke(Invoke { request: Request::RecordPayment { payment, .. }, .. }) => payment.gateway = HOSTILE.into(),
-            Record::Return(Return { outcome: Outcome::Unknown { why: reason } | Outcome::NotDone { reason }, .. }) => {
+            Record::Invoke(Invoke { request: Request::PlaceOrder { account, .. }, .. }) => {
+                *account = HOSTILE.into()
+            }
+            Record::Invoke(Invoke { request: Request::RecordPayment { payment, .. }, .. }) => {
+                payment.gateway = HOSTILE.into()
+            }
+            Record::Return(Return {
+                outcome: Outcome::Unknown { why: reason } | Outcome::NotDone { reason },
+                ..
+            }) => {
                 *reason = HOSTILE.into();
             }
             _ => {}
         }
     }
     let page = page_of(&run);
-    assert!(page.contains("&lt;/script&gt;&lt;img src=x onerror=&quot;alert(1)&quot;&gt;"), "it is shown, harmless");
+    assert!(
+        page.contains("&lt;/script&gt;&lt;img src=x onerror=&quot;alert(1)&quot;&gt;"),
+        "it is shown, harmless"
+    );
     assert!(!page.contains("<img"), "no tag of the run's");
     assert_eq!(page.matches("</script>").count(), 1, "the script ends where ours does");
 }
@@ -65,18 +83,32 @@ fn run_data_is_escaped() {
 #[test]
 fn page_loads_no_external_resources() {
     let page = page_of(&broken_run());
-    for asks in ["http:", "https:", "src=", "url(", "@import", "<link", "fetch(", "XMLHttpRequest", "import("] {
+    for asks in [
+        "http:",
+        "https:",
+        "src=",
+        "url(",
+        "@import",
+        "<link",
+        "fetch(",
+        "XMLHttpRequest",
+        "import(",
+    ] {
         assert!(!page.contains(asks), "{asks}");
     }
     let links = page.split(" href=\"").skip(1);
-    assert!(links.clone().count() > 0 && links.clone().all(|link| link.starts_with('#')), "links stay in the page");
+    assert!(
+        links.clone().count() > 0 && links.clone().all(|link| link.starts_with('#')),
+        "links stay in the page"
+    );
 }
 
 #[test]
 fn violation_links_resolve() {
     let page = page_of(&broken_run());
     let ids = ids(&page);
-    let links: Vec<&str> = page.split(" href=\"#").skip(1).map(|rest| rest.split('"').next().unwrap()).collect();
+    let links: Vec<&str> =
+        page.split(" href=\"#").skip(1).map(|rest| rest.split('"').next().unwrap()).collect();
     for kind in ["op-", "entry-", "violation-", "violations-"] {
         assert!(links.iter().any(|link| link.starts_with(kind)), "no link to a {kind}");
     }
@@ -100,7 +132,9 @@ fn plots_share_one_time_range_and_have_both_resolutions() {
     // Five plots, a lane for the one kind of fault, three for the nodes.
     assert_eq!(page.matches("<svg ").count(), 9);
     assert_eq!(page.matches(&whole).count(), 9, "without a script each shows the whole run");
-    for detail in ["<g class=\"coarse\" data-slice-ms=\"200\">", "<g class=\"fine\" data-slice-ms=\"50\">"] {
+    for detail in
+        ["<g class=\"coarse\" data-slice-ms=\"200\">", "<g class=\"fine\" data-slice-ms=\"50\">"]
+    {
         assert_eq!(page.matches(detail).count(), 5, "{detail}");
     }
     assert_eq!(page.matches("class=\"effective\"").count(), 2, "two kills");

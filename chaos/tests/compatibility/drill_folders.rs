@@ -1,23 +1,41 @@
-//! Drill folders that a release wrote: `show`, `list`, `diff` and `recheck` read them and reach the same result.
+//! Drill folders that a release wrote: `show`, `list`, `diff` and `recheck` read them and reach the
+//! same result.
 
 use serde_json::{Map, Value, json};
 
 use crate::support::json::assert_same_values;
 use crate::{feature_drills, tool};
 
-/// The part of a verdict that follows from the evidence alone: no wording, and no duration of the check itself.
+/// The part of a verdict that follows from the evidence alone: no wording, and no duration of the
+/// check itself.
 fn outcome(verdict: &Value) -> Value {
     let findings = |list: &str, key: &str| -> Map<String, Value> {
         let result = |finding: &Value| {
             // A check may come to cover more, so only its having run is compared.
             let has_run = (finding["checked"] != 0).then_some(("has_run".to_owned(), json!(true)));
-            Value::Object(has_run.into_iter().chain([("violations".to_owned(), finding["violations"].clone())]).collect())
+            Value::Object(
+                has_run
+                    .into_iter()
+                    .chain([("violations".to_owned(), finding["violations"].clone())])
+                    .collect(),
+            )
         };
         let entries = verdict[list].as_array().unwrap().iter();
-        entries.map(|finding| (finding[key].as_str().unwrap().to_owned(), result(finding))).collect()
+        entries
+            .map(|finding| (finding[key].as_str().unwrap().to_owned(), result(finding)))
+            .collect()
     };
     let mut outcome = json!({"invariants": findings("invariants", "id"), "failures_2024": findings("failures_2024", "name")});
-    for key in ["verdict", "scenario", "seed", "orders_issued", "faults", "leader_kills", "calls", "write_pause_ms"] {
+    for key in [
+        "verdict",
+        "scenario",
+        "seed",
+        "orders_issued",
+        "faults",
+        "leader_kills",
+        "calls",
+        "write_pause_ms",
+    ] {
         outcome[key] = verdict[key].clone();
     }
     outcome
@@ -28,12 +46,19 @@ fn a_released_drill_reads_back_as_it_was_stored() {
     for drill in tool::released_drills() {
         let folder = drill.path();
         let released = tool::read_json(&folder.join("run/verdict.json"));
-        assert_same_values("show", &json!({"exit": 0, "verdict": released}), &tool::json(folder, "show run"));
+        assert_same_values(
+            "show",
+            &json!({"exit": 0, "verdict": released}),
+            &tool::json(folder, "show run"),
+        );
 
-        let row =
-            json!({"scenario": "short", "seed": 1, "verdict": "held", "exit": 0, "orders_per_s": released["orders_per_s"]});
+        let row = json!({"scenario": "short", "seed": 1, "verdict": "held", "exit": 0, "orders_per_s": released["orders_per_s"]});
         assert_same_values("list", &json!([row]), &tool::json(folder, "list ."));
-        assert_same_values("diff", &json!({"differences": []}), &tool::json(folder, "diff run run"));
+        assert_same_values(
+            "diff",
+            &json!({"differences": []}),
+            &tool::json(folder, "diff run run"),
+        );
         for as_table in ["show run", "list .", "diff run run"] {
             tool::succeed(folder, as_table);
         }
@@ -55,17 +80,20 @@ fn a_released_drill_gets_the_same_verdict_again() {
 fn a_released_drill_is_exported_with_the_calls_that_its_verdict_counted() {
     for drill in tool::released_drills() {
         let text = tool::succeed(drill.path(), "export run");
-        let lines: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+        let lines: Vec<Value> =
+            text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
         let released = tool::read_json(&drill.path().join("run/verdict.json"));
         for kind in ["written", "read", "refused", "not_done", "unknown"] {
-            let calls = lines.iter().filter(|line| line["type"] == "call" && line["response"]["type"] == kind);
+            let calls = lines
+                .iter()
+                .filter(|line| line["type"] == "call" && line["response"]["type"] == kind);
             assert_eq!(json!(calls.count()), released["calls"][kind], "{kind}");
         }
         let end = json!({"type": "end", "complete": true, "calls": released["calls"]["total"], "problems": []});
         assert_eq!(lines.last(), Some(&end));
-        assert!(
-            lines.iter().any(|line| line["type"] == "fault" && line["kind"] == "kill-leader" && line["stage"] == "effective")
-        );
+        assert!(lines.iter().any(|line| line["type"] == "fault"
+            && line["kind"] == "kill-leader"
+            && line["stage"] == "effective"));
     }
 }
 

@@ -7,7 +7,9 @@ use crate::tool;
 
 #[test]
 fn released_exit_codes_keep_their_numbers() {
-    let mut today: Facts = (0..=u8::MAX).filter_map(|number| Some(format!("{:?} = {number}", Exit::of(number)?))).collect();
+    let mut today: Facts = (0..=u8::MAX)
+        .filter_map(|number| Some(format!("{:?} = {number}", Exit::of(number)?)))
+        .collect();
     let drills = tool::released_drills();
     let folder = drills[0].path();
     let mut observe = |case: &str, line: &str| {

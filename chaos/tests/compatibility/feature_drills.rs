@@ -66,8 +66,13 @@ at = "1s"
 lag = "2s"
 "#;
 
-const SCENARIOS: [(&str, &str); 5] =
-    [("calls", CALLS), ("documents", DOCUMENTS), ("portals", PORTALS), ("refunds", REFUNDS), ("restore", RESTORE)];
+const SCENARIOS: [(&str, &str); 5] = [
+    ("calls", CALLS),
+    ("documents", DOCUMENTS),
+    ("portals", PORTALS),
+    ("refunds", REFUNDS),
+    ("restore", RESTORE),
+];
 
 /// For every release from 0.3.0 on, a folder of drills without a violation.
 pub(crate) fn released() -> Vec<TempDir> {
@@ -75,9 +80,14 @@ pub(crate) fn released() -> Vec<TempDir> {
         let scenario = folder.join("scenario.toml");
         for (name, tables) in SCENARIOS {
             fs::write(&scenario, format!("name = \"{name}\"{COMMON}{tables}")).unwrap();
-            let output = tool::run(folder, &format!("run scenario.toml --seed 1 --out {name} --plain"));
+            let output =
+                tool::run(folder, &format!("run scenario.toml --seed 1 --out {name} --plain"));
             // So few orders may leave a check inconclusive.
-            assert!(matches!(output.status.code(), Some(0 | 2)), "{}", String::from_utf8_lossy(&output.stdout));
+            assert!(
+                matches!(output.status.code(), Some(0 | 2)),
+                "{}",
+                String::from_utf8_lossy(&output.stdout)
+            );
             // These are large, and are no evidence.
             fs::remove_dir_all(folder.join(name).join("nodes")).unwrap();
             fs::remove_file(folder.join(name).join("report.html")).unwrap();
@@ -88,5 +98,8 @@ pub(crate) fn released() -> Vec<TempDir> {
 
 /// Returns the names of the drills in an unpacked fixture.
 pub(crate) fn runs(folder: &Path) -> Vec<String> {
-    fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect()
+    fs::read_dir(folder)
+        .unwrap()
+        .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+        .collect()
 }

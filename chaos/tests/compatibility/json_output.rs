@@ -1,4 +1,5 @@
-//! Keys and types of `verdict.json` and of `-o json`. The input is a released drill, so the output does not depend on timing.
+//! Keys and types of `verdict.json` and of `-o json`. The input is a released drill, so the output
+//! does not depend on timing.
 
 use std::path::Path;
 
@@ -16,12 +17,14 @@ fn keys_after_recheck(folder: &Path) -> Facts {
     keys
 }
 
-/// A short drill has no footprints and no violation with a log index, so these are put into its verdict and read back.
+/// A short drill has no footprints and no violation with a log index, so these are put into its
+/// verdict and read back.
 fn rare_keys(folder: &Path) -> Facts {
     let path = folder.join("run/verdict.json");
     let mut verdict = tool::read_json(&path);
     verdict["footprints"] = json!([{"node": 1, "resource": "memory_kib", "medians": [1, 2, 3]}]);
-    verdict["invariants"][0]["shown"] = json!([{"text": "a violation", "ops": [1], "log_index": 1}]);
+    verdict["invariants"][0]["shown"] =
+        json!([{"text": "a violation", "ops": [1], "log_index": 1}]);
     std::fs::write(path, verdict.to_string()).unwrap();
     json::keys("verdict.json", &tool::json(folder, "show run")["verdict"])
 }
@@ -40,7 +43,10 @@ fn released_keys_are_printed() {
             facts["seed"] = 2.into();
         });
         today.extend(keys_after_recheck(violated.path()));
-        today.extend(json::keys("diff", &tool::json(held.path(), &format!("diff run {}/run", violated.path().display()))));
+        today.extend(json::keys(
+            "diff",
+            &tool::json(held.path(), &format!("diff run {}/run", violated.path().display())),
+        ));
         today.extend(rare_keys(violated.path()));
     }
     today.extend(json::keys("scenarios", &tool::json(Path::new("."), "scenarios")));

@@ -25,7 +25,10 @@ fn a_drill_serves_and_stores_what_was_released() {
     let folder = temporary.path();
     let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let log = File::create(folder.join("log")).unwrap();
-    let mut command = tool::command(folder, &format!("{} --metrics {address}", tool::prepare_short_drill(folder)));
+    let mut command = tool::command(
+        folder,
+        &format!("{} --metrics {address}", tool::prepare_short_drill(folder)),
+    );
     let mut drill = command.stdout(log.try_clone().unwrap()).stderr(log).spawn().unwrap();
 
     // Nothing panics until the drill has ended, so no process is left behind.
@@ -36,12 +39,20 @@ fn a_drill_serves_and_stores_what_was_released() {
     }
     // A busy machine may change the verdict. Any verdict will do here.
     let status = drill.wait().unwrap();
-    assert!(matches!(status.code(), Some(0..=2)), "{status}:\n{}", fs::read_to_string(folder.join("log")).unwrap());
+    assert!(
+        matches!(status.code(), Some(0..=2)),
+        "{status}:\n{}",
+        fs::read_to_string(folder.join("log")).unwrap()
+    );
 
-    contract::check("metrics.txt", &metrics_page::facts(&page.unwrap_or_default(), &["scenario", "seed"]));
+    contract::check(
+        "metrics.txt",
+        &metrics_page::facts(&page.unwrap_or_default(), &["scenario", "seed"]),
+    );
 
     let entries = fs::read_dir(folder.join("run")).unwrap();
-    let files: Facts = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+    let files: Facts =
+        entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
     contract::check("run-files.txt", &files);
 
     let mut keys = json::keys("run.json", &tool::read_json(&folder.join("run/run.json")));

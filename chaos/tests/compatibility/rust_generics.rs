@@ -1,4 +1,5 @@
-//! Released methods with type parameters, which `released/rust_paths.rs` cannot name. This module only has to compile.
+//! Released methods with type parameters, which `released/rust_paths.rs` cannot name. This module
+//! only has to compile.
 #![allow(deprecated, reason = "a deprecated method still works")]
 
 use stampede_chaos::{checks, cluster, crowd, evidence, figures, history, interrupt, network};

@@ -1,4 +1,5 @@
-//! Scenario files: their keys and values, the names of the built-in ones, and the released files themselves.
+//! Scenario files: their keys and values, the names of the built-in ones, and the released files
+//! themselves.
 
 use std::fs;
 
@@ -9,7 +10,8 @@ use stampede_chaos::scenario::{self, BUILT_IN, CrashPoint};
 use crate::support::contract::{self, Facts};
 use crate::tool;
 
-/// A deserializer that reads nothing. It notes the field or variant names that a type accepts, aliases included.
+/// A deserializer that reads nothing. It notes the field or variant names that a type accepts,
+/// aliases included.
 struct AcceptedNames<'a> {
     /// The keys that lead to the table whose names are wanted.
     path: &'a [&'a str],
@@ -31,7 +33,12 @@ impl<'de> Deserializer<'de> for AcceptedNames<'_> {
         Err(Error::custom("no input"))
     }
 
-    fn deserialize_struct<V: Visitor<'de>>(self, _: &str, names: &'static [&str], visitor: V) -> Result<V::Value, Error> {
+    fn deserialize_struct<V: Visitor<'de>>(
+        self,
+        _: &str,
+        names: &'static [&str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
         if let [key, path @ ..] = self.path {
             let table = AcceptedNames { path, names: self.names };
             return visitor.visit_map(MapDeserializer::new([(*key, table)].into_iter()));
@@ -40,7 +47,12 @@ impl<'de> Deserializer<'de> for AcceptedNames<'_> {
         self.deserialize_any(visitor)
     }
 
-    fn deserialize_enum<V: Visitor<'de>>(self, _: &str, names: &'static [&str], visitor: V) -> Result<V::Value, Error> {
+    fn deserialize_enum<V: Visitor<'de>>(
+        self,
+        _: &str,
+        names: &'static [&str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
         *self.names = names;
         self.deserialize_any(visitor)
     }
@@ -131,7 +143,10 @@ fn released_scenarios_are_still_built_in() {
 fn released_scenario_files_still_load() {
     for examples in tool::released_examples() {
         for entry in fs::read_dir(examples.path().join("scenarios")).unwrap() {
-            tool::succeed(examples.path(), &format!("plan scenarios/{}", entry.unwrap().file_name().display()));
+            tool::succeed(
+                examples.path(),
+                &format!("plan scenarios/{}", entry.unwrap().file_name().display()),
+            );
         }
     }
 }

@@ -43,8 +43,13 @@ pub(crate) fn run(folder: &Path, line: &str) -> Output {
 /// Runs a command that must succeed, and returns its standard output.
 pub(crate) fn succeed(folder: &Path, line: &str) -> String {
     let output = run(folder, line);
-    let [printed, error] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
-    assert!(output.status.success(), "`stampede-chaos {line}` ended with {}:\n{printed}{error}\n{ADVICE}", output.status);
+    let [printed, error] =
+        [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    assert!(
+        output.status.success(),
+        "`stampede-chaos {line}` ended with {}:\n{printed}{error}\n{ADVICE}",
+        output.status
+    );
     printed.into_owned()
 }
 
@@ -56,7 +61,8 @@ pub(crate) fn read_json(path: &Path) -> Value {
     serde_json::from_slice(&fs::read(path).unwrap()).unwrap()
 }
 
-/// Writes the short scenario into `folder`, and returns the command line that runs it into `folder/run`.
+/// Writes the short scenario into `folder`, and returns the command line that runs it into
+/// `folder/run`.
 pub(crate) fn prepare_short_drill(folder: &Path) -> &'static str {
     fs::write(folder.join("short.toml"), SHORT_SCENARIO).unwrap();
     "run short.toml --seed 1 --out run --plain"
@@ -75,7 +81,9 @@ pub(crate) fn released_examples() -> Vec<TempDir> {
     archive::unpack_all("examples", |folder| {
         for kind in ["scenarios", "clusters"] {
             fs::create_dir(folder.join(kind)).unwrap();
-            let entries = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(kind)).unwrap().map(Result::unwrap);
+            let entries = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(kind))
+                .unwrap()
+                .map(Result::unwrap);
             for entry in entries.filter(|entry| entry.path().is_file()) {
                 fs::copy(entry.path(), folder.join(kind).join(entry.file_name())).unwrap();
             }

@@ -22,12 +22,16 @@ fn drill(orders: u32, tables: &str, change: impl FnOnce(&mut Scenario)) -> (Verd
     scenario.phases.warm_up = Span::from_millis(1_000);
     scenario.phases.settle = Span::from_millis(1_000);
     // With the default timeouts, unoptimised nodes hold one election after another.
-    scenario.cluster.config = "raft = { election_timeout_min = '400ms', election_timeout_max = '800ms' }".parse().unwrap();
+    scenario.cluster.config = "raft = { election_timeout_min = '400ms', election_timeout_max = \
+                               '800ms' }"
+        .parse()
+        .unwrap();
     scenario.required.faults.retain(|kind, _| kind.role() == "leader");
     change(&mut scenario);
 
     let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("small.toml"), toml::to_string(&scenario).unwrap() + tables).unwrap();
+    fs::write(folder.path().join("small.toml"), toml::to_string(&scenario).unwrap() + tables)
+        .unwrap();
     let arguments = ["run", "small.toml", "--seed", "1", "--out", "run"];
     let output = Command::new(TOOL).args(arguments).current_dir(folder.path()).output().unwrap();
     let printed = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
@@ -41,13 +45,21 @@ fn every_order_is_issued_and_stamped_once_and_the_kills_end_with_the_last() {
         scenario.traffic.stamps_per_order_min = 2;
         scenario.traffic.stamps_per_order_max = 2;
     });
-    assert_eq!((verdict.safety, verdict.objectives), (Some(Ruling::Held), Some(Objectives::Missed)), "{printed}");
+    assert_eq!(
+        (verdict.safety, verdict.objectives),
+        (Some(Ruling::Held), Some(Objectives::Missed)),
+        "{printed}"
+    );
     assert!(verdict.narrowed.is_empty() && verdict.leader_kills > 0, "{printed}");
     assert!(verdict.calls.unknown + verdict.calls.not_done > 0, "{printed}");
     let bulk = verdict.bulk.unwrap();
     assert_eq!(bulk.issued, 2_003);
     // An issue and two stampings for each order.
-    assert_eq!(verdict.invariants.iter().find(|finding| finding.id == "V28").unwrap().checked, 3 * 2_003, "{printed}");
+    assert_eq!(
+        verdict.invariants.iter().find(|finding| finding.id == "V28").unwrap().checked,
+        3 * 2_003,
+        "{printed}"
+    );
     assert!(verdict.fault_times.len() as u64 <= bulk.took_ms / 10_000 + 1, "{printed}");
     assert!(printed.contains(&format!("bulk    {bulk}")), "{printed}");
 }
@@ -60,5 +72,8 @@ fn load_that_outlasts_the_fault_phase_is_inconclusive() {
         scenario.cluster.tls = true;
     });
     assert_eq!(verdict.safety_text(), "inconclusive: V28", "{printed}");
-    assert!(verdict.bulk.unwrap().issued > 0 && printed.contains("raise phases.faults"), "{printed}");
+    assert!(
+        verdict.bulk.unwrap().issued > 0 && printed.contains("raise phases.faults"),
+        "{printed}"
+    );
 }

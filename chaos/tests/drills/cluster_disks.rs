@@ -52,7 +52,11 @@ async fn heal_restores_dead_and_full_disks_and_restarts_nodes() {
     fs::write(disk(full).at().join("filler"), "half of it").unwrap();
     assert!(!can_write(disk(dead)));
     let healed = async {
-        while !(can_write(disk(dead)) && dead.is_running() && full.is_running() && !disk(full).at().join("filler").exists()) {
+        while !(can_write(disk(dead))
+            && dead.is_running()
+            && full.is_running()
+            && !disk(full).at().join("filler").exists())
+        {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
@@ -69,7 +73,10 @@ async fn heal_restores_dead_and_full_disks_and_restarts_nodes() {
 /// directory.
 async fn container(directory: &Path) -> tokio::process::Child {
     let mut command = tokio::process::Command::new("unshare");
-    command.args(["--mount", "sh", "-c", "echo; exec cat"]).current_dir(directory).kill_on_drop(true);
+    command
+        .args(["--mount", "sh", "-c", "echo; exec cat"])
+        .current_dir(directory)
+        .kill_on_drop(true);
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     child.stdout.as_mut().unwrap().read_u8().await.unwrap();
     child
@@ -107,7 +114,11 @@ fn append_until_it_fails(path: &Path, durable: &AtomicU64) {
     // Preallocate as a database does for its log. The file size still grows with each record.
     fallocate(&file, FallocateFlags::FALLOC_FL_KEEP_SIZE, 0, PREALLOCATED_BYTES).unwrap();
     for nth in 1_u64.. {
-        if file.write_all_at(&record(nth), (nth - 1) * RECORD_BYTES).and_then(|()| file.sync_data()).is_err() {
+        if file
+            .write_all_at(&record(nth), (nth - 1) * RECORD_BYTES)
+            .and_then(|()| file.sync_data())
+            .is_err()
+        {
             return;
         }
         durable.store(nth, Ordering::SeqCst);
@@ -148,7 +159,11 @@ async fn synced_records_survive_a_disk_failure() {
         let kept = fs::read(&path).unwrap();
         for nth in 1..=durable.into_inner() {
             let place = ((nth - 1) * RECORD_BYTES) as usize..(nth * RECORD_BYTES) as usize;
-            assert_eq!(kept.get(place), Some(record(nth).as_slice()), "record {nth} of round {round}");
+            assert_eq!(
+                kept.get(place),
+                Some(record(nth).as_slice()),
+                "record {nth} of round {round}"
+            );
         }
         fs::remove_file(&path).unwrap();
     }

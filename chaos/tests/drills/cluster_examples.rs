@@ -38,7 +38,10 @@ fn install_stand_ins(folder: &Path) {
     }
     let path = std::env::var_os("PATH").unwrap();
     for name in ["sh", "grep", "sed", "rm"] {
-        let real = std::env::split_paths(&path).map(|at| at.join(name)).find(|program| program.is_file()).unwrap();
+        let real = std::env::split_paths(&path)
+            .map(|at| at.join(name))
+            .find(|program| program.is_file())
+            .unwrap();
         symlink(real, folder.join(name)).unwrap();
     }
 }
@@ -53,13 +56,25 @@ fn undo_commands_are_idempotent_and_report_failure() {
         let file: toml::Table = toml::from_str(example).unwrap();
         for name in ["resume", "heal"] {
             let words = file["commands"][name].as_array().unwrap();
-            let line: Vec<String> = words.iter().map(|word| word.as_str().unwrap().replace("{from}", "1")).collect();
+            let line: Vec<String> =
+                words.iter().map(|word| word.as_str().unwrap().replace("{from}", "1")).collect();
             let succeeds = |fails: &str| {
                 let mut command = Command::new(root.join(&line[0]));
-                command.args(&line[1..]).current_dir(root).env("PATH", root).env("FAILS", fails).status().unwrap().success()
+                command
+                    .args(&line[1..])
+                    .current_dir(root)
+                    .env("PATH", root)
+                    .env("FAILS", fails)
+                    .status()
+                    .unwrap()
+                    .success()
             };
             std::fs::write(root.join("on"), "").unwrap();
-            assert_eq!(["all", "undo", "nothing", "nothing"].map(succeeds), [false, false, true, true], "{line:?}");
+            assert_eq!(
+                ["all", "undo", "nothing", "nothing"].map(succeeds),
+                [false, false, true, true],
+                "{line:?}"
+            );
             assert!(!root.join("on").exists(), "{line:?}");
         }
     }

@@ -15,9 +15,11 @@ use crate::support::scenario::ScenarioBuilder;
 use crate::support::{TOOL, exclusive, node_program, until, verdict};
 
 const HARD_FAULTS: &str = "required = { isolate-leader = 1, kill-leader = 1 }
-faults.at = [{ kind = 'kill-leader', at = '100ms', lasts = '5s' }, { kind = 'isolate-leader', at = '13s', lasts = '5s' }]";
+faults.at = [{ kind = 'kill-leader', at = '100ms', lasts = '5s' }, { kind = 'isolate-leader', at = \
+                           '13s', lasts = '5s' }]";
 
-const SOFT_FAULTS: &str = "required = { drain-leader = 1, slow-leader = 1, lossy-links = 1, stop-leader = 1 }
+const SOFT_FAULTS: &str = "required = { drain-leader = 1, slow-leader = 1, lossy-links = 1, \
+                           stop-leader = 1 }
 network.back_end = 'switch'
 faults.at = [
     { kind = 'drain-leader', at = '100ms', lasts = '1s' },
@@ -39,7 +41,8 @@ fn scenario(faults: &str) -> ScenarioBuilder {
 
 #[track_caller]
 fn stdout(output: Output) -> String {
-    let [out, err] = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
+    let [out, err] =
+        [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
     assert!(output.status.success(), "{}: {out}{err}", output.status);
     out
 }
@@ -74,22 +77,41 @@ impl Project {
         // Below the ephemeral range, so that they stay free while a container is down.
         let free = (9_100..10_000).filter(|port| TcpListener::bind(("127.0.0.1", *port)).is_ok());
         let name = format!("stampede-drill-test-{}", std::process::id());
-        let project = Self { compose, name, folder: tempfile::tempdir().unwrap(), ports: free.take(9).collect() };
+        let project = Self {
+            compose,
+            name,
+            folder: tempfile::tempdir().unwrap(),
+            ports: free.take(9).collect(),
+        };
         let mut ports = project.ports.chunks(3);
         let shipped = std::fs::read_to_string(Self::config().join("compose.yml")).unwrap();
-        let lines = shipped.lines().map(|line| match line.contains(":7700\"").then(|| ports.next().unwrap()) {
-            Some([a, b, c]) => format!("    ports: ['127.0.0.1:{a}:7700', '127.0.0.1:{b}:7702', '127.0.0.1:{c}:7703']"),
-            _ => line.to_owned(),
+        let lines = shipped.lines().map(|line| {
+            match line.contains(":7700\"").then(|| ports.next().unwrap()) {
+                Some([a, b, c]) => format!(
+                    "    ports: ['127.0.0.1:{a}:7700', '127.0.0.1:{b}:7702', '127.0.0.1:{c}:7703']"
+                ),
+                _ => line.to_owned(),
+            }
         });
         std::fs::write(project.path("compose.yml"), lines.collect::<Vec<_>>().join("\n")).unwrap();
         stdout(
-            Command::new(Self::config().join("containers/image.sh")).arg(&project.name).arg(node_program()).output().unwrap(),
+            Command::new(Self::config().join("containers/image.sh"))
+                .arg(&project.name)
+                .arg(node_program())
+                .output()
+                .unwrap(),
         );
         stdout(project.compose("up --detach node-1 node-2 node-3"));
         stdout(project.compose("exec -T node-1 stampede init --wait --timeout 90s"));
         let issuer = stdout(project.compose("ps --all --quiet admin-certificate"));
         let admin = format!("{}:/certs/admin-compose", issuer.trim());
-        stdout(Command::new("docker").args(["cp", &admin]).arg(project.path("admin")).output().unwrap());
+        stdout(
+            Command::new("docker")
+                .args(["cp", &admin])
+                .arg(project.path("admin"))
+                .output()
+                .unwrap(),
+        );
         project
     }
 
@@ -99,24 +121,43 @@ impl Project {
 
     fn compose(&self, arguments: &str) -> Output {
         let mut command = Command::new(self.compose[0]);
-        command.args(&self.compose[1..]).arg("--project-directory").arg(Self::config()).args(["--project-name", &self.name]);
-        command.arg("--file").arg(self.path("compose.yml")).args(arguments.split(' ')).env("STAMPEDE_IMAGE", &self.name);
+        command
+            .args(&self.compose[1..])
+            .arg("--project-directory")
+            .arg(Self::config())
+            .args(["--project-name", &self.name]);
+        command
+            .arg("--file")
+            .arg(self.path("compose.yml"))
+            .args(arguments.split(' '))
+            .env("STAMPEDE_IMAGE", &self.name);
         command.output().unwrap()
     }
 
     /// Runs the product's client, which repeats a call until it knows the outcome.
     fn cli(&self, arguments: &str) -> Value {
-        let at =
-            |nth: usize| self.ports.chunks(3).map(|ports| format!("127.0.0.1:{}", ports[nth])).collect::<Vec<_>>().join(",");
+        let at = |nth: usize| {
+            self.ports
+                .chunks(3)
+                .map(|ports| format!("127.0.0.1:{}", ports[nth]))
+                .collect::<Vec<_>>()
+                .join(",")
+        };
         let mut command = Command::new(node_program());
-        command.args(arguments.split(' ')).args(["--server", &at(0), "--admin", &at(2), "--tls-dir"]).arg(self.path("admin"));
+        command
+            .args(arguments.split(' '))
+            .args(["--server", &at(0), "--admin", &at(2), "--tls-dir"])
+            .arg(self.path("admin"));
         command.args(["--context", "none", "--timeout", "60s", "--output", "json"]);
         serde_json::from_str(&stdout(command.output().unwrap())).unwrap()
     }
 
     /// Buys two stamps, and returns the order as the customer saw it then.
     fn buy(&self) -> Value {
-        let id = self.cli("order place --series EM1 --quantity 2")["order_id"].as_str().unwrap().to_owned();
+        let id = self.cli("order place --series EM1 --quantity 2")["order_id"]
+            .as_str()
+            .unwrap()
+            .to_owned();
         self.cli(&format!("order pay {id} --gateway manual --amount-idr 20000"));
         self.cli(&format!("order get {id}"))
     }
@@ -140,18 +181,31 @@ impl Project {
         std::fs::write(self.path("drill.toml"), scenario(faults).to_string()).unwrap();
         self.cli("health --wait");
         let printed = std::thread::scope(|scope| {
-            let run = scope
-                .spawn(|| self.tool(&["run", "drill.toml", "--confirm", "stampede", "--fail-on", "safety", "--out", name]));
+            let run = scope.spawn(|| {
+                self.tool(&[
+                    "run",
+                    "drill.toml",
+                    "--confirm",
+                    "stampede",
+                    "--fail-on",
+                    "safety",
+                    "--out",
+                    name,
+                ])
+            });
             until("the drill starts", || self.path(name).exists() || run.is_finished());
             std::thread::sleep(BEYOND_ONE_LEASE);
-            let mut looks = std::iter::repeat_with(|| self.doctor().1).take_while(|_| !run.is_finished());
+            let mut looks =
+                std::iter::repeat_with(|| self.doctor().1).take_while(|_| !run.is_finished());
             let is_renewed = looks.any(|said| said.contains("holds the lease"));
             let printed = stdout(run.join().unwrap());
             assert!(is_renewed, "the lease was not renewed: {printed}");
             printed
         });
         assert_eq!(verdict::broken(&self.path(name)), Vec::<String>::new(), "{printed}");
-        let verdict: Verdict = serde_json::from_slice(&std::fs::read(self.path(name).join("verdict.json")).unwrap()).unwrap();
+        let verdict: Verdict =
+            serde_json::from_slice(&std::fs::read(self.path(name).join("verdict.json")).unwrap())
+                .unwrap();
         assert!(verdict.drill_id.is_some() && verdict.orders_issued > 100, "{printed}");
         assert_eq!(verdict.faults.len(), faults.matches("kind =").count(), "{printed}");
         assert_eq!(self.doctor(), (Some(0), "the platform shows no leftovers\n".to_owned()));
@@ -160,7 +214,8 @@ impl Project {
     /// Runs the discovered `impair` command as a drill would, but without an undo journal.
     fn leave_sidecar(&self, seconds: &str) {
         let file: toml::Table = stdout(self.tool(&["discover"])).parse().unwrap();
-        let variable = |node: usize, name: &str| file["nodes"][node]["variables"][name].as_str().unwrap();
+        let variable =
+            |node: usize, name: &str| file["nodes"][node]["variables"][name].as_str().unwrap();
         let values = [
             ("{from.container}", variable(0, "container")),
             ("{from.image}", variable(0, "image")),
@@ -171,16 +226,22 @@ impl Project {
             ("}}", "}"),
         ];
         let fill = |word: &toml::Value| {
-            values.iter().fold(word.as_str().unwrap().to_owned(), |word, (key, value)| word.replace(key, value))
+            values.iter().fold(word.as_str().unwrap().to_owned(), |word, (key, value)| {
+                word.replace(key, value)
+            })
         };
-        let line: Vec<String> = file["commands"]["impair"].as_array().unwrap().iter().map(fill).collect();
+        let line: Vec<String> =
+            file["commands"]["impair"].as_array().unwrap().iter().map(fill).collect();
         assert!(Command::new(&line[0]).args(&line[1..]).status().unwrap().success(), "{line:?}");
     }
 
     fn assert_sidecars_are_healed_or_expire(&self) {
         self.leave_sidecar("60");
         let (code, said) = self.doctor();
-        assert!(code == Some(5) && said.contains("LEFT     the sidecar stampede-drill-from-"), "{said}");
+        assert!(
+            code == Some(5) && said.contains("LEFT     the sidecar stampede-drill-from-"),
+            "{said}"
+        );
         assert!(stdout(self.tool(&["heal", "."])).contains("healed   the sidecar"));
         self.leave_sidecar("1");
         until("the sidecar exits by itself", || self.doctor().0 == Some(0));
@@ -199,11 +260,14 @@ fn compose_cluster_is_drilled_twice_and_a_customers_orders_stay_whole() {
     let is_done = AtomicBool::new(false);
     std::thread::scope(|scope| {
         let pause = || std::thread::sleep(Duration::from_millis(300));
-        let purchases = std::iter::repeat_with(pause).take_while(|()| !is_done.load(Ordering::Relaxed)).map(|()| project.buy());
+        let purchases = std::iter::repeat_with(pause)
+            .take_while(|()| !is_done.load(Ordering::Relaxed))
+            .map(|()| project.buy());
         let customer = scope.spawn(|| purchases.collect::<Vec<_>>());
         let faults = [("hard", HARD_FAULTS), ("soft", SOFT_FAULTS)];
-        let drilled =
-            std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| faults.map(|(name, faults)| project.drill(name, faults))));
+        let drilled = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
+            faults.map(|(name, faults)| project.drill(name, faults))
+        }));
         is_done.store(true, Ordering::Relaxed);
         drilled.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
         bought.extend(customer.join().unwrap());
@@ -216,7 +280,11 @@ fn compose_cluster_is_drilled_twice_and_a_customers_orders_stay_whole() {
         assert_eq!(now["codes"].as_array().unwrap().len(), 2);
     }
     let listed = project.cli("order list").to_string();
-    assert_eq!(listed.matches("\"order_id\"").count(), bought.len(), "no order of a drill is among the real ones");
+    assert_eq!(
+        listed.matches("\"order_id\"").count(),
+        bought.len(),
+        "no order of a drill is among the real ones"
+    );
     assert_eq!(project.cli("refund list").to_string().matches("payment_id").count(), 0);
     assert_eq!(project.cli("check invariants")["violations"], json!([]));
     let sidecars = std::fs::read_to_string(project.path("soft/commands.log")).unwrap();

@@ -19,22 +19,37 @@ fn rehearse(name: &str, changes: &str) -> Value {
     let traffic = "traffic = { orders = '20/s', think_time_max = '5s', payment_window = '6s' }";
     // So that even this light traffic loses voids, settlements and stampings.
     let shares = "traffic.shares = { void = '20%', stamp = '40%' }";
-    let scenario = base().with(&built_in.to_string()).with(traffic).with(shares).with("disaster.at = '1s'").with(changes);
-    // On a busy machine the backup takes long, and the traffic must last until the target is cut off.
+    let scenario = base()
+        .with(&built_in.to_string())
+        .with(traffic)
+        .with(shares)
+        .with("disaster.at = '1s'")
+        .with(changes);
+    // On a busy machine the backup takes long, and the traffic must last until the target is cut
+    // off.
     let (_folder, run) = run_scenario(&scenario.phases("3s", "18s", "2s"));
     assert_covers(name, &run);
-    serde_json::from_slice(&std::fs::read(RunFolder::open(&run).unwrap().restore()).unwrap()).unwrap()
+    serde_json::from_slice(&std::fs::read(RunFolder::open(&run).unwrap().restore()).unwrap())
+        .unwrap()
 }
 
 fn commands(restore: &Value) -> Vec<&str> {
-    restore["steps"].as_array().unwrap().iter().map(|step| step["command"].as_str().unwrap()).collect()
+    restore["steps"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|step| step["command"].as_str().unwrap())
+        .collect()
 }
 
 #[test]
 fn restore_from_backup_continues_above_the_lease() {
     let restore = rehearse("restore-from-backup", "cluster.config.backup.lease_stamps_min = 100");
     assert_eq!(restore["bases"]["EM1"], "lease", "{restore}");
-    assert_eq!(commands(&restore), ["recover status", "reconcile", "recover finish", "recover status"]);
+    assert_eq!(
+        commands(&restore),
+        ["recover status", "reconcile", "recover finish", "recover status"]
+    );
 }
 
 #[test]
@@ -47,13 +62,19 @@ fn recovery_from_a_lost_majority_holds_traffic_and_loses_only_what_it_announces(
 #[test]
 fn old_cluster_prevents_a_restore_or_halts_after_it() {
     let restore = rehearse("restore-beside-old", "");
-    assert!(restore["refused_beside_old"] == true && restore["spare"]["halted"] == true, "{restore}");
+    assert!(
+        restore["refused_beside_old"] == true && restore["spare"]["halted"] == true,
+        "{restore}"
+    );
 }
 
 #[test]
 fn second_restore_continues_above_the_first() {
     let restore = rehearse("restore-twice", "");
-    assert!(restore["bases"]["EM1"] == "lease" && restore["spare"]["sales"][0].is_object(), "{restore}");
+    assert!(
+        restore["bases"]["EM1"] == "lease" && restore["spare"]["sales"][0].is_object(),
+        "{restore}"
+    );
 }
 
 #[test]

@@ -17,31 +17,43 @@ fn verdict(run: &Path) -> Value {
 }
 
 fn recheck(run: &Path) -> (Option<i32>, String) {
-    let output = Command::new(TOOL).args(["recheck", "--fail-on", "safety"]).arg(run).output().unwrap();
+    let output =
+        Command::new(TOOL).args(["recheck", "--fail-on", "safety"]).arg(run).output().unwrap();
     (output.status.code(), String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
 #[test]
 fn documents_are_stamped_once_through_kills_on_a_secure_cluster() {
     let _machine = exclusive();
-    let mut built_in: toml::Table = toml::from_str(&Scenario::load("stamp-documents").unwrap().1).unwrap();
+    let mut built_in: toml::Table =
+        toml::from_str(&Scenario::load("stamp-documents").unwrap().1).unwrap();
     built_in.retain(|key, _| key == "documents");
     let changes = "cluster.tls = true\ntraffic.orders = '8/s'\ndocuments.buyers = '3/s'";
     let scenario = base().with(&built_in.to_string()).with(changes).phases("2s", "9s", "1s");
     // A response may just beat a kill, and a busy cluster may be without a leader. So each kind is
     // tried several times, and must take effect once.
-    let scenario = ["0s", "1s", "2s", "3s"].into_iter().fold(scenario, |it, at| it.required_fault("kill-sealer", at, "100ms"));
-    let scenario = ["4s", "7s"].into_iter().fold(scenario, |it, at| it.required_fault("kill-leader", at, "300ms"));
+    let scenario = ["0s", "1s", "2s", "3s"]
+        .into_iter()
+        .fold(scenario, |it, at| it.required_fault("kill-sealer", at, "100ms"));
+    let scenario = ["4s", "7s"]
+        .into_iter()
+        .fold(scenario, |it, at| it.required_fault("kill-leader", at, "300ms"));
     let (_folder, run) = run_scenario(&scenario);
     assert_covers("stamp-documents", &run);
     let documents = verdict(&run)["documents"].clone();
     let count = |name: &str| documents["counts"][name].as_u64().unwrap();
-    assert!(count("seals") > count("stamps") && count("stamps") > 20 && count("retried") > 0, "{documents}");
-    assert!(std::fs::read_to_string(run.join("report.html")).unwrap().contains("stamps on documents"));
+    assert!(
+        count("seals") > count("stamps") && count("stamps") > 20 && count("retried") > 0,
+        "{documents}"
+    );
+    assert!(
+        std::fs::read_to_string(run.join("report.html")).unwrap().contains("stamps on documents")
+    );
 
     let (exit, summary) = recheck(&run);
     assert!(
-        exit == Some(0) && summary.contains(&format!("{} stamps on {} files", count("stamps"), count("seals"))),
+        exit == Some(0)
+            && summary.contains(&format!("{} stamps on {} files", count("stamps"), count("seals"))),
         "{summary}"
     );
     assert_eq!(verdict(&run)["documents"], documents);
@@ -56,7 +68,8 @@ fn program_without_sealers_is_refused_before_the_run() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let arguments = ["run", "stamp-documents", "--node-binary", "/bin/false"];
-    let Output { status, stdout, stderr } = Command::new(TOOL).args(arguments).current_dir(&folder).output().unwrap();
+    let Output { status, stdout, stderr } =
+        Command::new(TOOL).args(arguments).current_dir(&folder).output().unwrap();
     let said = String::from_utf8([stdout, stderr].concat()).unwrap();
     assert!(!status.success() && said.contains("has no command `sealer`"), "{said}");
     assert!(!folder.path().join("target/drills").exists(), "{said}");

@@ -18,8 +18,9 @@ const LEAVE: &str = "\x1b[?1049l";
 
 /// Records the terminal's modes before and after the tool. The shell survives the signal to the
 /// process group. The script contains no quotes.
-const IN_TERMINAL: &str = "trap : INT; stty rows 24 cols 80; stty -a > before; $TOOL run clean --seed 1 --out run \
-     --node-binary ./node $FLAGS; echo code $?; stty -a > after";
+const IN_TERMINAL: &str = "trap : INT; stty rows 24 cols 80; stty -a > before; $TOOL run clean \
+                           --seed 1 --out run --node-binary ./node $FLAGS; echo code $?; stty -a \
+                           > after";
 
 struct Seen {
     screen: String,
@@ -33,9 +34,22 @@ fn terminal(folder: &Path, program: &str, flags: &str) -> Killed {
     // Reset SIGHUP, which the tool would rightly ignore under nohup.
     let mut command = Command::new("env");
     command
-        .args(["--default-signal=HUP", "script", "--quiet", "--flush", "--command", IN_TERMINAL, "/dev/null"])
+        .args([
+            "--default-signal=HUP",
+            "script",
+            "--quiet",
+            "--flush",
+            "--command",
+            IN_TERMINAL,
+            "/dev/null",
+        ])
         .current_dir(folder);
-    command.env("TOOL", TOOL).env("FLAGS", flags).env("TERM", "xterm-256color").env("SHELL", "/bin/sh").env_remove("NO_COLOR");
+    command
+        .env("TOOL", TOOL)
+        .env("FLAGS", flags)
+        .env("TERM", "xterm-256color")
+        .env("SHELL", "/bin/sh")
+        .env_remove("NO_COLOR");
     Killed::spawn(command.stdin(Stdio::piped()).stdout(Stdio::piped()))
 }
 
@@ -76,12 +90,16 @@ fn q_and_ctrl_c_end_the_run_and_restore_the_terminal() {
     for key in [&b"q"[..], b"\x03"] {
         let folder = tempfile::tempdir().unwrap();
         // The footer is drawn last, so the picture is complete.
-        let Seen { screen, modes } = in_a_terminal(folder.path(), SILENT, "", ("ends the run", key));
+        let Seen { screen, modes } =
+            in_a_terminal(folder.path(), SILENT, "", ("ends the run", key));
         let (before, rest) = screen.split_once(ENTER).expect("the view begins");
         let (view, after) = rest.split_once(LEAVE).expect("the view ends");
         assert!(before.contains("run run:"), "{before}");
         assert!(view.contains("[start]") && view.contains("V16"), "{view}");
-        assert!(after.contains("code 130") && after.contains("again"), "what is said at the end stays: {after}");
+        assert!(
+            after.contains("code 130") && after.contains("again"),
+            "what is said at the end stays: {after}"
+        );
         assert!(!after.contains(ENTER) && after.contains("\x1b[?25h"), "{after}");
         assert_eq!(modes[0], modes[1], "the terminal's modes");
     }
@@ -123,7 +141,8 @@ fn error_is_printed_on_the_normal_screen() {
 fn plain_flag_disables_the_view() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
-    let Seen { screen, modes } = in_a_terminal(folder.path(), SILENT, "--plain", ("run run:", b"\x03"));
+    let Seen { screen, modes } =
+        in_a_terminal(folder.path(), SILENT, "--plain", ("run run:", b"\x03"));
     assert!(!screen.contains(ENTER) && screen.contains("code 130"), "{screen}");
     assert_eq!(modes[0], modes[1]);
 }

@@ -20,7 +20,8 @@ const PROGRAMS: [&str; 2] = ["stampede", "stampede-chaos"];
 
 fn succeeds(command: &mut Command) -> String {
     let output = command.output().unwrap();
-    let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    let [stdout, stderr] =
+        [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
     assert!(output.status.success(), "{command:?}: {}\n{stdout}\n{stderr}", output.status);
     stdout.into_owned()
 }
@@ -49,23 +50,39 @@ fn install(scratch: &Path) -> PathBuf {
     fs::write(manual.join("docs/tutorial.html"), "<h1>Tutorial</h1>").unwrap();
     let archive = succeeds(Command::new(script).arg(programs(scratch)).arg(manual).arg(&dist));
     let archive = archive.trim_end();
-    succeeds(Command::new("sha256sum").args(["--check", &format!("{archive}.sha256")]).current_dir(&dist));
+    succeeds(
+        Command::new("sha256sum")
+            .args(["--check", &format!("{archive}.sha256")])
+            .current_dir(&dist),
+    );
     fs::create_dir(&prefix).unwrap();
-    succeeds(Command::new("tar").args(["--extract", "--strip-components", "1", "--file", archive]).current_dir(&prefix));
-    succeeds(Command::new("sha256sum").args(["--check", "share/doc/stampede/SHA256SUMS"]).current_dir(&prefix));
+    succeeds(
+        Command::new("tar")
+            .args(["--extract", "--strip-components", "1", "--file", archive])
+            .current_dir(&prefix),
+    );
+    succeeds(
+        Command::new("sha256sum")
+            .args(["--check", "share/doc/stampede/SHA256SUMS"])
+            .current_dir(&prefix),
+    );
     prefix
 }
 
 fn assert_complete(prefix: &Path) {
     let contains = |file: &str, text: &str| {
-        let content = fs::read(prefix.join("share").join(file)).unwrap_or_else(|error| panic!("{file}: {error}"));
+        let content = fs::read(prefix.join("share").join(file))
+            .unwrap_or_else(|error| panic!("{file}: {error}"));
         assert!(String::from_utf8_lossy(&content).contains(text), "{file} lacks {text:?}");
     };
     for program in PROGRAMS {
         contains(&format!("man/man1/{program}.1"), ".SH SYNOPSIS");
         contains(&format!("bash-completion/completions/{program}"), "complete -F");
         contains(&format!("zsh/site-functions/_{program}"), &format!("#compdef {program}"));
-        contains(&format!("fish/vendor_completions.d/{program}.fish"), &format!("complete -c {program}"));
+        contains(
+            &format!("fish/vendor_completions.d/{program}.fish"),
+            &format!("complete -c {program}"),
+        );
         contains("doc/stampede/SHA256SUMS", &format!("  bin/{program}\n"));
     }
     contains("man/man1/stampede-chaos-run.1", r"\-\-fail\-on");
@@ -79,7 +96,8 @@ fn assert_complete(prefix: &Path) {
 
 /// Three nodes need 25 ports in a row. These are below the range that the kernel hands out.
 fn free_port_base() -> u16 {
-    let is_free = |base: &u16| (*base..base + 25).all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok());
+    let is_free =
+        |base: &u16| (*base..base + 25).all(|port| TcpListener::bind(("127.0.0.1", port)).is_ok());
     (8_700..9_400).step_by(100).find(is_free).expect("25 free ports in a row")
 }
 
@@ -87,17 +105,25 @@ fn demo_takes_an_order(command: impl Fn(&str) -> Command, scratch: &Path) {
     let base = free_port_base();
     let printed = scratch.join("demo.txt");
     let mut demo = command("stampede");
-    demo.args(["demo", "--port-base", &base.to_string()]).stdout(fs::File::create(&printed).unwrap()).stdin(Stdio::null());
+    demo.args(["demo", "--port-base", &base.to_string()])
+        .stdout(fs::File::create(&printed).unwrap())
+        .stdin(Stdio::null());
     let mut demo = Killed::spawn(&mut demo);
     until("the demo prints what to try", || {
         assert_eq!(demo.try_wait().unwrap(), None, "the demo exited");
         fs::read_to_string(&printed).unwrap().contains("order place")
     });
     for (port, path) in [(base + 3, "/console/"), (base, "/verify/"), (base, "/v1/openapi.json")] {
-        assert!(fs::read_to_string(&printed).unwrap().contains(&format!("http://127.0.0.1:{port}{path}")), "{path}");
+        assert!(
+            fs::read_to_string(&printed)
+                .unwrap()
+                .contains(&format!("http://127.0.0.1:{port}{path}")),
+            "{path}"
+        );
         let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
         let mut response = String::new();
-        write!(stream, "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").unwrap();
+        write!(stream, "GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+            .unwrap();
         stream.read_to_string(&mut response).unwrap();
         assert!(response.starts_with("HTTP/1.1 200"), "{path}: {response}");
     }
@@ -141,13 +167,19 @@ fn archive_is_complete_and_runs_demo_and_drill() {
     demo_takes_an_order(command, scratch.path());
 
     let listed = succeeds(command("stampede-chaos").arg("scenarios"));
-    let names: Vec<&str> = listed.lines().skip(1).filter_map(|line| line.split(' ').next()).collect();
+    let names: Vec<&str> =
+        listed.lines().skip(1).filter_map(|line| line.split(' ').next()).collect();
     assert_eq!(names, BUILT_IN.map(|(name, _)| name));
     let planned = succeeds(command("stampede-chaos").args(["plan", "smoke"]));
     assert!(planned.contains("kill-all"), "{planned}");
 
     let mut drill = command("stampede-chaos");
-    let printed = succeeds(drill.arg("run").arg(smoke(scratch.path())).args(["--seed", "1", "--fail-on", "safety"]));
+    let printed = succeeds(drill.arg("run").arg(smoke(scratch.path())).args([
+        "--seed",
+        "1",
+        "--fail-on",
+        "safety",
+    ]));
     assert!(printed.contains("\nsafety      held"), "{printed}");
     eprintln!("{}", printed.lines().find(|line| line.starts_with("objectives")).unwrap());
 }

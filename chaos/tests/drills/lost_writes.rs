@@ -20,8 +20,13 @@ fn with_fault(kind: &str, lasts: &str) -> ScenarioBuilder {
 
 /// The nodes with such a sample.
 fn nodes_with(run: &Path, is_wanted: impl Fn(&RepairSample) -> bool) -> BTreeSet<u16> {
-    let node =
-        |record| if let Record::Status(sample) = record { is_wanted(&sample.repair).then_some(sample.node) } else { None };
+    let node = |record| {
+        if let Record::Status(sample) = record {
+            is_wanted(&sample.repair).then_some(sample.node)
+        } else {
+            None
+        }
+    };
     history(run).filter_map(node).collect()
 }
 
@@ -41,9 +46,14 @@ fn node_with_a_lost_tail_waits_for_the_only_intact_copy() {
 #[test]
 fn node_on_an_old_disk_waits_if_restarts_are_distrusted() {
     let _machine = shared();
-    let (_folder, run) =
-        run_scenario(&with_fault("old-disk-in-outage", "3s").with("cluster.config.repair.distrust_restarts = true"));
-    assert!(nodes_with(&run, |sample| sample.waits_for.len() == 1).len() >= 2, "neither knows which of them has lost data");
+    let (_folder, run) = run_scenario(
+        &with_fault("old-disk-in-outage", "3s")
+            .with("cluster.config.repair.distrust_restarts = true"),
+    );
+    assert!(
+        nodes_with(&run, |sample| sample.waits_for.len() == 1).len() >= 2,
+        "neither knows which of them has lost data"
+    );
 }
 
 #[test]
@@ -56,10 +66,14 @@ fn cluster_comes_back_after_a_torn_write_on_every_node() {
 #[test]
 fn node_exits_on_a_lost_tail_without_automatic_repair() {
     let _machine = shared();
-    let (_folder, run) =
-        run_scenario(&with_fault("lose-tail-follower", "200ms").with("cluster.config.repair.automatic = false"));
+    let (_folder, run) = run_scenario(
+        &with_fault("lose-tail-follower", "200ms").with("cluster.config.repair.automatic = false"),
+    );
     let is_refusal = |record: &Record| {
-        matches!(record, Record::Process(ProcessEvent { step: ProcessStep::Exited { code: Some(21), .. }, .. }))
+        matches!(
+            record,
+            Record::Process(ProcessEvent { step: ProcessStep::Exited { code: Some(21), .. }, .. })
+        )
     };
     assert_eq!(history(&run).filter(is_refusal).count(), 1);
     assert_eq!(nodes_with(&run, |sample| !sample.listed.is_empty()), [].into());

@@ -62,7 +62,9 @@ async fn until_hit(network: &Network, direction: (u16, u16), hit: LinkEffect) {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     };
-    timeout(HANG_TIMEOUT, is_hit).await.unwrap_or_else(|_| panic!("{hit:?} does not happen to what goes {direction:?}"));
+    timeout(HANG_TIMEOUT, is_hit)
+        .await
+        .unwrap_or_else(|_| panic!("{hit:?} does not happen to what goes {direction:?}"));
 }
 
 /// A connection from the first node to the second: both ends.
@@ -82,7 +84,14 @@ fn impaired(loss: &str, corrupt: &str) -> LinkState {
     let delay = Duration::from_millis(1);
     let loss = share(loss);
     let corrupt = share(corrupt);
-    LinkState::Impaired(Impairment { delay, loss, corrupt, reorder: some, duplicate: some, ..Default::default() })
+    LinkState::Impaired(Impairment {
+        delay,
+        loss,
+        corrupt,
+        reorder: some,
+        duplicate: some,
+        ..Default::default()
+    })
 }
 
 /// Test data in which no two parts are equal.
@@ -109,29 +118,42 @@ async fn send_over_bad_links(link_state: LinkState, hit: LinkEffect) {
         assert!(network.has_hit((1, 2), hit).unwrap(), "{hit:?}");
     }
     let refused = network.namespace(2).unwrap().within(bad_checksums).unwrap();
-    assert_eq!(refused > 0, hit == LinkEffect::Corrupted, "{refused} packets were refused for what is in them");
+    assert_eq!(
+        refused > 0,
+        hit == LinkEffect::Corrupted,
+        "{refused} packets were refused for what is in them"
+    );
 }
 
 /// The TCP checksum errors of this namespace. `/proc/net/snmp` has a line of names and a line of
 /// values.
 fn bad_checksums() -> u64 {
     let table = std::fs::read_to_string("/proc/thread-self/net/snmp").unwrap();
-    let mut lines = table.lines().filter(|line| line.starts_with("Tcp:")).map(str::split_whitespace);
+    let mut lines =
+        table.lines().filter(|line| line.starts_with("Tcp:")).map(str::split_whitespace);
     let names = lines.next().unwrap();
     let mut numbers = lines.next().unwrap();
-    numbers.nth(names.clone().position(|name| name == "InCsumErrors").unwrap()).unwrap().parse().unwrap()
+    numbers
+        .nth(names.clone().position(|name| name == "InCsumErrors").unwrap())
+        .unwrap()
+        .parse()
+        .unwrap()
 }
 
 #[test]
 fn tcp_data_survives_20_percent_loss() {
     let _machine = shared();
-    with_each(&[BackEnd::Switch], async |_| send_over_bad_links(impaired("20%", "0%"), LinkEffect::Lost).await);
+    with_each(&[BackEnd::Switch], async |_| {
+        send_over_bad_links(impaired("20%", "0%"), LinkEffect::Lost).await
+    });
 }
 
 #[test]
 fn corrupted_packets_are_rejected_and_retransmitted() {
     let _machine = shared();
-    with_each(&[BackEnd::Switch], async |_| send_over_bad_links(impaired("0%", "20%"), LinkEffect::Corrupted).await);
+    with_each(&[BackEnd::Switch], async |_| {
+        send_over_bad_links(impaired("0%", "20%"), LinkEffect::Corrupted).await
+    });
 }
 
 #[test]
@@ -154,7 +176,10 @@ fn one_way_cut_drops_only_that_direction() {
         one.send_to(b"after", at(2)).await.unwrap();
         assert_receives(&two, b"after").await;
         network.set([(1, 2)], LinkState::Cut).unwrap();
-        assert!(!network.has_hit((1, 2), LinkEffect::Cut).unwrap(), "a cut counts from its beginning");
+        assert!(
+            !network.has_hit((1, 2), LinkEffect::Cut).unwrap(),
+            "a cut counts from its beginning"
+        );
         network.heal().unwrap();
         one.send_to(b"healed", at(2)).await.unwrap();
         assert_receives(&two, b"healed").await;
@@ -180,7 +205,10 @@ fn concurrent_drills_have_separate_networks() {
         let listener = network.namespace(1).unwrap().within(listen).unwrap();
         let there = listener.local_addr().unwrap();
         assert!(Dialer::to(network.namespace(1)).connect(there).await.is_ok());
-        assert!(Dialer::to(network.namespace(2)).connect(there).await.is_err(), "another node's loopback is another");
+        assert!(
+            Dialer::to(network.namespace(2)).connect(there).await.is_err(),
+            "another node's loopback is another"
+        );
         assert!(Dialer::default().connect(there).await.is_err(), "and the machine's is another");
     });
 }
@@ -188,9 +216,13 @@ fn concurrent_drills_have_separate_networks() {
 /// Namespaces and TUN devices that this process holds open.
 fn open_network_handles() -> Vec<String> {
     let own = std::fs::read_link("/proc/self/ns/net").unwrap();
-    let links = std::fs::read_dir("/proc/self/fd").unwrap().flatten().filter_map(|fd| std::fs::read_link(fd.path()).ok());
+    let links = std::fs::read_dir("/proc/self/fd")
+        .unwrap()
+        .flatten()
+        .filter_map(|fd| std::fs::read_link(fd.path()).ok());
     let is_of_a_network = |link: &std::path::PathBuf| {
-        (link.to_string_lossy().starts_with("net:") && *link != own) || link == Path::new("/dev/net/tun")
+        (link.to_string_lossy().starts_with("net:") && *link != own)
+            || link == Path::new("/dev/net/tun")
     };
     links.filter(is_of_a_network).map(|link| link.display().to_string()).collect()
 }
@@ -209,8 +241,15 @@ fn scan_finds_process_in_namespace_and_release_frees_everything() {
         assert_eq!(drill_links(), Vec::<String>::new(), "and not in the machine's own network");
         let root = run.path().canonicalize().unwrap();
         assert_eq!(pending(&root).unwrap().len(), 1, "it is written down");
-        let sleeper = network.namespace(2).unwrap().within(|| Killed::spawn(Command::new("sleep").arg("600"))).unwrap();
-        assert_eq!(scan(&root).unwrap(), [format!("the network namespace of process {}", sleeper.id())]);
+        let sleeper = network
+            .namespace(2)
+            .unwrap()
+            .within(|| Killed::spawn(Command::new("sleep").arg("600")))
+            .unwrap();
+        assert_eq!(
+            scan(&root).unwrap(),
+            [format!("the network namespace of process {}", sleeper.id())]
+        );
         drop(sleeper);
         network.release().unwrap();
         assert!(pending(&root).unwrap().is_empty() && scan(&root).unwrap().is_empty());

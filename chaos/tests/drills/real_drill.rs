@@ -12,7 +12,9 @@ use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use stampede_chaos::checks::verdict::Exit;
-use stampede_chaos::history::{HistoryReader, NodeRole, ProcessStep, Record, RunFacts, RunFolder, StatusSample};
+use stampede_chaos::history::{
+    HistoryReader, NodeRole, ProcessStep, Record, RunFacts, RunFolder, StatusSample,
+};
 use stampede_chaos::host::undo::{is_mounted, scan};
 
 use crate::support::prometheus::{self, Prometheus};
@@ -37,14 +39,19 @@ fn without_faults() -> ScenarioBuilder {
 
 /// One fault of this kind, after which a leader is stopped gracefully.
 fn starting_with(kind: &str) -> ScenarioBuilder {
-    without_faults().required_fault(kind, "100ms", "200ms").required_fault("stop-leader", "2500ms", "200ms")
+    without_faults().required_fault(kind, "100ms", "200ms").required_fault(
+        "stop-leader",
+        "2500ms",
+        "200ms",
+    )
 }
 
 fn short() -> ScenarioBuilder {
     starting_with("kill-leader")
 }
 
-/// [`short`] with the traffic and the long leader pause that provoke each failure of September 2024.
+/// [`short`] with the traffic and the long leader pause that provoke each failure of September
+/// 2024.
 fn provoking() -> ScenarioBuilder {
     let changes = r#"
         provokes = ["burned-stamp", "unreachable"]
@@ -140,7 +147,8 @@ impl Drill {
 
 /// A zombie that its new parent has not yet reaped counts as gone.
 fn is_gone(pid: i32) -> bool {
-    let is_dead = |stat: String| stat.rsplit(") ").next().is_some_and(|state| state.starts_with('Z'));
+    let is_dead =
+        |stat: String| stat.rsplit(") ").next().is_some_and(|state| state.starts_with('Z'));
     kill(Pid::from_raw(pid), None) == Err(Errno::ESRCH)
         || std::fs::read_to_string(format!("/proc/{pid}/stat")).is_ok_and(is_dead)
 }
@@ -152,12 +160,18 @@ fn short_drill_holds_and_recheck_agrees() {
     let printed = drill.has_held();
     let verdict = drill.verdict();
     let run = &drill.run;
-    assert_eq!((&verdict["schema"], &verdict["scenario"], &verdict["seed"]), (&1.into(), &"short".into(), &1.into()));
+    assert_eq!(
+        (&verdict["schema"], &verdict["scenario"], &verdict["seed"]),
+        (&1.into(), &"short".into(), &1.into())
+    );
     assert!(verdict["orders_issued"].as_u64().unwrap() > 0, "{verdict:#}");
     assert!(verdict["orders_per_s"].as_f64().unwrap() > 0.0);
     assert_eq!(verdict["faults"], serde_json::json!({"kill-leader": 1, "stop-leader": 1}));
     assert_eq!(verdict["leader_kills"].as_u64().map(|kills| kills >= 1), Some(true));
-    assert!(verdict["write_pause_ms"]["max"].as_f64().unwrap() >= verdict["write_pause_ms"]["median"].as_f64().unwrap());
+    assert!(
+        verdict["write_pause_ms"]["max"].as_f64().unwrap()
+            >= verdict["write_pause_ms"]["median"].as_f64().unwrap()
+    );
     for invariant in verdict["invariants"].as_array().unwrap() {
         assert!(invariant["id"].is_string() && invariant["checked"].is_u64(), "{invariant}");
     }
@@ -165,11 +179,18 @@ fn short_drill_holds_and_recheck_agrees() {
 
     let facts = RunFacts::read(&RunFolder::open(run).unwrap()).unwrap();
     assert!(facts.versions["stampede"].starts_with("version "), "{:?}", facts.versions);
-    assert!(printed.contains(&format!("build   stampede {}", facts.versions["stampede"])), "{printed}");
-    let summary = format!("checked {} calls in {} ms", verdict["calls"]["total"], verdict["judged_in_ms"]);
+    assert!(
+        printed.contains(&format!("build   stampede {}", facts.versions["stampede"])),
+        "{printed}"
+    );
+    let summary =
+        format!("checked {} calls in {} ms", verdict["calls"]["total"], verdict["judged_in_ms"]);
     assert!(printed.contains(&summary), "{printed}");
     let exit = facts.exit.and_then(Exit::of).unwrap();
-    assert_eq!(printed.lines().last(), Some(format!("exit    {} ({})", exit as u8, exit.meaning()).as_str()));
+    assert_eq!(
+        printed.lines().last(),
+        Some(format!("exit    {} ({})", exit as u8, exit.meaning()).as_str())
+    );
     let pids = drill.node_pids();
     assert!(pids.len() >= 5, "two were started again: {pids:?}");
     assert!(pids.iter().all(|pid| is_gone(*pid)), "every node is gone when the tool is");
@@ -179,7 +200,10 @@ fn short_drill_holds_and_recheck_agrees() {
 fn assert_recheck_gives_the_same_verdict(drill: &Drill) {
     let verdict = || {
         let mut verdict = drill.verdict();
-        verdict.as_object_mut().unwrap().retain(|key, _| !matches!(key.as_str(), "judged_in_ms" | "judging_ms"));
+        verdict
+            .as_object_mut()
+            .unwrap()
+            .retain(|key, _| !matches!(key.as_str(), "judged_in_ms" | "judging_ms"));
         verdict
     };
     let first = verdict();
@@ -193,21 +217,32 @@ fn assert_recheck_gives_the_same_verdict(drill: &Drill) {
 #[test]
 fn wiped_follower_rejoins_as_a_new_voter() {
     let _machine = shared();
-    let faults =
-        without_faults().required_fault("lose-disk-follower", "100ms", "200ms").required_fault("stop-leader", "7s", "200ms");
+    let faults = without_faults()
+        .required_fault("lose-disk-follower", "100ms", "200ms")
+        .required_fault("stop-leader", "7s", "200ms");
     let mut drill = Drill::start(&faults.with("phases.faults = '10s'"));
     drill.has_held();
 
     let records = HistoryReader::open(&drill.run.join("history.bin")).unwrap().map(Result::unwrap);
     let last: BTreeMap<u16, Box<StatusSample>> = records
-        .filter_map(|record| if let Record::Status(sample) = record { Some((sample.node, sample)) } else { None })
+        .filter_map(|record| {
+            if let Record::Status(sample) = record { Some((sample.node, sample)) } else { None }
+        })
         .collect();
-    let new: Vec<&StatusSample> = last.values().map(|sample| &**sample).filter(|sample| sample.member() > 3).collect();
+    let new: Vec<&StatusSample> =
+        last.values().map(|sample| &**sample).filter(|sample| sample.member() > 3).collect();
     assert!(new.len() == 1 && new[0].member() == 4 && new[0].role != NodeRole::Learner, "{last:?}");
     let verdict = drill.verdict();
-    let v19 = verdict["invariants"].as_array().unwrap().iter().find(|invariant| invariant["id"] == "V19").unwrap();
+    let v19 = verdict["invariants"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|invariant| invariant["id"] == "V19")
+        .unwrap();
     assert!(v19["checked"].as_u64().unwrap() > 10, "{v19}");
-    let stderr = std::fs::read_to_string(drill.run.join(format!("nodes/node-{}/stderr.log", new[0].node))).unwrap();
+    let stderr =
+        std::fs::read_to_string(drill.run.join(format!("nodes/node-{}/stderr.log", new[0].node)))
+            .unwrap();
     let way_back = format!("stampede member replace {} --with", new[0].node);
     assert!(stderr.contains(&way_back), "started as before, it says how it comes back: {stderr}");
 }
@@ -219,8 +254,12 @@ fn failures_of_2024_are_provoked_and_do_not_recur() {
     drill.has_held();
     let verdict = drill.verdict();
     let failures = verdict["failures_2024"].as_array().unwrap();
-    let names: Vec<&str> = failures.iter().map(|failure| failure["name"].as_str().unwrap()).collect();
-    assert_eq!(names, ["paid-but-no-quota", "paid-twice", "burned-stamp", "unreachable", "unknown"]);
+    let names: Vec<&str> =
+        failures.iter().map(|failure| failure["name"].as_str().unwrap()).collect();
+    assert_eq!(
+        names,
+        ["paid-but-no-quota", "paid-twice", "burned-stamp", "unreachable", "unknown"]
+    );
     // Whether a write gets through during a short outage depends on the speed of the election.
     for failure in failures.iter().filter(|failure| failure["name"] != "unreachable") {
         assert!(failure["checked"].as_u64().unwrap() > 0, "{failure:#}");
@@ -247,16 +286,24 @@ fn prometheus_sees_the_faults_that_dashboards_mark() {
         kinds.iter().all(|kind| series.iter().any(|labels| labels["fault"] == *kind))
     });
     drill.wait_for_phase("faults");
-    prometheus.wait_for("both kinds have fired", "stampede_drill_faults_total>0", |series| series.len() == kinds.len());
-    prometheus.wait_for("the long one was seen to be on", "max_over_time(stampede_drill_active[5m])==1", |series| {
-        series.iter().any(|labels| labels["fault"] == "kill-leader")
+    prometheus.wait_for("both kinds have fired", "stampede_drill_faults_total>0", |series| {
+        series.len() == kinds.len()
     });
+    prometheus.wait_for(
+        "the long one was seen to be on",
+        "max_over_time(stampede_drill_active[5m])==1",
+        |series| series.iter().any(|labels| labels["fault"] == "kill-leader"),
+    );
     let marks = prometheus::annotation("Drill faults");
     prometheus.wait_for("the dashboards have a mark for each", &marks, |series| {
         kinds.iter().all(|kind| series.iter().any(|labels| labels["fault"] == *kind))
     });
     drill.has_held();
-    prometheus.wait_for("with the tool its series go", "stampede_drill_active", <[serde_json::Value]>::is_empty);
+    prometheus.wait_for(
+        "with the tool its series go",
+        "stampede_drill_active",
+        <[serde_json::Value]>::is_empty,
+    );
 }
 
 #[test]
@@ -288,21 +335,30 @@ fn tripped_guard_exits_4_and_leaves_no_process() {
     let mut said = String::new();
     drill.stderr.read_to_string(&mut said).unwrap();
     assert_eq!(drill.tool.wait().unwrap().code(), Some(4), "{said}");
-    assert!(drill.node_pids().iter().all(|pid| is_gone(*pid)), "every node is gone when the tool is");
+    assert!(
+        drill.node_pids().iter().all(|pid| is_gone(*pid)),
+        "every node is gone when the tool is"
+    );
 }
 
 #[test]
 fn money_at_risk_guard_exits_4() {
     let _machine = shared();
     // No clerk refunds the double payments, and the guard has enough time on any machine.
-    let owing = short().with("traffic.shares = { cancel = '0%', double_payment = '50%' }").with("phases.faults = '60s'");
-    let mut drill = Drill::start(&owing.with("guards.money_at_risk = { above_idr = 10000, lasts = '500ms' }"));
+    let owing = short()
+        .with("traffic.shares = { cancel = '0%', double_payment = '50%' }")
+        .with("phases.faults = '60s'");
+    let mut drill =
+        Drill::start(&owing.with("guards.money_at_risk = { above_idr = 10000, lasts = '500ms' }"));
     let mut said = String::new();
     drill.stderr.read_to_string(&mut said).unwrap();
     drill.tool.stdout.take().unwrap().read_to_string(&mut said).unwrap();
     assert_eq!(drill.tool.wait().unwrap().code(), Some(4), "{said}");
     assert!(said.contains("guards.money_at_risk: "), "{said}");
-    assert!(drill.node_pids().iter().all(|pid| is_gone(*pid)), "every node is gone when the tool is");
+    assert!(
+        drill.node_pids().iter().all(|pid| is_gone(*pid)),
+        "every node is gone when the tool is"
+    );
 }
 
 #[test]
@@ -314,7 +370,10 @@ fn quorum_margin_guard_blocks_the_fault_and_exits_4() {
     let mut printed = String::new();
     drill.tool.stdout.take().unwrap().read_to_string(&mut printed).unwrap();
     assert_eq!(drill.tool.wait().unwrap().code(), Some(4), "{said}\n{printed}");
-    assert!(printed.contains("guards.quorum_margin: kill-all would leave 0 of 3 nodes"), "{printed}");
+    assert!(
+        printed.contains("guards.quorum_margin: kill-all would leave 0 of 3 nodes"),
+        "{printed}"
+    );
     let pids = drill.node_pids();
     assert!(pids.len() == 3, "none was started again, for none was killed: {pids:?}");
     assert!(pids.iter().all(|pid| is_gone(*pid)), "every node is gone when the tool is");
@@ -331,7 +390,10 @@ fn failed_injection_exits_3_without_a_verdict() {
     let mut until_mounted = |nodes_disks: [u16; 2], wanted: bool| {
         let at = |node: &u16| nodes.join(format!("node-{node}/disk"));
         while nodes_disks.iter().any(|node| is_mounted(&at(node)).unwrap() != wanted) {
-            assert!(drill.tool.try_wait().unwrap().is_none(), "it ended before {nodes_disks:?} were mounted: {wanted}");
+            assert!(
+                drill.tool.try_wait().unwrap().is_none(),
+                "it ended before {nodes_disks:?} were mounted: {wanted}"
+            );
             std::thread::yield_now();
         }
     };
@@ -358,7 +420,8 @@ fn interrupted_planted_bugs_exits_130() {
     command.arg(node_program()).stdout(Stdio::null());
     let mut hunt = Killed::spawn(&mut command);
     let has_begun = || {
-        let runs = std::fs::read_dir(folder.path().join("target/drills")).into_iter().flatten().flatten();
+        let runs =
+            std::fs::read_dir(folder.path().join("target/drills")).into_iter().flatten().flatten();
         runs.into_iter().any(|run| run.path().join("run.json").is_file())
     };
     until("the first run has begun", || {

@@ -27,7 +27,8 @@ fn shortened(name: &str) -> ScenarioBuilder {
 
 /// The `refunds` of `verdict.json`, after asserting that all were paid.
 fn all_paid(run: &Path) -> Value {
-    let verdict: Value = serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
+    let verdict: Value =
+        serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
     let refunds = &verdict["refunds"];
     assert!(refunds["due"].as_u64() >= Some(60) && refunds["paid"] == refunds["due"], "{refunds}");
     assert!(refunds["last_paid_ms"].as_u64() > Some(0), "{refunds}");
@@ -52,23 +53,35 @@ fn refunds_are_paid_once_through_a_kill_and_a_partition() {
         expired_link = '25%'
     ";
     let scenario = shortened("refund-rush").with(mishaps).phases("2s", "12s", "2s");
-    let scenario = scenario.required_fault("kill-leader", "2s", "500ms").required_fault("isolate-leader", "7s", "2s");
+    let scenario = scenario.required_fault("kill-leader", "2s", "500ms").required_fault(
+        "isolate-leader",
+        "7s",
+        "2s",
+    );
     let (_folder, run) = run_scenario(&scenario);
     let refunds = all_paid(&run);
     assert_covers("refund-rush", &run);
     assert!(std::fs::read_to_string(run.join("report.html")).unwrap().contains("last refund paid"));
 
-    let rechecked = Command::new(TOOL).args(["recheck", "--fail-on", "safety"]).arg(&run).output().unwrap();
+    let rechecked =
+        Command::new(TOOL).args(["recheck", "--fail-on", "safety"]).arg(&run).output().unwrap();
     let summary = String::from_utf8_lossy(&rechecked.stdout);
-    assert!(rechecked.status.success() && summary.contains(&format!("refunds {0} of {0} paid", refunds["due"])), "{summary}");
+    assert!(
+        rechecked.status.success()
+            && summary.contains(&format!("refunds {0} of {0} paid", refunds["due"])),
+        "{summary}"
+    );
     assert_eq!(all_paid(&run), refunds);
 }
 
 #[test]
 fn restore_in_the_middle_of_payouts_pays_none_twice() {
     let _machine = exclusive();
-    // On a busy machine the backup takes long, and the traffic must last until the target is cut off.
-    let (_folder, run) = run_scenario(&shortened("refund-restore").with("disaster.at = '2s'").phases("3s", "18s", "2s"));
+    // On a busy machine the backup takes long, and the traffic must last until the target is cut
+    // off.
+    let (_folder, run) = run_scenario(
+        &shortened("refund-restore").with("disaster.at = '2s'").phases("3s", "18s", "2s"),
+    );
     let refunds = all_paid(&run);
     assert_covers("refund-restore", &run);
     assert!(refunds["counts"]["lost_and_looked_up"].as_u64() > Some(0), "{refunds}");

@@ -31,7 +31,8 @@ fn kind(request: &Request) -> String {
 #[test]
 fn every_kind_of_call_goes_through_rest_and_survives_a_leader_kill() {
     let _machine = shared();
-    let scenario = base().with(REST_SHARES).with("clients.deadline_on_wire = '50%'").phases("2s", "5s", "2s");
+    let scenario =
+        base().with(REST_SHARES).with("clients.deadline_on_wire = '50%'").phases("2s", "5s", "2s");
     let (_evidence, run) = run_scenario(&scenario.required_fault("kill-leader", "500ms", "2s"));
 
     let mut rest_calls = HashMap::new();
@@ -43,25 +44,37 @@ fn every_kind_of_call_goes_through_rest_and_survives_a_leader_kill() {
             Record::Invoke(call) => {
                 rest_calls.extend(call.through_rest.then(|| (call.op, kind(&call.request))));
                 let before = last_of_session.insert(call.session, call.clone());
-                let before = before.filter(|before| call.purpose == Purpose::Retry && before.request == call.request);
+                let before = before.filter(|before| {
+                    call.purpose == Purpose::Retry && before.request == call.request
+                });
                 retries.extend(before.map(|before| (before.through_rest, call.through_rest)));
             }
-            Record::Return(end) if matches!(end.outcome, Outcome::Written(_) | Outcome::Read(_)) => {
+            Record::Return(end)
+                if matches!(end.outcome, Outcome::Written(_) | Outcome::Read(_)) =>
+            {
                 answered.extend(rest_calls.get(&end.op).cloned());
             }
             _ => {}
         }
     }
-    let kinds = "CancelOrder GetOrder GetPayment PlaceOrder RecordPayment StampDocument VerifySerial VoidOrder";
+    let kinds = "CancelOrder GetOrder GetPayment PlaceOrder RecordPayment StampDocument \
+                 VerifySerial VoidOrder";
     assert_eq!(Vec::from_iter(answered).join(" "), kinds);
-    assert!(retries.contains(&(true, false)) && retries.contains(&(false, true)), "retries cross both ways: {retries:?}");
+    assert!(
+        retries.contains(&(true, false)) && retries.contains(&(false, true)),
+        "retries cross both ways: {retries:?}"
+    );
 
-    let verdict: Verdict = serde_json::from_slice(&fs::read(run.join("verdict.json")).unwrap()).unwrap();
+    let verdict: Verdict =
+        serde_json::from_slice(&fs::read(run.join("verdict.json")).unwrap()).unwrap();
     let rest = verdict.rest_calls.unwrap();
     assert_eq!((rest.total, verdict.leader_kills), (rest_calls.len() as u64, 1));
     assert!(rest.not_done + rest.unknown > 0, "the kill hit calls through REST: {rest}");
     assert!(rest.refused > 0 && rest.total < verdict.calls.total, "{rest}");
     assert!(fs::read_to_string(run.join("report.html")).unwrap().contains("calls through REST"));
     let shown = Command::new(TOOL).arg("show").arg(&run).output().unwrap();
-    assert!(String::from_utf8_lossy(&shown.stdout).contains(&format!("REST      {rest}")), "{shown:?}");
+    assert!(
+        String::from_utf8_lossy(&shown.stdout).contains(&format!("REST      {rest}")),
+        "{shown:?}"
+    );
 }

@@ -59,12 +59,25 @@ fn node_that_does_not_start_is_a_tool_failure() {
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("run");
     // This program exits at once, whatever its arguments.
-    let output = tool(&["run", "clean", "--seed", "1", "--out", out.to_str().unwrap(), "--node-binary", "/bin/false"]);
+    let output = tool(&[
+        "run",
+        "clean",
+        "--seed",
+        "1",
+        "--out",
+        out.to_str().unwrap(),
+        "--node-binary",
+        "/bin/false",
+    ]);
     assert_eq!(output.status.code(), Some(3), "{}", text(&output.stderr));
     assert!(text(&output.stderr).contains("forming the cluster"), "{}", text(&output.stderr));
     assert!(out.join("run.json").is_file(), "the plan is kept before anything is started");
     let said = text(&output.stdout);
-    assert_eq!(said.lines().last(), Some("exit    3 (the tool or its environment failed)"), "make hides the exit code");
+    assert_eq!(
+        said.lines().last(),
+        Some("exit    3 (the tool or its environment failed)"),
+        "make hides the exit code"
+    );
 }
 
 #[test]
@@ -72,12 +85,29 @@ fn shrink_requires_a_violated_run() {
     let _machine = shared();
     let folder = tempfile::tempdir().unwrap();
     let out = folder.path().join("run");
-    let failed = tool(&["run", "clean", "--seed", "1", "--out", out.to_str().unwrap(), "--node-binary", "/bin/false"]);
+    let failed = tool(&[
+        "run",
+        "clean",
+        "--seed",
+        "1",
+        "--out",
+        out.to_str().unwrap(),
+        "--node-binary",
+        "/bin/false",
+    ]);
     assert_eq!(failed.status.code(), Some(3));
     let output = tool(&["shrink", out.to_str().unwrap(), "--node-binary", "/bin/false"]);
     assert_eq!(output.status.code(), Some(64), "{}", text(&output.stdout));
-    assert!(text(&output.stderr).contains("only a run that violated an invariant (1)"), "{}", text(&output.stderr));
-    assert_eq!(tool(&["shrink", folder.path().to_str().unwrap()]).status.code(), Some(64), "it is no run's");
+    assert!(
+        text(&output.stderr).contains("only a run that violated an invariant (1)"),
+        "{}",
+        text(&output.stderr)
+    );
+    assert_eq!(
+        tool(&["shrink", folder.path().to_str().unwrap()]).status.code(),
+        Some(64),
+        "it is no run's"
+    );
     assert_eq!(tool(&["shrink", out.to_str().unwrap(), "--repeat", "0"]).status.code(), Some(64));
 }
 
@@ -90,11 +120,25 @@ fn unsupported_fault_is_rejected_before_the_run() {
     let example = &include_str!("../../clusters/ssh.toml").replace("tls_dir =", "# tls_dir =");
     let run = |text: &str, scenario: &str| {
         std::fs::write(&file, text).unwrap();
-        tool(&["run", scenario, "--seed", "1", "--out", out.to_str().unwrap(), "--cluster", file.to_str().unwrap()])
+        tool(&[
+            "run",
+            scenario,
+            "--seed",
+            "1",
+            "--out",
+            out.to_str().unwrap(),
+            "--cluster",
+            file.to_str().unwrap(),
+        ])
     };
     let silent = example.replace("pause = [", "# pause = [").replace("resume = [", "# resume = [");
     for (file, scenario, code, expected) in [
-        (silent.as_str(), "pause-leader", 2, "this cluster file has no command for pause and resume"),
+        (
+            silent.as_str(),
+            "pause-leader",
+            2,
+            "this cluster file has no command for pause and resume",
+        ),
         (example, "power-cut", 2, "is supported only on nodes that the tool starts itself"),
         (&example.replace("pause = [", "paws = ["), "pause-leader", 64, "paws"),
     ] {
@@ -144,11 +188,14 @@ fn sigterm_and_sighup_interrupt_a_run() {
 fn stub_run(folder: &Path) -> (Killed, Vec<ProcessIdentity>) {
     stub_node::program(folder);
     let mut command = Command::new(TOOL);
-    command.args(["run", "clean", "--seed", "1", "--out", "run", "--node-binary", "deaf"]).current_dir(folder);
+    command
+        .args(["run", "clean", "--seed", "1", "--out", "run", "--node-binary", "deaf"])
+        .current_dir(folder);
     let mut tool = Killed::spawn(command.stdout(Stdio::null()).stderr(Stdio::null()));
     loop {
         let begun = pending(&folder.join("run")).unwrap_or_default().into_iter();
-        let nodes = begun.filter_map(|undo| if let Undo::Kill(node) = undo { Some(node) } else { None });
+        let nodes =
+            begun.filter_map(|undo| if let Undo::Kill(node) = undo { Some(node) } else { None });
         let mut nodes: Vec<ProcessIdentity> = nodes.collect();
         if nodes.len() == 3 {
             nodes.sort_by_key(working_directory);
@@ -199,7 +246,10 @@ async fn node_that_ignores_sigterm_is_killed_and_reported() {
     let problems = cluster.stop(Duration::ZERO).await;
     assert_eq!(problems, ["node 1 did not stop on SIGTERM and was killed"]);
     assert!(!cluster.node(1).is_running());
-    assert_eq!(cluster.node(1).wait_down(Duration::ZERO).await.map(|exit| exit.signal), Some(Some(9)));
+    assert_eq!(
+        cluster.node(1).wait_down(Duration::ZERO).await.map(|exit| exit.signal),
+        Some(Some(9))
+    );
     assert_eq!(cluster.unexpected_exits(), [], "it was told to end");
 }
 

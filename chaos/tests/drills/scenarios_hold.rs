@@ -8,8 +8,8 @@ use std::process::Command;
 
 use stampede_chaos::checks::verdict::Verdict;
 use stampede_chaos::history::{
-    FaultEvent, FaultStage, HistoryReader, Invoke, NodeRole, Outcome, Purpose, Record, Request, Return, RunFacts, RunFolder,
-    StatusSample,
+    FaultEvent, FaultStage, HistoryReader, Invoke, NodeRole, Outcome, Purpose, Record, Request,
+    Return, RunFacts, RunFolder, StatusSample,
 };
 use stampede_chaos::scenario::Scenario;
 use tempfile::TempDir;
@@ -24,7 +24,10 @@ pub fn base() -> ScenarioBuilder {
     ScenarioBuilder::new("short", "nothing is lost, doubled or wrong, and service comes back")
         .long_election_timeouts()
         // Snapshots and purges happen during the run, so that a fault can interrupt one.
-        .with("cluster.config.raft = { snapshot_after_entries = 200, entries_kept_after_snapshot = 100 }")
+        .with(
+            "cluster.config.raft = { snapshot_after_entries = 200, entries_kept_after_snapshot = \
+             100 }",
+        )
         .long_deadline()
         .ordinary_traffic("30/s")
         .with("guards = { wall_time = '5min', no_contact = '1min' }")
@@ -49,8 +52,14 @@ fn run_safely(scenario: &str, arguments: &[&str]) -> (Evidence, PathBuf) {
     let evidence = Evidence(tempfile::tempdir().unwrap());
     let folder = evidence.0.path();
     std::fs::write(folder.join("short.toml"), scenario).unwrap();
-    let output = Command::new(TOOL).args(arguments).args(["--fail-on", "safety"]).current_dir(folder).output().unwrap();
-    let [stdout, stderr] = [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
+    let output = Command::new(TOOL)
+        .args(arguments)
+        .args(["--fail-on", "safety"])
+        .current_dir(folder)
+        .output()
+        .unwrap();
+    let [stdout, stderr] =
+        [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes));
     let said = format!("{stdout}{stderr}");
     let drills = std::fs::read_dir(folder.join("target/drills")).into_iter().flatten();
     let runs: Vec<PathBuf> = drills.map(|run| run.unwrap().path()).collect();
@@ -94,7 +103,10 @@ fn with_calls_of(name: &str) -> ScenarioBuilder {
     let mut scenario = base().with(&format!("[calls]\n{}", built_in["calls"].as_table().unwrap()));
     for (key, share) in built_in["traffic"]["shares"].as_table().unwrap() {
         let percent: f64 = share.as_str().unwrap().trim_end_matches('%').parse().unwrap();
-        scenario = scenario.with(&format!("traffic.shares.{key} = '{}%'", if percent > 0.0 { percent.max(15.0) } else { 0.0 }));
+        scenario = scenario.with(&format!(
+            "traffic.shares.{key} = '{}%'",
+            if percent > 0.0 { percent.max(15.0) } else { 0.0 }
+        ));
     }
     scenario.with("traffic = { orders = '60/s', payment_window = '1s' }")
 }
@@ -102,7 +114,9 @@ fn with_calls_of(name: &str) -> ScenarioBuilder {
 #[test]
 fn default_drill_sends_every_method_and_command() {
     let _machine = shared();
-    let scenario = with_calls_of(DEFAULT_DRILL).phases("3s", "2s", "4s").required_fault("kill-all", "100ms", "100ms");
+    let scenario = with_calls_of(DEFAULT_DRILL)
+        .phases("3s", "2s", "4s")
+        .required_fault("kill-all", "100ms", "100ms");
     let (_evidence, run) = run_scenario(&scenario);
     assert_covers(DEFAULT_DRILL, &run);
 }
@@ -110,9 +124,10 @@ fn default_drill_sends_every_method_and_command() {
 #[test]
 fn every_kind_of_old_request_is_repeated() {
     let _machine = shared();
-    let faults =
-        "traffic = { prefill = 200, orders = '5/s' }\nfaults.at = [{ kind = 'kill-leader', at = '100ms', lasts = '300ms' }]";
-    let (_evidence, run) = run_scenario(&with_calls_of("old-data").with(faults).phases("1s", "1s", "2s"));
+    let faults = "traffic = { prefill = 200, orders = '5/s' }\nfaults.at = [{ kind = \
+                  'kill-leader', at = '100ms', lasts = '300ms' }]";
+    let (_evidence, run) =
+        run_scenario(&with_calls_of("old-data").with(faults).phases("1s", "1s", "2s"));
     let mut old = BTreeSet::new();
     let mut repeated = BTreeSet::new();
     let mut is_prefill = true;
@@ -125,11 +140,15 @@ fn every_kind_of_old_request_is_repeated() {
         if is_prefill {
             old.insert(json.to_string());
         } else if old.contains(&json.to_string()) {
-            repeated.extend([&json["call"], &json["step"], &json].map(|it| it["type"].as_str().unwrap_or_default().to_owned()));
+            repeated.extend(
+                [&json["call"], &json["step"], &json]
+                    .map(|it| it["type"].as_str().unwrap_or_default().to_owned()),
+            );
         }
     }
-    let kinds = "open_series set_policy place_order record_payment cancel_order void_order stamp_document stamp_from_account \
-                 record_seal redeem_receipt settle_refund reverse_payment correct_entry void_for_seller_fault fail_transfer";
+    let kinds = "open_series set_policy place_order record_payment cancel_order void_order \
+                 stamp_document stamp_from_account record_seal redeem_receipt settle_refund \
+                 reverse_payment correct_entry void_for_seller_fault fail_transfer";
     assert_eq!(kinds.split(' ').find(|kind| !repeated.contains(*kind)), None);
     // The phases are too short for the whole sample, so the rest must follow them.
     assert_old_settlements_are_repeated(&run);
@@ -141,12 +160,17 @@ fn assert_old_settlements_are_repeated(run: &Path) {
     let mut settled = Vec::new();
     for record in records.by_ref().take_while(|record| !matches!(record, Record::Phase { .. })) {
         match record {
-            Record::Invoke(Invoke { op, request: request @ Request::SettleRefund { .. }, purpose, .. })
-                if purpose != Purpose::Mistake =>
-            {
+            Record::Invoke(Invoke {
+                op,
+                request: request @ Request::SettleRefund { .. },
+                purpose,
+                ..
+            }) if purpose != Purpose::Mistake => {
                 sent.insert(op, request);
             }
-            Record::Return(Return { op, outcome: Outcome::Written(_), .. }) => settled.extend(sent.remove(&op)),
+            Record::Return(Return { op, outcome: Outcome::Written(_), .. }) => {
+                settled.extend(sent.remove(&op))
+            }
             _ => {}
         }
     }
@@ -154,7 +178,9 @@ fn assert_old_settlements_are_repeated(run: &Path) {
     // The sample has the first hundred, in nearly this order.
     settled.truncate(50);
     for record in records {
-        settled.retain(|old| !matches!(&record, Record::Invoke(Invoke { request, .. }) if request == old));
+        settled.retain(
+            |old| !matches!(&record, Record::Invoke(Invoke { request, .. }) if request == old),
+        );
     }
     assert_eq!(settled, []);
 }
@@ -187,23 +213,40 @@ fn certificate_rotation_fails_no_call_and_leaves_no_key() {
     // One late response would fail the run.
     let _machine = exclusive();
     // The built-in scenario, with the light traffic and the timeouts of the other tests.
-    let mut scenario: toml::Table = toml::from_str(&Scenario::load("certificate-rotation").unwrap().1).unwrap();
+    let mut scenario: toml::Table =
+        toml::from_str(&Scenario::load("certificate-rotation").unwrap().1).unwrap();
     let light = base().with("cluster.tls = true").with("traffic.shares.through_rest = '30%'");
     scenario.extend(toml::from_str::<toml::Table>(&light.to_string()).unwrap());
     assert_eq!(scenario["bounds"]["failed_calls"].as_integer(), Some(0));
-    let (_folder, run) = run_safely(&scenario.to_string(), &["run", "short.toml", "--seed", "1", "--keep-data"]);
-    assert_eq!(RunFacts::read(&RunFolder::open(&run).unwrap()).unwrap().problems, Vec::<String>::new());
+    let (_folder, run) =
+        run_safely(&scenario.to_string(), &["run", "short.toml", "--seed", "1", "--keep-data"]);
+    assert_eq!(
+        RunFacts::read(&RunFolder::open(&run).unwrap()).unwrap().problems,
+        Vec::<String>::new()
+    );
     let is_effect = |record: &Record| matches!(record, Record::Fault(event) if event.stage == FaultStage::Effective);
     let is_arrival = |record| {
-        matches!(record, Record::Invoke(Invoke { purpose: Purpose::Traffic, request: Request::PlaceOrder { .. }, .. }))
+        matches!(
+            record,
+            Record::Invoke(Invoke {
+                purpose: Purpose::Traffic,
+                request: Request::PlaceOrder { .. },
+                ..
+            })
+        )
     };
-    assert!(history(&run).skip_while(|record| !is_effect(record)).any(is_arrival), "the load ended before the rotation");
+    assert!(
+        history(&run).skip_while(|record| !is_effect(record)).any(is_arrival),
+        "the load ended before the rotation"
+    );
     assert!(was_refused(&run, "APPROVAL_REQUIRED"), "no entry needed the second clerk");
     assert_covers("certificate-rotation", &run);
 
     let with_keys = Command::new("grep").args(["-rl", "PRIVATE KEY"]).arg(&run).output().unwrap();
     assert_eq!(with_keys.status.code(), Some(1), "{with_keys:?}");
-    let config: toml::Table = toml::from_str(&std::fs::read_to_string(run.join("nodes/node-1/node.toml")).unwrap()).unwrap();
+    let config: toml::Table =
+        toml::from_str(&std::fs::read_to_string(run.join("nodes/node-1/node.toml")).unwrap())
+            .unwrap();
     assert!(!Path::new(config["security"]["tls_dir"].as_str().unwrap()).exists());
 }
 
@@ -211,8 +254,10 @@ fn certificate_rotation_fails_no_call_and_leaves_no_key() {
 fn member_is_replaced_over_tls() {
     let _machine = shared();
     // With roles, the log also records who asked for each membership change.
-    let scenario = base().phases("1s", "6s", "2s").required_fault("lose-disk-follower", "100ms", "200ms");
-    let (_folder, run) = run_safely(&scenario.to_string(), &["run", "short.toml", "--seed", "1", "--tls"]);
+    let scenario =
+        base().phases("1s", "6s", "2s").required_fault("lose-disk-follower", "100ms", "200ms");
+    let (_folder, run) =
+        run_safely(&scenario.to_string(), &["run", "short.toml", "--seed", "1", "--tls"]);
     let kept = std::fs::read_to_string(RunFolder::open(&run).unwrap().scenario()).unwrap();
     assert!(Scenario::parse(&kept).unwrap().cluster.tls, "`shrink` starts from this file");
 }
@@ -275,7 +320,10 @@ fn one_way_isolated_leader_is_replaced_before_the_heal() {
     "#;
     let (_folder, run) = drill("33s", faults);
     for kind in ["mute-leader", "deafen-leader"] {
-        assert!(leader_was_replaced(kind, history(&run)), "the leader was not replaced during {kind}");
+        assert!(
+            leader_was_replaced(kind, history(&run)),
+            "the leader was not replaced during {kind}"
+        );
     }
 }
 
@@ -299,10 +347,15 @@ fn reconciliation_recovers_the_payments_of_an_outage() {
         seller_fault = "5%"
         lost_notice = "10%"
     "#;
-    let (_folder, run) = run_scenario(&base().with(traffic).phases("3s", "6s", "2s").required_fault("kill-all", "1s", "3s"));
-    let verdict: Verdict = serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
+    let (_folder, run) = run_scenario(
+        &base().with(traffic).phases("3s", "6s", "2s").required_fault("kill-all", "1s", "3s"),
+    );
+    let verdict: Verdict =
+        serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
     assert!(verdict.payments_recovered > Some(0), "{:?}", verdict.payments_recovered);
-    let sampled = history(&run).filter_map(|record| if let Record::Status(sample) = record { sample.totals } else { None });
+    let sampled = history(&run).filter_map(|record| {
+        if let Record::Status(sample) = record { sample.totals } else { None }
+    });
     let totals = sampled.last().unwrap();
     assert!(totals.fees_idr > 0 && totals.reversals > 0 && totals.corrections > 0, "{totals:?}");
     assert!(was_refused(&run, "TRANSFER_FAILED"), "no transfer failed");
@@ -312,7 +365,10 @@ fn reconciliation_recovers_the_payments_of_an_outage() {
 fn suite_runs_the_named_scenario() {
     let _machine = shared();
     // Even the lightest built-in scenario overloads unoptimised nodes.
-    run_safely(&base().phases("1s", "2s", "1s").to_string(), &["suite", "short.toml", "--seeds", "1", "--jobs", "1"]);
+    run_safely(
+        &base().phases("1s", "2s", "1s").to_string(),
+        &["suite", "short.toml", "--seeds", "1", "--jobs", "1"],
+    );
 }
 
 fn was_refused(run: &Path, wanted: &str) -> bool {
@@ -336,7 +392,8 @@ fn leader_was_replaced(kind: &str, history: impl Iterator<Item = Record>) -> boo
                 cut = is_on.then_some((event.node, event.term));
             }
             Record::Status(says)
-                if says.role == NodeRole::Leader && cut.is_some_and(|(node, term)| says.node != node && says.term > term) =>
+                if says.role == NodeRole::Leader
+                    && cut.is_some_and(|(node, term)| says.node != node && says.term > term) =>
             {
                 return true;
             }
@@ -350,10 +407,23 @@ fn leader_was_replaced(kind: &str, history: impl Iterator<Item = Record>) -> boo
 fn replacement_needs_another_leader_in_a_later_term() {
     let kind = "deafen-leader";
     let role = NodeRole::Leader;
-    let cut = |stage| Record::Fault(FaultEvent { at_ns: 0, fault: 1, stage, kind: kind.into(), node: 1, role, term: 2 });
-    let leads = |node, term| Record::Status(Box::new(StatusSample { node, role, term, ..StatusSample::default() }));
+    let cut = |stage| {
+        Record::Fault(FaultEvent {
+            at_ns: 0,
+            fault: 1,
+            stage,
+            kind: kind.into(),
+            node: 1,
+            role,
+            term: 2,
+        })
+    };
+    let leads = |node, term| {
+        Record::Status(Box::new(StatusSample { node, role, term, ..StatusSample::default() }))
+    };
     assert!(leader_was_replaced(kind, [cut(FaultStage::Injected), leads(2, 3)].into_iter()));
-    let stays = [cut(FaultStage::Injected), leads(1, 3), leads(2, 1), cut(FaultStage::Healed), leads(2, 4)];
+    let stays =
+        [cut(FaultStage::Injected), leads(1, 3), leads(2, 1), cut(FaultStage::Healed), leads(2, 4)];
     assert!(!leader_was_replaced(kind, stays.into_iter()));
 }
 
@@ -365,7 +435,8 @@ fn with_portals_of(name: &str) -> ScenarioBuilder {
 }
 
 fn portal_results(run: &Path) -> serde_json::Value {
-    let verdict: serde_json::Value = serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
+    let verdict: serde_json::Value =
+        serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
     verdict["portals"].clone()
 }
 
@@ -375,7 +446,9 @@ fn portals_get_their_events_through_leader_kills() {
     let _machine = exclusive();
     let scenario = with_portals_of("portal-webhooks").phases("1s", "5s", "2s");
     // A busy cluster may be without a leader, so the kill is tried twice and must take effect once.
-    let scenario = ["500ms", "3s"].into_iter().fold(scenario, |it, at| it.required_fault("kill-leader", at, "300ms"));
+    let scenario = ["500ms", "3s"]
+        .into_iter()
+        .fold(scenario, |it, at| it.required_fault("kill-leader", at, "300ms"));
     let (_folder, run) = run_scenario(&scenario);
     assert_covers("portal-webhooks", &run);
     let results = portal_results(&run);
@@ -384,22 +457,32 @@ fn portals_get_their_events_through_leader_kills() {
     let is_present_state = |record: Result<Record, _>| matches!(record, Ok(Record::Present { .. }));
     assert!(HistoryReader::open(&run.join("history.bin")).unwrap().any(is_present_state));
 
-    let recheck = || Command::new(TOOL).args(["recheck", "--fail-on", "safety"]).arg(&run).output().unwrap();
+    let recheck =
+        || Command::new(TOOL).args(["recheck", "--fail-on", "safety"]).arg(&run).output().unwrap();
     assert_eq!((recheck().status.code(), portal_results(&run)), (Some(0), results));
     std::fs::remove_file(run.join("portals.bin")).unwrap();
     let output = recheck();
-    assert!(output.status.code() == Some(2) && String::from_utf8_lossy(&output.stdout).contains("portals.bin"), "{output:?}");
+    assert!(
+        output.status.code() == Some(2)
+            && String::from_utf8_lossy(&output.stdout).contains("portals.bin"),
+        "{output:?}"
+    );
 }
 
 /// The shares are objectives, so they are only required to be reported.
 #[test]
 fn noisy_portal_is_held_to_its_quota() {
     let _machine = exclusive();
-    let flood =
-        "traffic.shares.through_stream = '0%'\nportals.portal_quota = 300\nportals.flood = { orders = '3000/s', senders = 8 }";
-    let (_folder, run) = run_scenario(&with_portals_of("noisy-portal").with(flood).phases("1s", "3s", "1s"));
+    let flood = "traffic.shares.through_stream = '0%'\nportals.portal_quota = 300\nportals.flood \
+                 = { orders = '3000/s', senders = 8 }";
+    let (_folder, run) =
+        run_scenario(&with_portals_of("noisy-portal").with(flood).phases("1s", "3s", "1s"));
     let results = portal_results(&run);
     assert!(results["counts"]["PORTAL_QUOTA_EXCEEDED"].as_u64() > Some(100), "{results}");
     assert_eq!(results["flood"]["others"].as_array().map(Vec::len), Some(3), "{results}");
-    assert!(std::fs::read_to_string(run.join("report.html")).unwrap().contains("least rate kept by a portal"));
+    assert!(
+        std::fs::read_to_string(run.join("report.html"))
+            .unwrap()
+            .contains("least rate kept by a portal")
+    );
 }

@@ -19,12 +19,15 @@ fn scenario() -> ScenarioBuilder {
         payment_window = "2s"
         series = [{ code = "EM1", first_number = 1, capacity = 10000000, face_value_idr = 10000, share = "100%" }]
     "#;
-    ScenarioBuilder::new("sized", "a drill that fits the machine is safe, and misses an impossible objective")
-        .phases("1s", "3s", "1s")
-        .steady_traffic()
-        .with(traffic)
-        .required_fault("kill-leader", "100ms", "200ms")
-        .with("bounds.first_success = '1ms'")
+    ScenarioBuilder::new(
+        "sized",
+        "a drill that fits the machine is safe, and misses an impossible objective",
+    )
+    .phases("1s", "3s", "1s")
+    .steady_traffic()
+    .with(traffic)
+    .required_fault("kill-leader", "100ms", "200ms")
+    .with("bounds.first_success = '1ms'")
 }
 
 #[test]
@@ -35,18 +38,25 @@ fn load_scales_to_capacity_and_missed_objectives_exit_0() {
     fs::write(folder.path().join("sized.toml"), scenario().to_string()).unwrap();
     let arguments = ["run", "sized.toml", "--seed", "1", "--out", "run", "--fail-on", "safety"];
     let output = Command::new(TOOL).args(arguments).current_dir(folder.path()).output().unwrap();
-    let [printed, progress] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+    let [printed, progress] =
+        [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
     assert_eq!(output.status.code(), Some(0), "{progress}\n{printed}");
 
     let run = RunFolder::open(&folder.path().join("run")).unwrap();
     let facts = RunFacts::read(&run).unwrap();
     let verdict: Verdict = serde_json::from_slice(&fs::read(run.verdict()).unwrap()).unwrap();
     let sizing = verdict.sizing.unwrap();
-    assert_eq!((sizing.orders_per_s, sizing.orders_per_s_max), ((sizing.capacity_per_s / 5).max(1), 100_000));
+    assert_eq!(
+        (sizing.orders_per_s, sizing.orders_per_s_max),
+        ((sizing.capacity_per_s / 5).max(1), 100_000)
+    );
     assert_eq!(facts.plan["buyers"], 5 * sizing.orders_per_s, "five seconds of arrivals");
     let report = fs::read_to_string(run.report()).unwrap();
     for text in [&progress, &printed, &report] {
-        assert!(text.contains(&format!("measured capacity of {} orders/s", sizing.capacity_per_s)), "{text}");
+        assert!(
+            text.contains(&format!("measured capacity of {} orders/s", sizing.capacity_per_s)),
+            "{text}"
+        );
     }
 
     assert!(verdict.only_objectives_failed().is_some(), "{printed}");

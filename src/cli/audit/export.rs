@@ -17,14 +17,23 @@ use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
 use crate::proto::admin::{ExportAuditRequest, ExportAuditResponse, GetStatusRequest};
 use crate::storage::offline::StoppedNode;
 
-pub(super) async fn run(global: &Global, path: &Path, from: u64, data_dir: Option<&Path>) -> Result<(), Failure> {
+pub(super) async fn run(
+    global: &Global,
+    path: &Path,
+    from: u64,
+    data_dir: Option<&Path>,
+) -> Result<(), Failure> {
     let source = Source::open(data_dir).await?;
     let mut file = ExportFile::open(path, from)?;
     let ended = source.read(global, file.first_index, |record| file.append(record)).await;
     let Exported { written, head } = file.close(ended)?;
     output::print_record(
         global.output,
-        vec![("file", json!(path.display().to_string())), ("written", json!(written)), ("audit_head", json!(head.to_string()))],
+        vec![
+            ("file", json!(path.display().to_string())),
+            ("written", json!(written)),
+            ("audit_head", json!(head.to_string())),
+        ],
     );
     Ok(())
 }
@@ -55,12 +64,19 @@ impl Source {
         let mut next = first;
         let end = node.committed.position().index + 1;
         if first > end {
-            let message = format!("the node's history ends at log index {}, before {first}", end - 1);
-            return Err(Failure::new(Code::NotFound, message, "use the directory of a node that knows more, or a new file"));
+            let message =
+                format!("the node's history ends at log index {}, before {first}", end - 1);
+            return Err(Failure::new(
+                Code::NotFound,
+                message,
+                "use the directory of a node that knows more, or a new file",
+            ));
         }
         let progress = Progress::of_entries("exporting", end - first);
         while next < end {
-            for (index, record) in (next..end).zip(node.audit_page(next).map_err(|error| source_failure(&error))?) {
+            for (index, record) in
+                (next..end).zip(node.audit_page(next).map_err(|error| source_failure(&error))?)
+            {
                 take(&record)?;
                 next = index + 1;
                 progress.advance(1);
@@ -81,7 +97,8 @@ pub(crate) async fn stream_records(
     let call = Call::read("reading the length of the log");
     let admins = global.admins();
     let status = admins.send(&call, Client::get_status, &GetStatusRequest {});
-    let progress = Progress::of_entries("exporting", (status.await?.applied_index + 1).saturating_sub(first));
+    let progress =
+        Progress::of_entries("exporting", (status.await?.applied_index + 1).saturating_sub(first));
     let mut next = first;
     loop {
         let call = Call::read("exporting the audit records");
@@ -92,8 +109,14 @@ pub(crate) async fn stream_records(
             StreamEnd::Complete => break,
             StreamEnd::Interrupted(_) if next > before => {}
             StreamEnd::Interrupted(cause) => {
-                let message = format!("exporting the audit records: interrupted at log index {next}: {cause}");
-                return Err(Failure::new(Code::TimedOut, message, "run the command again: it resumes where it stopped"));
+                let message = format!(
+                    "exporting the audit records: interrupted at log index {next}: {cause}"
+                );
+                return Err(Failure::new(
+                    Code::TimedOut,
+                    message,
+                    "run the command again: it resumes where it stopped",
+                ));
             }
         }
     }
@@ -122,7 +145,12 @@ async fn consume_stream(
             }
             Ok(Ok(None)) => return Ok(StreamEnd::Complete),
             Ok(Err(status)) => return Ok(StreamEnd::Interrupted(status.message().to_owned())),
-            Err(_) => return Ok(StreamEnd::Interrupted(format!("no data received for {:?}", global.timeout))),
+            Err(_) => {
+                return Ok(StreamEnd::Interrupted(format!(
+                    "no data received for {:?}",
+                    global.timeout
+                )));
+            }
         }
     }
 }

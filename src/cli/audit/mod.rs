@@ -69,7 +69,9 @@ pub(super) enum AuditCommand {
 
 pub(super) async fn run(global: &Global, command: AuditCommand) -> Result<(), Failure> {
     match command {
-        AuditCommand::Export { file, from, data_dir } => export::run(global, &file, from, data_dir.as_deref()).await,
+        AuditCommand::Export { file, from, data_dir } => {
+            export::run(global, &file, from, data_dir.as_deref()).await
+        }
         AuditCommand::Head => head(global).await,
         AuditCommand::Verify { file, known_head, chain_only, replay } => {
             verify::run(global, &file, known_head, chain_only, &replay)
@@ -83,7 +85,11 @@ async fn head(global: &Global) -> Result<(), Failure> {
     let status = admins.send(&call, Client::get_status, &GetStatusRequest {}).await?;
     if status.audit_head.is_empty() {
         let message = format!("node {} could not read its ledger in time", status.node_id);
-        return Err(Failure::new(Code::TimedOut, message, "retry, or specify another node with --admin"));
+        return Err(Failure::new(
+            Code::TimedOut,
+            message,
+            "retry, or specify another node with --admin",
+        ));
     }
     output::print_record(
         global.output,

@@ -26,7 +26,10 @@ impl ReplayArgs {
             return Ok(Verifier::resume(dir)?);
         }
         let Some(parent) = self.work_dir.clone().or_else(ScratchDir::default_parent) else {
-            note!("warning: no temporary folder on a disk is writable, so the replay runs in memory; --work-dir names one");
+            note!(
+                "warning: no temporary folder on a disk is writable, so the replay runs in \
+                 memory; --work-dir names one"
+            );
             return Ok(Verifier::in_memory());
         };
         Ok(Verifier::temporary(&parent)?)
@@ -37,7 +40,8 @@ impl ReplayArgs {
 pub(crate) fn conclude(mut verifier: Verifier, result: Result<(), Failure>) -> Result<(), Failure> {
     let Err(failure) = result else { return Ok(verifier.accept()?) };
     // An interrupted run keeps its replay, unless its last records turn out to be wrong.
-    let is_wrong = failure.code == Code::VerificationFailed || matches!(verifier.flush(), Err(VerifyError::Record { .. }));
+    let is_wrong = failure.code == Code::VerificationFailed
+        || matches!(verifier.flush(), Err(VerifyError::Record { .. }));
     if is_wrong && let Err(error) = verifier.reject() {
         note!("warning: remove `replay` from the state folder: {error}");
     }

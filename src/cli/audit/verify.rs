@@ -30,7 +30,11 @@ pub(super) fn run(
     replay: &ReplayArgs,
 ) -> Result<(), Failure> {
     let unreadable = |error: io::Error| {
-        Failure::new(Code::Failed, format!("cannot read {}: {error}", file.display()), "specify a readable file")
+        Failure::new(
+            Code::Failed,
+            format!("cannot read {}: {error}", file.display()),
+            "specify a readable file",
+        )
     };
     let opened = File::open(file).map_err(unreadable)?;
     let mut verifier = replay.open()?;
@@ -39,7 +43,9 @@ pub(super) fn run(
     progress.finish();
     let result = verified.and_then(|verified| {
         output::print_record(global.output, summary(&verified));
-        if known_head.is_none() || verified.known_index.is_some_and(|known| known < verified.last_index) {
+        if known_head.is_none()
+            || verified.known_index.is_some_and(|known| known < verified.last_index)
+        {
             note!("{}", caveat(&verified));
         }
         conclusion(&verified, known_head.is_some(), chain_only)
@@ -56,7 +62,8 @@ fn summary(verified: &Verified) -> Record {
         ("audit_head", json!(verified.head.to_string())),
     ];
     match &verified.replayed {
-        None => summary.push(("verified", json!("the chain alone: the file does not begin with entry 0"))),
+        None => summary
+            .push(("verified", json!("the chain alone: the file does not begin with entry 0"))),
         Some(Replayed { meta, totals, .. }) => {
             summary.extend([
                 ("resumed_after", json!(verified.resumed_after)),

@@ -16,7 +16,8 @@ use crate::operations::restore::survivors::Survivor;
 use crate::operations::restore::trail::Relation;
 use crate::operations::telemetry::escape_lines;
 
-const DIRECTORY_COLUMNS: [&str; 5] = ["history", "data_dir", "node", "committed_index", "last_index"];
+const DIRECTORY_COLUMNS: [&str; 5] =
+    ["history", "data_dir", "node", "committed_index", "last_index"];
 const EVENT_COLUMNS: [&str; 18] = [
     "history",
     "log_index",
@@ -50,39 +51,56 @@ pub(super) async fn run(format: Format, args: &CompareArgs) -> Result<(), Failur
     recover::warn_of_damage(&comparison.directories);
     print(format, &comparison).await?;
     output::check_written()?;
-    if let Some((dir, fork)) = comparison.directories.recorded_fork().filter(|_| comparison.relation != Relation::Fork) {
+    if let Some((dir, fork)) =
+        comparison.directories.recorded_fork().filter(|_| comparison.relation != Relation::Fork)
+    {
         let dir = dir.display();
         let nodes = format!("nodes {} and {}", fork.node_id, fork.other_node_id);
         note!(
-            "warning: {dir} records a fork between {nodes}, which these directories do not show; add those of all other nodes"
+            "warning: {dir} records a fork between {nodes}, which these directories do not show; \
+             add those of all other nodes"
         );
     }
-    let after = comparison.common_index.map_or("from the start".to_owned(), |index| format!("after log index {index}"));
+    let after = comparison
+        .common_index
+        .map_or("from the start".to_owned(), |index| format!("after log index {index}"));
     let (message, next) = match comparison.relation {
         Relation::OneHistory => {
             note!("These directories have one history.");
             return Ok(());
         }
         Relation::Divergence => (
-            format!("the ledgers have diverged: the entries are the same, but their outcomes differ {after}"),
-            "this is no fork: replace the nodes that disagree with a majority, or without one, run `stampede recover plan` \
-             with --from for a directory that passes `stampede audit verify`, and --discard for the others",
+            format!(
+                "the ledgers have diverged: the entries are the same, but their outcomes differ \
+                 {after}"
+            ),
+            "this is no fork: replace the nodes that disagree with a majority, or without one, \
+             run `stampede recover plan` with --from for a directory that passes `stampede audit \
+             verify`, and --discard for the others",
         ),
         Relation::Fork => (
             format!("the history has forked: these directories have different entries {after}"),
-            "choose the history to keep, and run `stampede recover plan` with --from for its directories, and --discard for \
-             the others",
+            "choose the history to keep, and run `stampede recover plan` with --from for its \
+             directories, and --discard for the others",
         ),
     };
     if !comparison.floors.is_empty() {
         let flags = floor_flags(&comparison);
-        note!("These floors lie above the serials of these directories, but a missing node may have sold more: {flags}");
+        note!(
+            "These floors lie above the serials of these directories, but a missing node may have \
+             sold more: {flags}"
+        );
     }
     Err(Failure::new(Code::VerificationFailed, message, next))
 }
 
 fn floor_flags(comparison: &Comparison) -> String {
-    comparison.floors.iter().map(|(series, floor)| format!("--floor {series}={floor}")).collect::<Vec<_>>().join(" ")
+    comparison
+        .floors
+        .iter()
+        .map(|(series, floor)| format!("--floor {series}={floor}"))
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 /// Prints the summary and then the events, which may be too many to hold.
@@ -99,7 +117,10 @@ async fn print(format: Format, comparison: &Comparison) -> Result<(), Failure> {
     ];
     let mut directories: Vec<_> = comparison.histories().collect();
     directories.sort_by_key(|(history, _)| *history);
-    let rows = directories.iter().map(|(history, survivor)| describe_directory(*history, survivor)).collect();
+    let rows = directories
+        .iter()
+        .map(|(history, survivor)| describe_directory(*history, survivor))
+        .collect();
     match format {
         Format::Table => {
             output::print_records(format, &DIRECTORY_COLUMNS, rows);
@@ -111,7 +132,9 @@ async fn print(format: Format, comparison: &Comparison) -> Result<(), Failure> {
             output::print_line("");
         }
         // A spreadsheet takes one table.
-        Format::Csv => directories.iter().for_each(|(history, it)| note!("{} has history {history}.", it.dir.display())),
+        Format::Csv => directories
+            .iter()
+            .for_each(|(history, it)| note!("{} has history {history}.", it.dir.display())),
         Format::Json | Format::Yaml => {
             summary.push(("directories", output::array(rows)));
             if comparison.events().next().is_none() {
@@ -135,28 +158,44 @@ fn open_document(format: Format, summary: Value) -> String {
         return format!("{}events:\n", output::yaml(&summary));
     }
     let whole = escape_lines(&format!("{summary:#}"));
-    format!("{},\n  \"events\": ", whole.strip_suffix("\n}").expect("the summary is an object with keys"))
+    format!(
+        "{},\n  \"events\": ",
+        whole.strip_suffix("\n}").expect("the summary is an object with keys")
+    )
 }
 
 async fn print_events(format: Format, comparison: &Comparison) -> Result<(), Failure> {
     let mut events = comparison.events().peekable();
     let mut unreadable = None;
     let page = async |_token| {
-        let records = events.by_ref().take(PAGE_SIZE_MAX as usize).map(|listed| listed.map(describe_event));
-        let records = records.collect::<Result<_, _>>().inspect_err(|failure| unreadable = Some(failure.clone()))?;
-        Ok(Page { records, next_page_token: events.peek().map(|_| "more".to_owned()).unwrap_or_default() })
+        let records =
+            events.by_ref().take(PAGE_SIZE_MAX as usize).map(|listed| listed.map(describe_event));
+        let records = records
+            .collect::<Result<_, _>>()
+            .inspect_err(|failure| unreadable = Some(failure.clone()))?;
+        Ok(Page {
+            records,
+            next_page_token: events.peek().map(|_| "more".to_owned()).unwrap_or_default(),
+        })
     };
     let printed = pages::print(format, &EVENT_COLUMNS, None, page).await;
     // The advice for an interrupted list is about a node, not a disk.
-    printed.map(drop).map_err(|failure| Failure { next: unreadable.map_or(failure.next, |cause| cause.next), ..failure })
+    printed.map(drop).map_err(|failure| Failure {
+        next: unreadable.map_or(failure.next, |cause| cause.next),
+        ..failure
+    })
 }
 
 fn describe_directory(history: usize, survivor: &Survivor) -> Record {
     [vec![("history", json!(history))], recover::describe_directory(survivor)].concat()
 }
 
-fn describe_event(Listed { history, position, time, is_committed, event, sold_twice, other_orders }: Listed) -> Record {
-    let range = |Serials { series, numbers }: &Serials| format!("{series}:{}-{}", numbers.start, numbers.end - 1);
+fn describe_event(
+    Listed { history, position, time, is_committed, event, sold_twice, other_orders }: Listed,
+) -> Record {
+    let range = |Serials { series, numbers }: &Serials| {
+        format!("{series}:{}-{}", numbers.start, numbers.end - 1)
+    };
     let serials = event.serials.as_ref();
     let values: [Value; EVENT_COLUMNS.len()] = [
         json!(history),

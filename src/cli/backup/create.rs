@@ -50,8 +50,9 @@ fn parse_size(text: &str) -> Result<Size, &'static str> {
 }
 
 pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failure> {
-    let recipients = Recipients::parse(&args.recipient)
-        .map_err(|problem| Failure::new(Code::Usage, problem, "pass --recipient what `stampede backup keygen` printed"))?;
+    let recipients = Recipients::parse(&args.recipient).map_err(|problem| {
+        Failure::new(Code::Usage, problem, "pass --recipient what `stampede backup keygen` printed")
+    })?;
     let target = Volume::new(args.at.target.clone(), None).open_or_create()?;
     // Read before the call, so that a current node has all of it.
     let known = Known::of_owner(&target).await?;
@@ -59,10 +60,15 @@ pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failur
         .admins()
         .call(&Call::read("starting the backup"), async |to| {
             let (requests, queue) = mpsc::unbounded_channel();
-            let open = ReadBackupRequest { request: Some(Request::Open(OpenBackup { stale: args.stale })) };
+            let open = ReadBackupRequest {
+                request: Some(Request::Open(OpenBackup { stale: args.stale })),
+            };
             requests.send(open).expect("the receiver is still here");
             let mut request = to.request(UnboundedReceiverStream::new(queue));
-            ask_for_hashes(request.metadata_mut(), known.points.iter().map(|point| point.log_index));
+            ask_for_hashes(
+                request.metadata_mut(),
+                known.points.iter().map(|point| point.log_index),
+            );
             let started = Client::new(to.channel()).read_backup(request).await?;
             let metadata = started.metadata().clone();
             Ok(started.map(|responses| (requests, metadata, responses)))
@@ -70,13 +76,22 @@ pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failur
         .await?;
     if args.recipient.is_empty() && encrypts_backups(&metadata) {
         let next = "no backup was made; pass --recipient each key of the node's backup.recipients";
-        return Err(Failure::new(Code::RefusedForSafety, "this cluster encrypts its backups, but no recipient is given", next));
+        return Err(Failure::new(
+            Code::RefusedForSafety,
+            "this cluster encrypts its backups, but no recipient is given",
+            next,
+        ));
     }
     // No timeout: the node first hashes its ledger. Keep-alives detect a node that is gone.
-    let Response::Header(header) = next(&mut responses).await? else { return Err(interrupted("the node sent no header")) };
+    let Response::Header(header) = next(&mut responses).await? else {
+        return Err(interrupted("the node sent no header"));
+    };
     if header.cluster_id == known.cluster_id {
         known.check_hashes(&target, &hashes_in(&metadata))?;
-        let applied = decode_meta(&header.ledger_meta).ok().and_then(|meta| meta.applied).filter(|_| !args.stale);
+        let applied = decode_meta(&header.ledger_meta)
+            .ok()
+            .and_then(|meta| meta.applied)
+            .filter(|_| !args.stale);
         applied.map_or(Ok(()), |applied| known.check_end(&target, applied.index))?;
     }
     let read = async |range| {
@@ -93,19 +108,26 @@ pub(super) async fn run(global: &Global, args: &CreateArgs) -> Result<(), Failur
     let plan = Plan { options, recipients: &recipients, known: &known, damaged: &BTreeSet::new() };
     let created = create_with(&target, header, read, &plan, &Steps::default()).await?;
     let mut record = describe(&created.backup);
-    record.extend([("files_sent", json!(created.files_sent)), ("sent_bytes", json!(created.bytes_sent))]);
+    record.extend([
+        ("files_sent", json!(created.files_sent)),
+        ("sent_bytes", json!(created.bytes_sent)),
+    ]);
     output::print_record(global.output, record);
     Ok(())
 }
 
 async fn next(responses: &mut Streaming<ReadBackupResponse>) -> Result<Response, Failure> {
-    let response = responses.message().await.map_err(|status| interrupted(&describe_status(&status)))?;
-    response.and_then(|response| response.response).ok_or_else(|| interrupted("the node ended the call"))
+    let response =
+        responses.message().await.map_err(|status| interrupted(&describe_status(&status)))?;
+    response
+        .and_then(|response| response.response)
+        .ok_or_else(|| interrupted("the node ended the call"))
 }
 
 /// Adds the root cause of a broken connection, which the status message leaves out.
 fn describe_status(status: &tonic::Status) -> String {
-    let root = std::iter::successors(std::error::Error::source(status), |cause| cause.source()).last();
+    let root =
+        std::iter::successors(std::error::Error::source(status), |cause| cause.source()).last();
     root.map_or_else(|| status.message().to_owned(), |root| format!("{}: {root}", status.message()))
 }
 

@@ -82,11 +82,18 @@ pub(super) async fn list(global: &Global, args: &TargetArg) -> Result<(), Failur
     let segments = archive::segments(&target).await?;
     let verified = verified::ids(&target).await?;
     let end = segments.iter().map(|segment| segment.last_index).max().unwrap_or(0);
-    let gaps_after = |backup: &Backup| archive::gaps(&segments, backup.manifest.state.log_index, end);
-    let gaps = entries.iter().find_map(|(_, backup)| backup.as_ref().ok()).map(gaps_after).unwrap_or_default();
+    let gaps_after =
+        |backup: &Backup| archive::gaps(&segments, backup.manifest.state.log_index, end);
+    let gaps = entries
+        .iter()
+        .find_map(|(_, backup)| backup.as_ref().ok())
+        .map(gaps_after)
+        .unwrap_or_default();
     let row = |(id, backup): catalog::Entry| -> Record {
         let manifest = backup.as_ref().ok().map(|backup| &backup.manifest);
-        let problem = backup.as_ref().map_or_else(|failure| Some(failure.clone()), |backup| stored.check(backup).err());
+        let problem = backup
+            .as_ref()
+            .map_or_else(|failure| Some(failure.clone()), |backup| stored.check(backup).err());
         let gap = backup.as_ref().ok().and_then(|backup| gaps_after(backup).into_iter().next());
         let values: [Value; 11] = [
             json!(id),
@@ -105,9 +112,14 @@ pub(super) async fn list(global: &Global, args: &TargetArg) -> Result<(), Failur
     };
     output::print_records(global.output, &COLUMNS, entries.into_iter().map(row).collect());
     if let Some((first, more)) = gaps.split_first() {
-        let more = if more.is_empty() { String::new() } else { format!(", and has {}", counted(more.len(), "later gap")) };
+        let more = if more.is_empty() {
+            String::new()
+        } else {
+            format!(", and has {}", counted(more.len(), "later gap"))
+        };
         note!(
-            "warning: the audit archive lacks records {} to {}{more}; a running leader writes them again",
+            "warning: the audit archive lacks records {} to {}{more}; a running leader writes \
+             them again",
             first.start(),
             first.end()
         );
@@ -125,16 +137,19 @@ pub(super) async fn verify(global: &Global, args: &VerifyArgs) -> Result<(), Fai
     let copy = Fetched::new(&target, &backup, &work_dir, &steps).await?;
     if !args.no_archive {
         let known = Known::read(&target, &backup.manifest.cluster_id).await?;
-        let checked =
-            history::check_target(&target, &known).await.and_then(|()| known.check_trail(&target, &copy.ledger, &backup));
+        let checked = history::check_target(&target, &known)
+            .await
+            .and_then(|()| known.check_trail(&target, &copy.ledger, &backup));
         checked.map_err(|failure| match failure.code {
             Code::RefusedForSafety => Failure { code: Code::VerificationFailed, ..failure },
             _ => failure,
         })?;
     }
-    let Verified { mut verifier, mut replayed, started_from } = copy.verify(args.full_replay, true).await?;
+    let Verified { mut verifier, mut replayed, started_from } =
+        copy.verify(args.full_replay, true).await?;
     if !args.no_archive {
-        replayed = archive::follow(&target, &backup, &mut verifier, &steps).await?.unwrap_or(replayed);
+        replayed =
+            archive::follow(&target, &backup, &mut verifier, &steps).await?.unwrap_or(replayed);
     }
     drop(steps);
     let Replayed { meta, totals, keys, .. } = replayed;
@@ -152,23 +167,42 @@ pub(super) async fn verify(global: &Global, args: &VerifyArgs) -> Result<(), Fai
     Ok(())
 }
 
-pub(super) fn check_cluster(Backup { id, manifest }: &Backup, wanted: Option<&str>) -> Result<(), Failure> {
-    let Some(wanted) = wanted.filter(|wanted| !wanted.eq_ignore_ascii_case(&manifest.cluster_id)) else { return Ok(()) };
-    let message =
-        format!("backup {id} is foreign: it is of cluster {} ({}), not {wanted}", manifest.cluster_name, manifest.cluster_id);
+pub(super) fn check_cluster(
+    Backup { id, manifest }: &Backup,
+    wanted: Option<&str>,
+) -> Result<(), Failure> {
+    let Some(wanted) = wanted.filter(|wanted| !wanted.eq_ignore_ascii_case(&manifest.cluster_id))
+    else {
+        return Ok(());
+    };
+    let message = format!(
+        "backup {id} is foreign: it is of cluster {} ({}), not {wanted}",
+        manifest.cluster_name, manifest.cluster_id
+    );
     Err(Failure::new(Code::VerificationFailed, message, "check the target and --cluster-id"))
 }
 
 /// Checks that `files`, if there are any, hold the keys with the `needed` check values.
-fn check_keys(files: &[PathBuf], backup: &Backup, needed: impl Iterator<Item = String>) -> Result<(), Failure> {
-    let read = |path: &PathBuf| serial_key::read_named("--key-file", path).map(|file| hex::encode(file.key.key_check()));
+fn check_keys(
+    files: &[PathBuf],
+    backup: &Backup,
+    needed: impl Iterator<Item = String>,
+) -> Result<(), Failure> {
+    let read = |path: &PathBuf| {
+        serial_key::read_named("--key-file", path).map(|file| hex::encode(file.key.key_check()))
+    };
     let held: Result<Vec<_>, _> = files.iter().map(read).collect();
     let held = held.map_err(|problem| Failure::new(Code::Usage, problem, "check --key-file"))?;
     let missing: Vec<_> = needed.filter(|check| !held.contains(check)).collect();
     if files.is_empty() || missing.is_empty() {
         return Ok(());
     }
-    let message = format!("--key-file does not hold the serial key {} of backup {}", missing.join(", "), backup.id);
-    let next = "pass one --key-file for each key of the nodes, and keep a copy of all: no code verifies without its key";
+    let message = format!(
+        "--key-file does not hold the serial key {} of backup {}",
+        missing.join(", "),
+        backup.id
+    );
+    let next = "pass one --key-file for each key of the nodes, and keep a copy of all: no code \
+                verifies without its key";
     Err(Failure::new(Code::VerificationFailed, message, next))
 }

@@ -47,13 +47,17 @@ pub(super) struct StartArgs {
 }
 
 fn parse_cluster_id(text: &str) -> Result<String, &'static str> {
-    let id = uuid::Uuid::parse_str(input::unquote(text)).map_err(|_| "must be the cluster_id that the restore printed")?;
+    let id = uuid::Uuid::parse_str(input::unquote(text))
+        .map_err(|_| "must be the cluster_id that the restore printed")?;
     Ok(id.to_string())
 }
 
 fn parse_floor(text: &str) -> Result<(SeriesCode, u64), String> {
-    let (series, number) = input::unquote(text).split_once('=').ok_or("must be a series and a number, such as A24=150000")?;
-    let series = SeriesCode::new(&typed::series(series)?).map_err(|error| format!("the series {error}"))?;
+    let (series, number) = input::unquote(text)
+        .split_once('=')
+        .ok_or("must be a series and a number, such as A24=150000")?;
+    let series =
+        SeriesCode::new(&typed::series(series)?).map_err(|error| format!("the series {error}"))?;
     let number = typed::count(number).map_err(|why| format!("the number {why}"))?;
     Ok((series, number))
 }
@@ -110,28 +114,39 @@ pub(super) fn print_loss(format: Format, mut record: Record, loss: &Loss) {
     if format == Format::Table {
         output::print_record(format, record);
         output::print_line("");
-        output::print_records(format, &["series", "first_number", "end_number", "sealed", "basis"], gaps);
+        output::print_records(
+            format,
+            &["series", "first_number", "end_number", "sealed", "basis"],
+            gaps,
+        );
     } else {
         record.push(("gaps", output::array(gaps)));
         output::print_record(format, record);
     }
     output::note_lines(&format!(
-        "Every write after log index {kept} ({}) is lost, even if it was acknowledged.\n\
-         The numbers from first_number up to end_number may be in buyers' hands, and are never issued.",
+        "Every write after log index {kept} ({}) is lost, even if it was acknowledged.\nThe \
+         numbers from first_number up to end_number may be in buyers' hands, and are never issued.",
         output::date(time).unwrap_or_default()
     ));
     note!(
-        "Credentials that were revoked after that index work again, unless a surviving record shows the revocation. Before \
-         clients connect, compare `stampede key list` with your own records, and repeat what is missing."
+        "Credentials that were revoked after that index work again, unless a surviving record \
+         shows the revocation. Before clients connect, compare `stampede key list` with your own \
+         records, and repeat what is missing."
     );
     if let Some(doubt) = &loss.doubt {
         note!("A series without a --floor is sealed, because {doubt}.");
     }
     for id in &loss.unknown_restores {
-        note!("The earlier restore {id} may have sold any series. If it never ran, repeat this with --unused-restore {id}.");
+        note!(
+            "The earlier restore {id} may have sold any series. If it never ran, repeat this with \
+             --unused-restore {id}."
+        );
     }
     if loss.terms.needs_new_key {
-        note!("A new series needs a newly generated serial key first, so that none of its codes can exist already.");
+        note!(
+            "A new series needs a newly generated serial key first, so that none of its codes can \
+             exist already."
+        );
     }
 }
 
@@ -146,7 +161,12 @@ fn describe_gap(loss: &Loss, gap: &SeriesGap) -> Vec<(&'static str, Value)> {
 }
 
 /// Prints a finished restore, and the steps that remain.
-pub(super) fn print_restored(format: Format, mut record: Record, restored: &Restored, config: &Config) {
+pub(super) fn print_restored(
+    format: Format,
+    mut record: Record,
+    restored: &Restored,
+    config: &Config,
+) {
     let Restored { cluster_id, restored_at_index, loss } = restored;
     let path = |path: &Option<PathBuf>| json!(path.as_ref().map(|path| path.display().to_string()));
     record.extend([
@@ -162,13 +182,24 @@ pub(super) fn print_restored(format: Format, mut record: Record, restored: &Rest
     ]);
     print_loss(format, record, loss);
     if let Some(file) = &loss.files.records {
-        note!("The known writes that are not kept are in {}. Copy it, and any file below, to a safe place.", file.display());
+        note!(
+            "The known writes that are not kept are in {}. Copy it, and any file below, to a safe \
+             place.",
+            file.display()
+        );
     }
     if let Some(file) = &loss.files.receipts {
-        note!("To put their sales, stampings and seals back, run `stampede recover receipts {}` after init.", file.display());
+        note!(
+            "To put their sales, stampings and seals back, run `stampede recover receipts {}` \
+             after init.",
+            file.display()
+        );
     }
     if let Some(file) = &loss.files.payouts {
-        note!("Their refunds were paid out, so add `--payouts {}` to `stampede recover finish`.", file.display());
+        note!(
+            "Their refunds were paid out, so add `--payouts {}` to `stampede recover finish`.",
+            file.display()
+        );
     }
     warn_of_owner(config);
     let first = if loss.terms.is_rehearsal {
@@ -177,11 +208,10 @@ pub(super) fn print_restored(format: Format, mut record: Record, restored: &Rest
         "Make sure that no old node can start again, and that backup.target is a new location."
     };
     output::note_lines(&format!(
-        "Next, as docs/operate/disaster-recovery.md describes:\n  \
-         1. {first}\n  \
-         2. Start node {} on this directory, and the other members on empty ones: restore no other node.\n  \
-         3. Run `stampede init` on node {0}.\n  \
-         4. Run `stampede recover status`, which lists what is left to do (docs/operate/after-a-restore.md).",
+        "Next, as docs/operate/disaster-recovery.md describes:\n  1. {first}\n  2. Start node {} \
+         on this directory, and the other members on empty ones: restore no other node.\n  3. Run \
+         `stampede init` on node {0}.\n  4. Run `stampede recover status`, which lists what is \
+         left to do (docs/operate/after-a-restore.md).",
         config.node.id
     ));
 }
@@ -194,7 +224,8 @@ fn warn_of_owner(config: &Config) {
     let user = around.into_iter().flatten().filter_map(owner).find(|user| *user != 0);
     if let Some(user) = user.filter(|_| owner(&dir.join("NODE")) == Some(0)) {
         note!(
-            "warning: the new files belong to root; if the node runs as user {user}, run `chown -R {user} {}`",
+            "warning: the new files belong to root; if the node runs as user {user}, run `chown \
+             -R {user} {}`",
             dir.display()
         );
     }
@@ -209,9 +240,12 @@ mod tests {
         for typed in ["A24=1500", " a24 = 1500 ", "A24=1.500", "\"A24=1500\""] {
             assert_eq!(parse_floor(typed), Ok((SeriesCode::new("A24").unwrap(), 1500)), "{typed}");
         }
-        for (typed, cause) in
-            [("A24", "a series and"), ("A24=1.5", "whole number"), ("A24=-1", "whole number"), ("A=1", "the series")]
-        {
+        for (typed, cause) in [
+            ("A24", "a series and"),
+            ("A24=1.5", "whole number"),
+            ("A24=-1", "whole number"),
+            ("A=1", "the series"),
+        ] {
             assert!(parse_floor(typed).is_err_and(|error| error.contains(cause)), "{typed}");
         }
     }

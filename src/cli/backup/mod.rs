@@ -50,8 +50,8 @@ pub(super) enum BackupCommand {
     /// Fetch a backup, check its hashes, and replay its history and the archived records after it
     ///
     /// Needs no running node, and exits with 12 if anything is missing, truncated, altered, or from
-    /// another cluster or history. A backup that passes is marked in the target, if that is writable,
-    /// and later replays and restores start from it.
+    /// another cluster or history. A backup that passes is marked in the target, if that is
+    /// writable, and later replays and restores start from it.
     Verify(inspect::VerifyArgs),
     /// Remove old backups, and the files and archived records that no remaining backup needs
     ///
@@ -76,8 +76,9 @@ pub(super) enum BackupCommand {
     AbandonLeases(leases::AbandonArgs),
     /// Create a key pair for encrypted backups: write the private key, and print the public key
     ///
-    /// The public key goes into backup.recipients or --recipient, and the file into --identity. Keep
-    /// copies of the file away from the nodes and the target: nothing can be restored without it.
+    /// The public key goes into backup.recipients or --recipient, and the file into --identity.
+    /// Keep copies of the file away from the nodes and the target: nothing can be restored without
+    /// it.
     #[command(after_help = examples!("stampede backup keygen backup-identity.txt"))]
     Keygen(KeygenArgs),
 }
@@ -153,8 +154,13 @@ fn parse_keep_last(text: &str) -> Result<u16, &'static str> {
 
 /// Refuses `6m`, which would remove half a year of backups if it was meant as months.
 fn parse_keep_within(text: &str) -> Result<Duration, String> {
-    match input::unquote(text).strip_suffix('m').and_then(|number| number.trim().parse::<u64>().ok()) {
-        Some(number) => Err(format!("may be minutes or months: write {number}min or {number}months")),
+    match input::unquote(text)
+        .strip_suffix('m')
+        .and_then(|number| number.trim().parse::<u64>().ok())
+    {
+        Some(number) => {
+            Err(format!("may be minutes or months: write {number}min or {number}months"))
+        }
         None => values::duration(text),
     }
 }
@@ -170,7 +176,10 @@ pub(super) async fn run(global: &Global, command: BackupCommand) -> Result<(), F
         BackupCommand::Keygen(args) => {
             let recipient = encryption::generate(&args.file, args.post_quantum)?;
             let identity = args.file.display().to_string();
-            output::print_record(global.output, vec![("recipient", json!(recipient)), ("identity", json!(identity))]);
+            output::print_record(
+                global.output,
+                vec![("recipient", json!(recipient)), ("identity", json!(identity))],
+            );
             Ok(())
         }
     }
@@ -178,8 +187,13 @@ pub(super) async fn run(global: &Global, command: BackupCommand) -> Result<(), F
 
 async fn prune(global: &Global, args: &PruneArgs) -> Result<(), Failure> {
     let target = Target::open(&args.at.target)?.with_identities(args.identity.read()?);
-    let retention = Retention { last: args.keep_last.map_or(0, usize::from), within: args.keep_within };
-    let mode = Mode { is_dry_run: args.dry_run, is_full_replay: args.full_replay, work_dir: &args.work.path() };
+    let retention =
+        Retention { last: args.keep_last.map_or(0, usize::from), within: args.keep_within };
+    let mode = Mode {
+        is_dry_run: args.dry_run,
+        is_full_replay: args.full_replay,
+        work_dir: &args.work.path(),
+    };
     let pruned = prune::prune_with(&target, retention, mode, &Steps::default()).await?;
     output::print_record(
         global.output,
@@ -211,8 +225,11 @@ impl Observer for Steps {
     fn begin(&self, step: &'static str, total: Amount) {
         self.finish();
         self.0.replace(match total {
-            Amount::Bytes(bytes) => (bytes >= BACKUP_PROGRESS_BYTES_MIN).then(|| Progress::of_bytes(step, bytes)),
-            Amount::Entries(entries) => (entries >= BACKUP_PROGRESS_ENTRIES_MIN).then(|| Progress::of_entries(step, entries)),
+            Amount::Bytes(bytes) => {
+                (bytes >= BACKUP_PROGRESS_BYTES_MIN).then(|| Progress::of_bytes(step, bytes))
+            }
+            Amount::Entries(entries) => (entries >= BACKUP_PROGRESS_ENTRIES_MIN)
+                .then(|| Progress::of_entries(step, entries)),
         });
     }
 
@@ -238,7 +255,10 @@ mod tests {
 
     #[test]
     fn retention_that_may_mean_months_is_refused() {
-        assert_eq!(parse_keep_within("6m").unwrap_err(), "may be minutes or months: write 6min or 6months");
+        assert_eq!(
+            parse_keep_within("6m").unwrap_err(),
+            "may be minutes or months: write 6min or 6months"
+        );
         for (text, minutes) in [("6min", 6), ("1h 6m", 66), ("1 jam", 60)] {
             assert_eq!(parse_keep_within(text), Ok(Duration::from_secs(minutes * 60)), "{text}");
         }

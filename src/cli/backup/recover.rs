@@ -85,7 +85,10 @@ async fn plan(format: Format, args: &SourceArgs) -> Result<(), Failure> {
     let planned = survivors.plan_with(&args.targets, &options, &Steps::default()).await?;
     loss::print_loss(format, describe(format, &survivors), &planned);
     let name = &survivors.best().node.identity.cluster_name;
-    note!("To accept this, run `stampede recover apply` with the same flags, --config and --confirm {name}.");
+    note!(
+        "To accept this, run `stampede recover apply` with the same flags, --config and --confirm \
+         {name}."
+    );
     Ok(())
 }
 
@@ -96,14 +99,16 @@ async fn apply(format: Format, args: &ApplyArgs) -> Result<(), Failure> {
     let survivors = open(&args.source).await?;
     let name = &survivors.best().node.identity.cluster_name;
     if args.confirm.as_ref() != Some(name) {
-        let message = format!("recovering cluster {name} can lose acknowledged writes: nothing was changed");
+        let message =
+            format!("recovering cluster {name} can lose acknowledged writes: nothing was changed");
         return Err(Failure::new(
             Code::RefusedForSafety,
             message,
             format!("read `stampede recover plan`, then add --confirm {name}"),
         ));
     }
-    let restored = survivors.recover_with(&node, &args.source.targets, &options, &Steps::default()).await?;
+    let restored =
+        survivors.recover_with(&node, &args.source.targets, &options, &Steps::default()).await?;
     loss::print_restored(format, describe(format, &survivors), &restored, &config);
     Ok(())
 }
@@ -111,15 +116,25 @@ async fn apply(format: Format, args: &ApplyArgs) -> Result<(), Failure> {
 async fn open(args: &SourceArgs) -> Result<Survivors, Failure> {
     let survivors = Survivors::open_discarding(&args.dirs, &args.discarded).await?;
     warn_of_damage(survivors.directories());
-    if let Some((dir, _)) = survivors.directories().recorded_fork().filter(|_| survivors.discarded().is_empty()) {
-        note!("warning: {} records a fork; without --discard, the other history's loss is not counted", dir.display());
+    if let Some((dir, _)) =
+        survivors.directories().recorded_fork().filter(|_| survivors.discarded().is_empty())
+    {
+        note!(
+            "warning: {} records a fork; without --discard, the other history's loss is not \
+             counted",
+            dir.display()
+        );
     }
     for Survivor { dir, .. } in survivors.discarded() {
-        note!("Every write that only the history in {} has is given up, even if it was acknowledged.", dir.display());
+        note!(
+            "Every write that only the history in {} has is given up, even if it was acknowledged.",
+            dir.display()
+        );
     }
     if survivors.are_a_majority() {
         note!(
-            "warning: these nodes are a majority; unless the directories are old copies, start them instead, which loses nothing"
+            "warning: these nodes are a majority; unless the directories are old copies, start \
+             them instead, which loses nothing"
         );
     }
     Ok(survivors)
@@ -129,7 +144,8 @@ pub(super) fn warn_of_damage(directories: &Directories) {
     for Survivor { dir, node } in &directories.all {
         if let Some(error) = &node.log_error {
             note!(
-                "warning: only the ledger in {} is used, because {error}; `stampede repair log` may save more",
+                "warning: only the ledger in {} is used, because {error}; `stampede repair log` \
+                 may save more",
                 dir.display()
             );
         }
@@ -153,7 +169,10 @@ fn describe(format: Format, survivors: &Survivors) -> Record {
     let rows = survivors.all().iter().map(describe_directory).collect();
     let mut record = vec![("chosen", json!(survivors.best().dir.display().to_string()))];
     if !survivors.discarded().is_empty() {
-        record.push(("discarded_dirs", survivors.discarded().iter().map(|it| it.dir.display().to_string()).collect()));
+        record.push((
+            "discarded_dirs",
+            survivors.discarded().iter().map(|it| it.dir.display().to_string()).collect(),
+        ));
     }
     if format == Format::Table {
         output::print_records(format, &["data_dir", "node", "committed_index", "last_index"], rows);

@@ -55,7 +55,9 @@ fn parse_time(text: &str) -> Result<LedgerTime, String> {
     let has_clock = text.as_bytes().get("2024-09-02T".len()).is_some_and(u8::is_ascii_digit);
     match Time::parse(&text) {
         Ok(Time::UnixMs(ms)) if has_clock => Ok(LedgerTime(ms.unsigned_abs())),
-        _ => Err("must have a date, a time, and an offset or a zone, such as 2024-09-02T14:00:00+07:00".to_owned()),
+        _ => Err("must have a date, a time, and an offset or a zone, such as \
+                  2024-09-02T14:00:00+07:00"
+            .to_owned()),
     }
 }
 
@@ -66,11 +68,18 @@ pub(super) async fn run(global: &Global, args: &RestoreArgs) -> Result<(), Failu
     let target = Target::open(&args.at.target)?.with_identities(options.identities.clone());
     let backup = catalog::find(&target, args.id.as_deref()).await?;
     inspect::check_cluster(&backup, args.cluster_id.as_deref())?;
-    let point = args.until.map(RestorePoint::Time).or(args.through.map(RestorePoint::Index)).unwrap_or(RestorePoint::End);
+    let point = args
+        .until
+        .map(RestorePoint::Time)
+        .or(args.through.map(RestorePoint::Index))
+        .unwrap_or(RestorePoint::End);
     let source = Source { target: &target, backup: &backup, point, with_archive: !args.no_archive };
-    let more = BackupOptions { is_full_replay: args.full_replay, survivors: args.survivors.clone() };
-    let restored = from_backup::restore_with(&source, &node, &options, &more, &Steps::default()).await?;
-    let record = vec![("backup", json!(backup.id)), ("started_from", json!(restored.loss.started_from))];
+    let more =
+        BackupOptions { is_full_replay: args.full_replay, survivors: args.survivors.clone() };
+    let restored =
+        from_backup::restore_with(&source, &node, &options, &more, &Steps::default()).await?;
+    let record =
+        vec![("backup", json!(backup.id)), ("started_from", json!(restored.loss.started_from))];
     loss::print_restored(global.output, record, &restored, &config);
     Ok(())
 }
@@ -90,7 +99,9 @@ mod tests {
         ] {
             assert_eq!(parse_time(typed), Ok(LedgerTime(1_725_260_400_000)), "{typed}");
         }
-        for typed in ["2024-09-02", "2024-09-02 14:00:00", "14:00", "", "2024-09-02 WIB", "2 Sep 2024 WIB"] {
+        for typed in
+            ["2024-09-02", "2024-09-02 14:00:00", "14:00", "", "2024-09-02 WIB", "2 Sep 2024 WIB"]
+        {
             assert!(parse_time(typed).is_err_and(|error| error.contains("offset")), "{typed}");
         }
     }

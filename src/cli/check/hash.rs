@@ -20,12 +20,20 @@ pub(super) async fn run(global: &Global) -> Result<(), Failure> {
     for address in &global.admin {
         let replica = fetch_replica(global, address).await;
         connection::fail_if_denied(replica.as_ref().err())?;
-        asked.push((address, replica.inspect_err(|failure| note!("{address}: {}", failure.message)).ok()));
+        asked.push((
+            address,
+            replica.inspect_err(|failure| note!("{address}: {}", failure.message)).ok(),
+        ));
     }
     let replicas: Vec<Replica> = asked.iter().filter_map(|(_, replica)| replica.clone()).collect();
     let index = newest_common(&replicas);
-    let rows = asked.iter().map(|(address, replica)| describe(address, replica.as_ref(), index)).collect();
-    output::print_records(global.output, &["admin", "node", "applied", "log_index", "digest"], rows);
+    let rows =
+        asked.iter().map(|(address, replica)| describe(address, replica.as_ref(), index)).collect();
+    output::print_records(
+        global.output,
+        &["admin", "node", "applied", "log_index", "digest"],
+        rows,
+    );
     compare(&replicas, index, asked.len())
 }
 
@@ -38,7 +46,12 @@ async fn fetch_replica(global: &Global, address: &str) -> Result<Replica, Failur
     let all = ListDigestsRequest { from_index: 0 };
     let listed = servers.send(&call, Client::list_digests, &all).await?;
     let digests = listed.digests.into_iter().map(|known| (known.log_index, known.digest)).collect();
-    Ok(Replica { node_id: status.node_id, cluster_id: status.cluster_id, digests, fork: status.fork })
+    Ok(Replica {
+        node_id: status.node_id,
+        cluster_id: status.cluster_id,
+        digests,
+        fork: status.fork,
+    })
 }
 
 fn describe(address: &str, replica: Option<&Replica>, index: Option<u64>) -> Record {

@@ -23,7 +23,8 @@ use crate::proto::admin::{ScanHeader, ScanLedgerRequest};
 use crate::storage::offline::{Replayed, Verifier, VerifyError};
 
 const ISOLATE_NODE: &str = "stop sending traffic to the node, preserve its data, and report this";
-const REPAIR_INDEXES: &str = "stop the node, and run `stampede repair indexes --data-dir DIR` on its data directory";
+const REPAIR_INDEXES: &str =
+    "stop the node, and run `stampede repair indexes --data-dir DIR` on its data directory";
 
 pub(super) async fn run(global: &Global, replay: &ReplayArgs) -> Result<(), Failure> {
     let mut verifier = replay.open()?;
@@ -64,7 +65,10 @@ async fn check(global: &Global, scan: &ScanHeader, verifier: &mut Verifier) -> R
             ("digest_replayed", json!(digest_there)),
             ("audit_head", json!(meta.audit_head.to_string())),
             ("indexes_checked", json!(scan.index_check.is_some())),
-            ("violations", violations.iter().map(ToString::to_string).chain(index_faults).collect()),
+            (
+                "violations",
+                violations.iter().map(ToString::to_string).chain(index_faults).collect(),
+            ),
         ],
     );
     check_result(scan, digest_there.as_deref(), violations.first().map(ToString::to_string))
@@ -75,24 +79,45 @@ fn failed(message: String) -> Failure {
 }
 
 fn replay_failed(error: VerifyError) -> Failure {
-    if matches!(error, VerifyError::Record { .. }) { failed(error.to_string()) } else { error.into() }
+    if matches!(error, VerifyError::Record { .. }) {
+        failed(error.to_string())
+    } else {
+        error.into()
+    }
 }
 
 /// A replay cannot go back to compute the digest of an earlier index.
 fn check_not_behind(scan: &ScanHeader, resumed_after: Option<u64>) -> Result<(), Failure> {
-    let Some(resumed) = resumed_after.filter(|resumed| scan.applied_index < *resumed) else { return Ok(()) };
-    let message = format!("node {} is at log index {}, behind the state folder at {resumed}", scan.node_id, scan.applied_index);
-    Err(Failure::new(Code::Failed, message, "retry when the node has caught up, or leave out --state-dir"))
+    let Some(resumed) = resumed_after.filter(|resumed| scan.applied_index < *resumed) else {
+        return Ok(());
+    };
+    let message = format!(
+        "node {} is at log index {}, behind the state folder at {resumed}",
+        scan.node_id, scan.applied_index
+    );
+    Err(Failure::new(
+        Code::Failed,
+        message,
+        "retry when the node has caught up, or leave out --state-dir",
+    ))
 }
 
-fn check_result(scan: &ScanHeader, replayed: Option<&str>, violation: Option<String>) -> Result<(), Failure> {
+fn check_result(
+    scan: &ScanHeader,
+    replayed: Option<&str>,
+    violation: Option<String>,
+) -> Result<(), Failure> {
     let node = scan.node_id;
     let index = scan.applied_index;
     if scan.scanned_digest != scan.digest {
-        return Err(failed(format!("node {node}'s stored records differ from what it applied, at log index {index}")));
+        return Err(failed(format!(
+            "node {node}'s stored records differ from what it applied, at log index {index}"
+        )));
     }
     if replayed != Some(scan.digest.as_str()) {
-        return Err(failed(format!("node {node}'s stored records differ from the replayed history, at log index {index}")));
+        return Err(failed(format!(
+            "node {node}'s stored records differ from the replayed history, at log index {index}"
+        )));
     }
     violation.map_or(Ok(()), |violation| Err(failed(violation)))
 }
@@ -100,12 +125,16 @@ fn check_result(scan: &ScanHeader, replayed: Option<&str>, violation: Option<Str
 fn check_indexes(scan: &ScanHeader) -> Result<(), Failure> {
     let node = scan.node_id;
     match &scan.index_check {
-        None => {
-            output::note_lines(&format!("warning: node {node} did not check its indexes: that needs release 0.3.0 or later"))
-        }
+        None => output::note_lines(&format!(
+            "warning: node {node} did not check its indexes: that needs release 0.3.0 or later"
+        )),
         Some(check) if check.faults.is_empty() => {}
         Some(check) => {
-            let message = format!("on node {node}, at log index {}, {}", scan.applied_index, check.faults.join("; "));
+            let message = format!(
+                "on node {node}, at log index {}, {}",
+                scan.applied_index,
+                check.faults.join("; ")
+            );
             return Err(Failure::new(Code::VerificationFailed, message, REPAIR_INDEXES));
         }
     }
@@ -134,7 +163,8 @@ mod tests {
     #[test]
     fn node_behind_the_state_folder_neither_passes_nor_counts_as_corrupt() {
         let scan = ScanHeader { applied_index: 7, ..ScanHeader::default() };
-        let codes = [None, Some(7), Some(8)].map(|resumed| check_not_behind(&scan, resumed).err().map(|failure| failure.code));
+        let codes = [None, Some(7), Some(8)]
+            .map(|resumed| check_not_behind(&scan, resumed).err().map(|failure| failure.code));
         assert_eq!(codes, [None, None, Some(Code::Failed)]);
     }
 
@@ -154,7 +184,10 @@ mod tests {
             (scan("a", "a"), None, None),
             (scan("a", "a"), Some("a"), Some("money".to_owned())),
         ] {
-            assert_eq!(check_result(&scan, replayed, violation).unwrap_err().code, Code::VerificationFailed);
+            assert_eq!(
+                check_result(&scan, replayed, violation).unwrap_err().code,
+                Code::VerificationFailed
+            );
         }
     }
 }

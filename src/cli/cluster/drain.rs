@@ -32,15 +32,20 @@ pub(crate) async fn drain(global: &Global, node: u64) -> Result<(), Failure> {
         // Check on every poll: another node may have been drained concurrently, or have died.
         let all = find_node(global, node).await.map(|(_, all)| all).unwrap_or_default();
         // Leader 0 means that an election is in progress, which this node may win.
-        let leader = all.iter().find(|status| status.node_id == node && status.draining).map_or(0, |status| status.leader_id);
+        let leader = all
+            .iter()
+            .find(|status| status.node_id == node && status.draining)
+            .map_or(0, |status| status.leader_id);
         if ![0, node].contains(&leader) && check_quorum_without(node, &all).is_ok() {
-            let record = vec![("node", json!(node)), ("drained", json!(true)), ("leader", json!(leader))];
+            let record =
+                vec![("node", json!(node)), ("drained", json!(true)), ("leader", json!(leader))];
             output::print_record(global.output, record);
             return Ok(());
         }
         if Instant::now() >= deadline {
             let message = format!(
-                "node {node} is drained but not safe to stop: it was not seen following a leader with a healthy majority"
+                "node {node} is drained but not safe to stop: it was not seen following a leader \
+                 with a healthy majority"
             );
             return Err(Failure::new(
                 Code::Failed,
@@ -62,17 +67,31 @@ pub(crate) async fn undrain(global: &Global, node: u64) -> Result<(), Failure> {
 /// Returns the node's admin address, and the status of every node that responds.
 async fn find_node(global: &Global, node: u64) -> Result<(&str, Vec<GetStatusResponse>), Failure> {
     let within = global.timeout.min(HEALTH_POLL_TIMEOUT);
-    let responses = join_all(global.admin.iter().map(|address| status_within(global, address, within))).await;
-    let Some(at) = responses.iter().position(|status| status.as_ref().is_ok_and(|status| status.node_id == node)) else {
+    let responses =
+        join_all(global.admin.iter().map(|address| status_within(global, address, within))).await;
+    let Some(at) = responses
+        .iter()
+        .position(|status| status.as_ref().is_ok_and(|status| status.node_id == node))
+    else {
         connection::fail_if_denied(responses.iter().filter_map(|status| status.as_ref().err()))?;
-        let code = if responses.iter().all(Result::is_ok) { Code::NotFound } else { Code::Unreachable };
+        let code =
+            if responses.iter().all(Result::is_ok) { Code::NotFound } else { Code::Unreachable };
         let next = "check `stampede status`, and pass all nodes to --admin";
-        return Err(Failure::new(code, format!("node {node} is not among the nodes that responded"), next));
+        return Err(Failure::new(
+            code,
+            format!("node {node} is not among the nodes that responded"),
+            next,
+        ));
     };
     Ok((&global.admin[at], responses.into_iter().flatten().collect()))
 }
 
-async fn set_drained(global: &Global, address: &str, drained: bool, again: String) -> Result<(), Failure> {
+async fn set_drained(
+    global: &Global,
+    address: &str,
+    drained: bool,
+    again: String,
+) -> Result<(), Failure> {
     let call = Call::write("setting the drain state", "stampede status", again);
     let servers = global.admin_at(address);
     let message = SetDrainedRequest { drained };

@@ -18,7 +18,9 @@ use crate::cli::help::examples;
 use crate::limits::HEALTH_POLL_INTERVAL;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{GetStatusRequest, GetStatusResponse, InitRequest, NodeRole, TransferLeaderRequest};
+use crate::proto::admin::{
+    GetStatusRequest, GetStatusResponse, InitRequest, NodeRole, TransferLeaderRequest,
+};
 use status::status_of;
 
 #[derive(Debug, Args)]
@@ -55,7 +57,10 @@ pub(super) async fn init(global: &Global, args: InitArgs) -> Result<(), Failure>
     // Init needs all members, so if it fails at one node it would fail at the others too.
     let first = global.admin.iter().take(1).cloned().collect();
     let servers = Servers { addresses: first, ..global.admins() };
-    let again = args.name.as_ref().map_or("stampede init".to_owned(), |name| format!("stampede init --name {name}"));
+    let again = args
+        .name
+        .as_ref()
+        .map_or("stampede init".to_owned(), |name| format!("stampede init --name {name}"));
     let again = format!("{again} {}", args.quotas.flags());
     let call = Call::write("initialising the cluster", "stampede status", again.trim_end());
     let message = InitRequest { cluster_name: args.name.clone().unwrap_or_default() };
@@ -63,7 +68,9 @@ pub(super) async fn init(global: &Global, args: InitArgs) -> Result<(), Failure>
     let made = loop {
         let made = servers.send(&call, Client::init, &message).await;
         // These failures had no effect, and may only mean that a member is not running yet.
-        let may_pass = made.as_ref().is_err_and(|failure| matches!(failure.code, Code::Unreachable | Code::Failed));
+        let may_pass = made
+            .as_ref()
+            .is_err_and(|failure| matches!(failure.code, Code::Unreachable | Code::Failed));
         if !args.wait || !may_pass || Instant::now() + HEALTH_POLL_INTERVAL >= deadline {
             break made;
         }
@@ -72,22 +79,31 @@ pub(super) async fn init(global: &Global, args: InitArgs) -> Result<(), Failure>
     let cluster_id = match made {
         Ok(made) => {
             if made.level < made.supported_level {
-                note!("the cluster is at feature level {}, below this node's: see `stampede upgrade status`", made.level);
+                note!(
+                    "the cluster is at feature level {}, below this node's: see `stampede upgrade \
+                     status`",
+                    made.level
+                );
             }
             made.cluster_id
         }
         // Resolve an unknown outcome from the node's status.
-        Err(failure) if failure.code == Code::OutcomeUnknown => match status_of(global, &servers.addresses[0]).await {
-            Ok(status) if is_initialized_as(&status, args.name.as_deref()) => status.cluster_id,
-            _ => return Err(failure),
-        },
+        Err(failure) if failure.code == Code::OutcomeUnknown => {
+            match status_of(global, &servers.addresses[0]).await {
+                Ok(status) if is_initialized_as(&status, args.name.as_deref()) => status.cluster_id,
+                _ => return Err(failure),
+            }
+        }
         Err(failure) if failure.code == Code::RefusedForSafety => {
             return Err(args.quotas.explain_repeat(&global.admins(), failure).await);
         }
         Err(failure) => return Err(failure),
     };
     output::print_record(global.output, vec![("cluster_id", json!(cluster_id))]);
-    note!("keep a copy of the serial key (serials.key_file) away from these machines: without it no stamp can be verified");
+    note!(
+        "keep a copy of the serial key (serials.key_file) away from these machines: without it no \
+         stamp can be verified"
+    );
     args.quotas.set(&global.admins()).await
 }
 
@@ -104,7 +120,9 @@ pub(super) async fn leader(global: &Global, command: LeaderCommand) -> Result<()
             let answer = global
                 .admins()
                 .call(&call, async |to| {
-                    let answer = Client::new(to.channel()).get_status(to.request(GetStatusRequest {})).await?;
+                    let answer = Client::new(to.channel())
+                        .get_status(to.request(GetStatusRequest {}))
+                        .await?;
                     if answer.get_ref().hears_leader {
                         Ok(answer)
                     } else {
@@ -131,10 +149,16 @@ async fn transfer(global: &Global, to: Option<u64>) -> Result<u64, Failure> {
         }
     }
     let Some(leader) = leader else {
-        return Err(Failure::new(Code::Failed, "none of the nodes in --admin is the leader", "pass all nodes to --admin"));
+        return Err(Failure::new(
+            Code::Failed,
+            "none of the nodes in --admin is the leader",
+            "pass all nodes to --admin",
+        ));
     };
     let servers = Servers { addresses: vec![leader], ..global.admins() };
-    let again = to.map_or("stampede leader transfer".to_owned(), |to| format!("stampede leader transfer --to {to}"));
+    let again = to.map_or("stampede leader transfer".to_owned(), |to| {
+        format!("stampede leader transfer --to {to}")
+    });
     let call = Call::write("transferring leadership", "stampede leader show", again);
     let message = TransferLeaderRequest { to_node_id: to.unwrap_or(0) };
     let moved = servers.send(&call, Client::transfer_leader, &message).await?;
@@ -155,6 +179,9 @@ mod tests {
         };
         assert!(is_initialized_as(&made, Some("rush")) && !is_initialized_as(&made, Some("other")));
         let bound = GetStatusResponse { role: NodeRole::Uninitialized.into(), ..made };
-        assert!(!is_initialized_as(&bound, Some("rush")), "the directory is bound, but the cluster is not initialised");
+        assert!(
+            !is_initialized_as(&bound, Some("rush")),
+            "the directory is bound, but the cluster is not initialised"
+        );
     }
 }

@@ -9,15 +9,20 @@ use crate::cli::connection::{Call, Servers};
 use crate::cli::output::note;
 use crate::domain::portal::Limit;
 use crate::input::typed;
-use crate::limits::{HEALTH_POLL_INTERVAL, INITIAL_LEVEL_TIMEOUT, SAMPLE_ACCOUNT_STAMPS_MAX, SAMPLE_PORTAL_STAMPS_MAX};
+use crate::limits::{
+    HEALTH_POLL_INTERVAL, INITIAL_LEVEL_TIMEOUT, SAMPLE_ACCOUNT_STAMPS_MAX,
+    SAMPLE_PORTAL_STAMPS_MAX,
+};
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::quota_service_client::QuotaServiceClient as Client;
 use crate::proto::admin::{ListQuotasRequest, QuotaTerms, SetQuotaRequest};
 use crate::transport::wire::portals::quota_limit;
 
 /// The limits of the demo, and of the samples in `cluster-config/`.
-pub(crate) const SAMPLE: FirstQuotas =
-    FirstQuotas { portal_limit: Some(SAMPLE_PORTAL_STAMPS_MAX), account_limit: Some(SAMPLE_ACCOUNT_STAMPS_MAX) };
+pub(crate) const SAMPLE: FirstQuotas = FirstQuotas {
+    portal_limit: Some(SAMPLE_PORTAL_STAMPS_MAX),
+    account_limit: Some(SAMPLE_ACCOUNT_STAMPS_MAX),
+};
 
 #[derive(Debug, Args)]
 pub(crate) struct FirstQuotas {
@@ -30,7 +35,8 @@ pub(crate) struct FirstQuotas {
 }
 
 fn parse_stamps(text: &str) -> Result<u64, String> {
-    let stamps = typed::count(text).map_err(|_| "must be a whole number of stamps; leave it out for no limit")?;
+    let stamps = typed::count(text)
+        .map_err(|_| "must be a whole number of stamps; leave it out for no limit")?;
     Limit::of(stamps).map(|_| stamps).map_err(|limit| limit.to_string())
 }
 
@@ -41,8 +47,13 @@ impl FirstQuotas {
 
     /// Returns the flags that give these limits, to `init` and to `portal quota set` alike.
     pub(crate) fn flags(&self) -> String {
-        let flags = [("--portal-limit", self.portal_limit), ("--account-limit", self.account_limit)];
-        flags.iter().filter_map(|(flag, stamps)| stamps.map(|stamps| format!("{flag} {stamps}"))).collect::<Vec<_>>().join(" ")
+        let flags =
+            [("--portal-limit", self.portal_limit), ("--account-limit", self.account_limit)];
+        flags
+            .iter()
+            .filter_map(|(flag, stamps)| stamps.map(|stamps| format!("{flag} {stamps}")))
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     /// Sets the limits in a cluster that has just been formed.
@@ -51,20 +62,36 @@ impl FirstQuotas {
             note!("init has set no limit on unpaid stamps: see `stampede portal quota set --help`");
             return Ok(());
         }
-        let limit = |stamps: Option<u64>| quota_limit(stamps.map_or(Limit::Inherited, Limit::Stamps));
-        let terms = QuotaTerms { version: 1, portal_limit: limit(self.portal_limit), account_limit: limit(self.account_limit) };
+        let limit =
+            |stamps: Option<u64>| quota_limit(stamps.map_or(Limit::Inherited, Limit::Stamps));
+        let terms = QuotaTerms {
+            version: 1,
+            portal_limit: limit(self.portal_limit),
+            account_limit: limit(self.account_limit),
+        };
         let request = SetQuotaRequest { portal: String::new(), terms: Some(terms) };
         let again = format!("stampede portal quota set {}", self.flags());
         let call = Call::write("setting its limits", "stampede portal quota list", &again);
         // On a busy machine, `Init` responds while the cluster is still raising its feature level.
         let deadline = Instant::now() + INITIAL_LEVEL_TIMEOUT;
         loop {
-            let Err(failure) = admins.send(&call, Client::set_quota, &request).await else { return Ok(()) };
+            let Err(failure) = admins.send(&call, Client::set_quota, &request).await else {
+                return Ok(());
+            };
             let is_too_early = failure.message.ends_with("(LEVEL_TOO_LOW)");
             if !is_too_early || Instant::now() >= deadline {
-                let first = if is_too_early { "stampede upgrade finalize" } else { "stampede portal quota list" };
-                let message = format!("the cluster is initialised, but it failed at {}", failure.message);
-                return Err(Failure::new(Code::Failed, message, format!("run `{first}`, and then `{again}`")));
+                let first = if is_too_early {
+                    "stampede upgrade finalize"
+                } else {
+                    "stampede portal quota list"
+                };
+                let message =
+                    format!("the cluster is initialised, but it failed at {}", failure.message);
+                return Err(Failure::new(
+                    Code::Failed,
+                    message,
+                    format!("run `{first}`, and then `{again}`"),
+                ));
             }
             sleep(HEALTH_POLL_INTERVAL).await;
         }
@@ -76,13 +103,22 @@ impl FirstQuotas {
         if self.is_empty() {
             return refusal;
         }
-        let listed = admins.send(&Call::read("reading the quotas"), Client::list_quotas, &ListQuotasRequest::default()).await;
+        let listed = admins
+            .send(
+                &Call::read("reading the quotas"),
+                Client::list_quotas,
+                &ListQuotasRequest::default(),
+            )
+            .await;
         let state = match listed.map(|listed| listed.default_terms.unwrap_or_default().version) {
             Ok(1..) => return refusal,
             Ok(0) => "has no limits",
             Err(_) => "may have no limits",
         };
-        let next = format!("the cluster already exists, but {state}: run `stampede portal quota set {}`", self.flags());
+        let next = format!(
+            "the cluster already exists, but {state}: run `stampede portal quota set {}`",
+            self.flags()
+        );
         Failure { next, ..refusal }
     }
 }

@@ -58,7 +58,8 @@ impl ClusterPoll {
             note!("warning: {}; {}", problem.description, problem.next_step);
         }
         let newest = self.statuses.iter().max_by_key(|status| status.applied_index);
-        if let Some(remark) = newest.and_then(|status| recovery::remark(status.recovery.as_ref()?)) {
+        if let Some(remark) = newest.and_then(|status| recovery::remark(status.recovery.as_ref()?))
+        {
             note!("warning: {remark}");
         }
         for line in self.statuses.iter().flat_map(|status| repair_notes(status, clock::unix_ms())) {
@@ -104,13 +105,15 @@ pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
     let deadline = Instant::now() + global.timeout;
     loop {
         let left = deadline.saturating_duration_since(Instant::now());
-        let look = poll_nodes(global, if args.wait { left.min(HEALTH_POLL_TIMEOUT) } else { left }).await;
+        let look =
+            poll_nodes(global, if args.wait { left.min(HEALTH_POLL_TIMEOUT) } else { left }).await;
         let verdict = look.verdict();
         let is_good = match &verdict {
             Ok(()) => true,
             Err(failure) => args.allow_degraded && failure.code == Code::Degraded,
         };
-        let waits = args.wait && !verdict.as_ref().is_err_and(|failure| failure.code == Code::Denied);
+        let waits =
+            args.wait && !verdict.as_ref().is_err_and(|failure| failure.code == Code::Denied);
         // A last poll without time would report every node as silent.
         if is_good || !waits || Instant::now() + 2 * HEALTH_POLL_INTERVAL >= deadline {
             output::print_record(global.output, verdict_record(&look, &verdict));
@@ -118,7 +121,11 @@ pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
             return match verdict {
                 Err(failure) if !is_good && waits => Err(Failure::new(
                     Code::TimedOut,
-                    format!("not healthy within {}: {}", humantime::format_duration(global.timeout), failure.message),
+                    format!(
+                        "not healthy within {}: {}",
+                        humantime::format_duration(global.timeout),
+                        failure.message
+                    ),
                     failure.next,
                 )),
                 Err(failure) if !is_good => Err(failure),
@@ -131,7 +138,8 @@ pub(crate) async fn health(global: &Global, args: &HealthArgs) -> Result<(), Fai
 
 fn verdict_record(look: &ClusterPoll, verdict: &Result<(), Failure>) -> Record {
     let voters = voters(&look.statuses).len();
-    let leader = look.statuses.iter().find(|status| status.hears_leader).map(|status| status.leader_id);
+    let leader =
+        look.statuses.iter().find(|status| status.hears_leader).map(|status| status.leader_id);
     vec![
         ("verdict", json!(verdict_word(verdict))),
         ("reason", json!(verdict.as_ref().err().map(|failure| &failure.message))),
@@ -143,9 +151,13 @@ fn verdict_record(look: &ClusterPoll, verdict: &Result<(), Failure>) -> Record {
 }
 
 async fn poll_nodes(global: &Global, within: Duration) -> ClusterPoll {
-    let asked = global.admin.iter().map(async |address| (address, status_within(global, address, within).await));
+    let asked = global
+        .admin
+        .iter()
+        .map(async |address| (address, status_within(global, address, within).await));
     let responses = join_all(asked).await;
-    let statuses: Vec<GetStatusResponse> = responses.iter().filter_map(|(_, status)| status.clone().ok()).collect();
+    let statuses: Vec<GetStatusResponse> =
+        responses.iter().filter_map(|(_, status)| status.clone().ok()).collect();
     // Only the leader knows how far the others lag.
     let leader = statuses.iter().find(|status| status.role() == NodeRole::Leader);
     let silent = responses.len() - statuses.len();
@@ -155,9 +167,17 @@ async fn poll_nodes(global: &Global, within: Duration) -> ClusterPoll {
         match status {
             Ok(status) => rows.push(describe(address, &status, leader)),
             Err(failure) => {
-                let configured = statuses.iter().flat_map(|status| &status.admin_addresses).map(|known| known.address.as_str());
-                let as_configured = recognize(address, configured).await.first().copied().unwrap_or(address);
-                rows.push(failed_row(address, diagnosis::silent_node(&statuses, as_configured, silent), failure.code));
+                let configured = statuses
+                    .iter()
+                    .flat_map(|status| &status.admin_addresses)
+                    .map(|known| known.address.as_str());
+                let as_configured =
+                    recognize(address, configured).await.first().copied().unwrap_or(address);
+                rows.push(failed_row(
+                    address,
+                    diagnosis::silent_node(&statuses, as_configured, silent),
+                    failure.code,
+                ));
                 errors.push((address.clone(), failure));
             }
         }
@@ -185,9 +205,15 @@ const COLUMNS: [&str; 17] = [
     "repair",
 ];
 
-fn describe(address: &str, status: &GetStatusResponse, leader: Option<&GetStatusResponse>) -> Record {
+fn describe(
+    address: &str,
+    status: &GetStatusResponse,
+    leader: Option<&GetStatusResponse>,
+) -> Record {
     let digest: String = status.digest.chars().take(12).collect();
-    let known_to = |leader: &GetStatusResponse| leader.members.iter().find(|member| member.node_id == status.node_id).cloned();
+    let known_to = |leader: &GetStatusResponse| {
+        leader.members.iter().find(|member| member.node_id == status.node_id).cloned()
+    };
     let lag = leader.and_then(known_to).and_then(|member| member.known_lag());
     let is_misfit = status.problems.iter().any(|problem| problem.cause == TIMING);
     vec![
@@ -206,7 +232,10 @@ fn describe(address: &str, status: &GetStatusResponse, leader: Option<&GetStatus
         ("version", json!(status.version)),
         ("cluster", json!(status.cluster_name)),
         ("drained", json!(status.draining)),
-        ("timing", json!((status.round_trip_us > 0).then_some(if is_misfit { "too_short" } else { "ok" }))),
+        (
+            "timing",
+            json!((status.round_trip_us > 0).then_some(if is_misfit { "too_short" } else { "ok" })),
+        ),
         ("repair", json!(repair_state(status))),
     ]
 }
@@ -221,23 +250,37 @@ fn repair_state(status: &GetStatusResponse) -> &str {
     }
 }
 
-/// Describes the node's repairs that finished within [`REPAIR_PERIOD_MS`], and then its current one.
+/// Describes the node's repairs that finished within [`REPAIR_PERIOD_MS`], and then its current
+/// one.
 fn repair_notes(status: &GetStatusResponse, now_ms: u64) -> Vec<String> {
     let id = status.node_id;
-    let date = |at_ms: i64| u64::try_from(at_ms).ok().and_then(output::date).unwrap_or_else(|| at_ms.to_string());
-    let explained = |cause: &str, detail: &str| format!("({cause}){}{detail}", if detail.is_empty() { "" } else { ": " });
+    let date = |at_ms: i64| {
+        u64::try_from(at_ms).ok().and_then(output::date).unwrap_or_else(|| at_ms.to_string())
+    };
+    let explained = |cause: &str, detail: &str| {
+        format!("({cause}){}{detail}", if detail.is_empty() { "" } else { ": " })
+    };
     let is_recent = |repair: &&Repair| {
-        u64::try_from(repair.finished_at_ms).is_ok_and(|at_ms| at_ms != 0 && now_ms.saturating_sub(at_ms) < REPAIR_PERIOD_MS)
+        u64::try_from(repair.finished_at_ms)
+            .is_ok_and(|at_ms| at_ms != 0 && now_ms.saturating_sub(at_ms) < REPAIR_PERIOD_MS)
     };
     let finished = status.repairs.iter().filter(is_recent).map(|repair| {
         let why = explained(&repair.cause, &repair.detail);
-        format!("node {id} finished repair {} at {} {why}", repair.number, date(repair.finished_at_ms))
+        format!(
+            "node {id} finished repair {} at {} {why}",
+            repair.number,
+            date(repair.finished_at_ms)
+        )
     });
     let current = status.repair.iter().map(|repair| {
         // A repair that only a restart caused is not recorded.
         let recorded = status.repairs.last().filter(|last| last.finished_at_ms == 0);
-        let since = recorded.map_or_else(|| "its start".to_owned(), |last| date(last.started_at_ms));
-        format!("node {id} has been in repair since {since} {}", explained(&repair.cause, &repair.detail))
+        let since =
+            recorded.map_or_else(|| "its start".to_owned(), |last| date(last.started_at_ms));
+        format!(
+            "node {id} has been in repair since {since} {}",
+            explained(&repair.cause, &repair.detail)
+        )
     });
     finished.chain(current).collect()
 }
@@ -253,11 +296,18 @@ fn failed_row(address: &str, node_id: Option<u64>, code: Code) -> Record {
     COLUMNS.map(|column| (column, known(column))).to_vec()
 }
 
-pub(crate) async fn status_of(global: &Global, address: &str) -> Result<GetStatusResponse, Failure> {
+pub(crate) async fn status_of(
+    global: &Global,
+    address: &str,
+) -> Result<GetStatusResponse, Failure> {
     status_within(global, address, global.timeout).await
 }
 
-pub(crate) async fn status_within(global: &Global, address: &str, within: Duration) -> Result<GetStatusResponse, Failure> {
+pub(crate) async fn status_within(
+    global: &Global,
+    address: &str,
+    within: Duration,
+) -> Result<GetStatusResponse, Failure> {
     let call = Call::read("reading the status");
     let servers = Servers { timeout: within, ..global.admin_at(address) };
     servers.send(&call, Client::get_status, &GetStatusRequest {}).await
@@ -269,7 +319,8 @@ mod tests {
     use crate::proto::admin::{Fork, Member, RepairStatus};
 
     fn node(hears_leader: bool) -> GetStatusResponse {
-        let members = (1..=3).map(|node_id| Member { node_id, voter: true, ..Member::default() }).collect();
+        let members =
+            (1..=3).map(|node_id| Member { node_id, voter: true, ..Member::default() }).collect();
         GetStatusResponse {
             role: NodeRole::Follower.into(),
             cluster_id: "a".to_owned(),
@@ -284,7 +335,13 @@ mod tests {
 
     #[test]
     fn repair_column_shows_the_worst_state() {
-        let repair = |history_lost| Some(RepairStatus { state: "waiting".to_owned(), history_lost, ..RepairStatus::default() });
+        let repair = |history_lost| {
+            Some(RepairStatus {
+                state: "waiting".to_owned(),
+                history_lost,
+                ..RepairStatus::default()
+            })
+        };
         for (repair, fork, expected) in [
             (None, None, "none"),
             (repair(false), None, "waiting"),
@@ -310,7 +367,10 @@ mod tests {
         let repairs = vec![past(1, 500, 1_000), past(2, 1_500, 2_000), past(3, 3_000, 0)];
         let repair = Some(RepairStatus { cause, detail, ..RepairStatus::default() });
         assert_eq!(
-            repair_notes(&GetStatusResponse { node_id: 2, repair, repairs, ..node(true) }, REPAIR_PERIOD_MS + 1_000),
+            repair_notes(
+                &GetStatusResponse { node_id: 2, repair, repairs, ..node(true) },
+                REPAIR_PERIOD_MS + 1_000
+            ),
             [
                 "node 2 finished repair 2 at 1970-01-01T00:00:02Z (torn_write): a zeroed tail",
                 "node 2 has been in repair since 1970-01-01T00:00:03Z (torn_write): a zeroed tail",
@@ -318,17 +378,30 @@ mod tests {
         );
         let repair = Some(RepairStatus { cause: "restart".to_owned(), ..RepairStatus::default() });
         let restarted = GetStatusResponse { node_id: 2, repair, ..node(true) };
-        assert_eq!(repair_notes(&restarted, 0), ["node 2 has been in repair since its start (restart)"]);
+        assert_eq!(
+            repair_notes(&restarted, 0),
+            ["node 2 has been in repair since its start (restart)"]
+        );
     }
 
     #[test]
     fn lag_comes_from_the_leader() {
-        let member = |node_id, lag_entries| Member { node_id, lag_entries, heard: true, ..Member::default() };
-        let leader =
-            GetStatusResponse { role: NodeRole::Leader.into(), members: vec![member(1, 0), member(2, 7)], ..node(true) };
+        let member = |node_id, lag_entries| Member {
+            node_id,
+            lag_entries,
+            heard: true,
+            ..Member::default()
+        };
+        let leader = GetStatusResponse {
+            role: NodeRole::Leader.into(),
+            members: vec![member(1, 0), member(2, 7)],
+            ..node(true)
+        };
         let row = describe("a:1", &GetStatusResponse { node_id: 2, ..node(true) }, Some(&leader));
         assert_eq!(row.iter().find(|(name, _)| *name == "lag").unwrap().1, json!(7));
         assert!(row.iter().map(|(name, _)| *name).eq(COLUMNS));
-        assert!(failed_row("a:1", None, Code::Unreachable).iter().map(|(name, _)| *name).eq(COLUMNS));
+        assert!(
+            failed_row("a:1", None, Code::Unreachable).iter().map(|(name, _)| *name).eq(COLUMNS)
+        );
     }
 }

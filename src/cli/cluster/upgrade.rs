@@ -8,7 +8,9 @@ use crate::cli::connection::Call;
 use crate::cli::output::{self, Format, Record, note};
 use crate::operations::exit::Failure;
 use crate::proto::admin::member_service_client::MemberServiceClient as Client;
-use crate::proto::admin::{FinalizeUpgradeRequest, GetUpgradeStatusRequest, GetUpgradeStatusResponse, MemberLevels};
+use crate::proto::admin::{
+    FinalizeUpgradeRequest, GetUpgradeStatusRequest, GetUpgradeStatusResponse, MemberLevels,
+};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum UpgradeCommand {
@@ -35,12 +37,19 @@ async fn status(global: &Global) -> Result<(), Failure> {
     let status = servers.send(&call, Client::get_upgrade_status, &message).await?;
     let members = status.members.iter().map(describe).collect();
     if matches!(global.output, Format::Table | Format::Csv) {
-        output::print_records(global.output, &["node", "role", "supported_level", "data_level"], members);
+        output::print_records(
+            global.output,
+            &["node", "role", "supported_level", "data_level"],
+            members,
+        );
     } else {
         let record = vec![
             ("level", json!(status.level)),
             ("target_level", json!(status.target_level)),
-            ("can_finalize", json!(status.target_level > status.level && status.obstacle.is_empty())),
+            (
+                "can_finalize",
+                json!(status.target_level > status.level && status.obstacle.is_empty()),
+            ),
             ("members", output::array(members)),
         ];
         output::print_record(global.output, record);
@@ -62,17 +71,27 @@ fn next_step(status: &GetUpgradeStatusResponse) -> String {
     if status.target_level <= status.level {
         "there is nothing to finalize".to_owned()
     } else if status.obstacle.is_empty() {
-        format!("`stampede upgrade finalize` raises it to {}, after which no node can be rolled back", status.target_level)
+        format!(
+            "`stampede upgrade finalize` raises it to {}, after which no node can be rolled back",
+            status.target_level
+        )
     } else {
         status.obstacle.clone()
     }
 }
 
 async fn finalize(global: &Global) -> Result<(), Failure> {
-    let call = Call::write("finalizing the upgrade", "stampede upgrade status", "stampede upgrade finalize");
+    let call = Call::write(
+        "finalizing the upgrade",
+        "stampede upgrade status",
+        "stampede upgrade finalize",
+    );
     let servers = global.admins();
     let message = FinalizeUpgradeRequest {};
     let raised = servers.send(&call, Client::finalize_upgrade, &message).await?;
-    output::print_record(global.output, vec![("previous_level", json!(raised.previous_level)), ("level", json!(raised.level))]);
+    output::print_record(
+        global.output,
+        vec![("previous_level", json!(raised.previous_level)), ("level", json!(raised.level))],
+    );
     Ok(())
 }

@@ -10,11 +10,14 @@ pub(crate) struct AddressFlag {
     default: &'static str,
 }
 
-pub(crate) const SERVER: AddressFlag = AddressFlag { name: "--server", variable: "STAMPEDE_SERVER", default: "127.0.0.1:7700" };
-pub(crate) const ADMIN: AddressFlag = AddressFlag { name: "--admin", variable: "STAMPEDE_ADMIN", default: "127.0.0.1:7703" };
+pub(crate) const SERVER: AddressFlag =
+    AddressFlag { name: "--server", variable: "STAMPEDE_SERVER", default: "127.0.0.1:7700" };
+pub(crate) const ADMIN: AddressFlag =
+    AddressFlag { name: "--admin", variable: "STAMPEDE_ADMIN", default: "127.0.0.1:7703" };
 pub(crate) const WEBHOOK: AddressFlag =
     AddressFlag { name: "--webhook", variable: "STAMPEDE_WEBHOOK", default: "127.0.0.1:7702" };
-pub(crate) const SEALER: AddressFlag = AddressFlag { name: "--sealer", variable: "STAMPEDE_SEALER", default: "127.0.0.1:7705" };
+pub(crate) const SEALER: AddressFlag =
+    AddressFlag { name: "--sealer", variable: "STAMPEDE_SEALER", default: "127.0.0.1:7705" };
 
 impl AddressFlag {
     /// Returns the addresses in the values that clap took from the flag or the variable. There are
@@ -40,11 +43,17 @@ impl AddressFlag {
     /// Returns the addresses of `hosts` at the default port.
     pub(crate) fn of_hosts(&self, hosts: &[String]) -> Vec<String> {
         let port = self.default.rsplit(':').next().unwrap_or_default();
-        let address = |host: &String| if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") };
+        let address = |host: &String| {
+            if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
+        };
         hosts.iter().map(address).collect()
     }
 
-    fn resolve_with(&self, values: &[String], variable: Option<&str>) -> Result<Vec<String>, Failure> {
+    fn resolve_with(
+        &self,
+        values: &[String],
+        variable: Option<&str>,
+    ) -> Result<Vec<String>, Failure> {
         let given = values.join(",");
         match input::addresses(&given) {
             addresses if !addresses.is_empty() => Ok(addresses),
@@ -66,10 +75,16 @@ mod tests {
     #[test]
     fn empty_variable_is_unset_but_empty_flag_is_an_error() {
         let empty = [String::new()];
-        assert_eq!(ADMIN.or_default(ADMIN.resolve_with(&empty, Some("")).unwrap()), [ADMIN.default]);
+        assert_eq!(
+            ADMIN.or_default(ADMIN.resolve_with(&empty, Some("")).unwrap()),
+            [ADMIN.default]
+        );
         for variable in [None, Some("a:1")] {
             assert_eq!(ADMIN.resolve_with(&empty, variable).unwrap_err().code, Code::Usage);
         }
-        assert_eq!(ADMIN.resolve_with(&["a:1".into(), " b:2".into(), String::new()], None).unwrap(), ["a:1", "b:2"]);
+        assert_eq!(
+            ADMIN.resolve_with(&["a:1".into(), " b:2".into(), String::new()], None).unwrap(),
+            ["a:1", "b:2"]
+        );
     }
 }

@@ -10,7 +10,9 @@ use tonic::metadata::{Ascii, MetadataValue};
 use tonic::transport::{Channel, Endpoint};
 
 use crate::input;
-use crate::limits::{CLI_CONNECT_TIMEOUT, HTTP2_KEEP_ALIVE_INTERVAL, HTTP2_KEEP_ALIVE_TIMEOUT, TLS_HANDSHAKE_TIMEOUT};
+use crate::limits::{
+    CLI_CONNECT_TIMEOUT, HTTP2_KEEP_ALIVE_INTERVAL, HTTP2_KEEP_ALIVE_TIMEOUT, TLS_HANDSHAKE_TIMEOUT,
+};
 use crate::operations::exit::{Code, Failure};
 use crate::operations::tls_dir;
 use crate::operations::tls_dir::client::{is_loopback, read_dialer, read_key};
@@ -39,17 +41,24 @@ impl Credentials {
         let read = || {
             Ok::<_, String>(Self {
                 dialer: tls_dir.map(read_dialer).transpose()?.unwrap_or_default(),
-                authorities: tls_dir.map(|folder| tls_dir::certificates(&folder.join(tls_dir::AUTHORITIES))).transpose()?,
+                authorities: tls_dir
+                    .map(|folder| tls_dir::certificates(&folder.join(tls_dir::AUTHORITIES)))
+                    .transpose()?,
                 key: api_key_file.map(read_key).transpose()?,
-                certificate: tls_dir.and_then(|folder| tls_dir::key_pair(folder).ok()?.certificate().ok()),
+                certificate: tls_dir
+                    .and_then(|folder| tls_dir::key_pair(folder).ok()?.certificate().ok()),
                 unusable: None,
             })
         };
         match read() {
             Ok(credentials) => credentials,
             Err(problem) => {
-                let next = "check --tls-dir and --api-key-file, or the context in `stampede context list`";
-                Self { unusable: Some(Failure::new(Code::Denied, problem, next)), ..Self::default() }
+                let next =
+                    "check --tls-dir and --api-key-file, or the context in `stampede context list`";
+                Self {
+                    unusable: Some(Failure::new(Code::Denied, problem, next)),
+                    ..Self::default()
+                }
             }
         }
     }
@@ -81,14 +90,21 @@ impl Credentials {
         }
         let message = match &self.key {
             _ if address.starts_with(HTTPS) => format!("{address} needs a CA to trust"),
-            Some(_) if !is_loopback(host_of(address)) => format!("the API key would be sent to {address} in plaintext"),
+            Some(_) if !is_loopback(host_of(address)) => {
+                format!("the API key would be sent to {address} in plaintext")
+            }
             _ => return Ok(()),
         };
-        Err(Failure::new(Code::Denied, message, "pass --tls-dir with a folder that holds the cluster's ca.crt"))
+        Err(Failure::new(
+            Code::Denied,
+            message,
+            "pass --tls-dir with a folder that holds the cluster's ca.crt",
+        ))
     }
 
     pub(crate) fn authorization(&self) -> Option<MetadataValue<Ascii>> {
-        let mut value = MetadataValue::try_from(format!("Bearer {}", self.key.as_ref()?.reveal())).ok()?;
+        let mut value =
+            MetadataValue::try_from(format!("Bearer {}", self.key.as_ref()?.reveal())).ok()?;
         value.set_sensitive(true);
         Some(value)
     }
@@ -108,8 +124,13 @@ impl Credentials {
                 && url.query().or(url.fragment()).is_none()
         };
         text.ok().and_then(|text| Url::parse(&text).ok()).filter(is_plain).ok_or_else(|| {
-            let message = "a sealer's address must be host:port, or a URL without a user or a query";
-            Failure::new(Code::Usage, message, "correct --sealer, as in sealer-1:7705 or https://sealer.example")
+            let message =
+                "a sealer's address must be host:port, or a URL without a user or a query";
+            Failure::new(
+                Code::Usage,
+                message,
+                "correct --sealer, as in sealer-1:7705 or https://sealer.example",
+            )
         })
     }
 
@@ -119,19 +140,34 @@ impl Credentials {
         let is_plaintext = url.scheme() == "http";
         if is_plaintext && self.key.is_some() && !url.host_str().is_some_and(is_loopback) {
             let message = format!("the API key would be sent to {} in plaintext", url.authority());
-            return Err(Failure::new(Code::Denied, message, "start the address in --sealer with https://"));
+            return Err(Failure::new(
+                Code::Denied,
+                message,
+                "start the address in --sealer with https://",
+            ));
         }
         install_provider();
         let build = || {
             let builder = reqwest::Client::builder().no_proxy().redirect(redirect::Policy::none());
             let builder = builder.connect_timeout(CLI_CONNECT_TIMEOUT + TLS_HANDSHAKE_TIMEOUT);
-            let own = self.authorities.iter().flatten().map(|der| Certificate::from_der(der)).collect::<Result<Vec<_>, _>>()?;
+            let own = self
+                .authorities
+                .iter()
+                .flatten()
+                .map(|der| Certificate::from_der(der))
+                .collect::<Result<Vec<_>, _>>()?;
             // Plaintext must work on a machine without any CA.
-            if is_plaintext { builder.tls_certs_only([]) } else { builder.tls_certs_merge(own) }.build()
+            if is_plaintext { builder.tls_certs_only([]) } else { builder.tls_certs_merge(own) }
+                .build()
         };
         let client = build().map_err(|error| {
-            let message = format!("{} needs a CA to trust: {}", url.authority(), Fault::of_error(&error));
-            Failure::new(Code::Denied, message, "pass --tls-dir with a folder that holds its ca.crt")
+            let message =
+                format!("{} needs a CA to trust: {}", url.authority(), Fault::of_error(&error));
+            Failure::new(
+                Code::Denied,
+                message,
+                "pass --tls-dir with a folder that holds its ca.crt",
+            )
         })?;
         let request = client.request(method, url);
         Ok(match &self.key {
@@ -155,12 +191,12 @@ impl Credentials {
             .http2_keep_alive_interval(HTTP2_KEEP_ALIVE_INTERVAL)
             .keep_alive_timeout(HTTP2_KEEP_ALIVE_TIMEOUT);
         let connected = timeout_at(deadline, endpoint.connect_with_connector(connector)).await;
-        connected.map_err(|_| Fault::new(Cause::Timeout, "connection timed out"))?.map_err(|error| {
-            match endpoint.uri().port() {
+        connected.map_err(|_| Fault::new(Cause::Timeout, "connection timed out"))?.map_err(
+            |error| match endpoint.uri().port() {
                 Some(_) => Fault::of_error(&error),
                 None => Fault::new(Cause::Network, "the address has no port"),
-            }
-        })
+            },
+        )
     }
 }
 
@@ -186,11 +222,20 @@ mod tests {
     #[test]
     fn key_is_found_however_it_was_saved() {
         let key = SecretKey::generate().unwrap().reveal();
-        for saved in ["KEY", "\u{feff}KEY\r\n", "# the shop\n 'KEY' ", "{\"role\":\"clerk\",\"key\":\"KEY\"}", "Bearer KEY"] {
+        for saved in [
+            "KEY",
+            "\u{feff}KEY\r\n",
+            "# the shop\n 'KEY' ",
+            "{\"role\":\"clerk\",\"key\":\"KEY\"}",
+            "Bearer KEY",
+        ] {
             let sent = with_key_file(&saved.replace("KEY", &key)).authorization().unwrap();
             assert_eq!(sent.to_str().unwrap(), format!("Bearer {key}"), "{saved}");
         }
-        for (saved, cause) in [(&key[..key.len() - 1], "no complete API key"), (&format!("{key}\n{key}"), "2 API keys")] {
+        for (saved, cause) in [
+            (&key[..key.len() - 1], "no complete API key"),
+            (&format!("{key}\n{key}"), "2 API keys"),
+        ] {
             let message = with_key_file(saved).check("127.0.0.1:1").unwrap_err().message;
             assert!(message.contains(cause) && !message.contains(&key[30..40]), "{message}");
         }
@@ -199,7 +244,9 @@ mod tests {
     #[test]
     fn key_goes_to_a_sealer_elsewhere_only_over_tls() {
         let credentials = with_key_file(&SecretKey::generate().unwrap().reveal());
-        let refusal = |address| credentials.url_of(address).and_then(|url| credentials.request(Method::POST, url)).err();
+        let refusal = |address| {
+            credentials.url_of(address).and_then(|url| credentials.request(Method::POST, url)).err()
+        };
         for (address, expected) in [
             ("127.0.0.1:1", None),
             ("http://[::1]:1/sealer", None),

@@ -53,7 +53,11 @@ impl Call {
         Self { action: doing, check_command: None, retry_command: None }
     }
 
-    pub(super) fn write(doing: &'static str, ask: impl Into<String>, again: impl Into<String>) -> Self {
+    pub(super) fn write(
+        doing: &'static str,
+        ask: impl Into<String>,
+        again: impl Into<String>,
+    ) -> Self {
         Self { action: doing, check_command: Some(ask.into()), retry_command: Some(again.into()) }
     }
 }
@@ -116,7 +120,8 @@ impl Attempts {
     fn record(&mut self, address: &str, status: &Status) {
         // A bare timeout must not overwrite a reason that a server gave.
         if self.last_error.is_none() || !is_bare_timeout(status) {
-            self.last_error = Some(format!("{address}: {}{}", message_of(status), quoted_id(status)));
+            self.last_error =
+                Some(format!("{address}: {}{}", message_of(status), quoted_id(status)));
             self.last_advice = after_restore(&reason_of(status)).map(|(_, next)| next);
         }
         self.is_unimplemented &= status.code() == GrpcCode::Unimplemented;
@@ -124,14 +129,18 @@ impl Attempts {
 }
 
 impl Servers {
-    /// Sends `message` to a method such as `Client::place_order`, with the retries of [`Self::call`].
+    /// Sends `message` to a method such as `Client::place_order`, with the retries of
+    /// [`Self::call`].
     pub(super) async fn send<C: Client, Q: Clone, T>(
         &self,
         call: &Call,
         method: impl AsyncFn(&mut C, Request<Q>) -> Result<Response<T>, Status>,
         message: &Q,
     ) -> Result<T, Failure> {
-        self.call(call, async |to| method(&mut C::over(to.channel()), to.request(message.clone())).await).await
+        self.call(call, async |to| {
+            method(&mut C::over(to.channel()), to.request(message.clone())).await
+        })
+        .await
     }
 
     /// # Errors
@@ -151,11 +160,14 @@ impl Servers {
             attempts.unreachable.clear();
             for address in &self.addresses {
                 let channel = self.credentials.connect(address, deadline).await;
-                let Ok(channel) = channel.map_err(|fault| attempts.unreachable.push((address.clone(), fault))) else {
+                let Ok(channel) =
+                    channel.map_err(|fault| attempts.unreachable.push((address.clone(), fault)))
+                else {
                     continue;
                 };
                 connected = true;
-                let within = CLI_ATTEMPT_TIMEOUT.min(deadline.saturating_duration_since(Instant::now()));
+                let within =
+                    CLI_ATTEMPT_TIMEOUT.min(deadline.saturating_duration_since(Instant::now()));
                 let attempt = Attempt {
                     address: address.clone(),
                     channel,
@@ -170,13 +182,20 @@ impl Servers {
                 attempts.record(address, &status);
                 match effect_of(&status) {
                     // An earlier attempt may still be in flight, and succeed where this one failed.
-                    Effect::None if attempts.may_have_happened && is_transient_refusal(&reason_of(&status)) => {}
-                    Effect::None if attempts.may_have_happened && hides_earlier_attempt(&reason_of(&status)) => {
+                    Effect::None
+                        if attempts.may_have_happened
+                            && is_transient_refusal(&reason_of(&status)) => {}
+                    Effect::None
+                        if attempts.may_have_happened
+                            && hides_earlier_attempt(&reason_of(&status)) =>
+                    {
                         return Err(self.give_up(call, attempts));
                     }
                     Effect::None => return Err(refusal(call, &status)),
                     Effect::Retry
-                        if address.starts_with("unix:") && self.addresses.len() == 1 && !attempts.may_have_happened =>
+                        if address.starts_with("unix:")
+                            && self.addresses.len() == 1
+                            && !attempts.may_have_happened =>
                     {
                         refuse_at_follower(call, &status)?;
                     }
@@ -185,7 +204,8 @@ impl Servers {
                 }
             }
             attempts.is_unimplemented &= connected;
-            let is_hopeless = attempts.is_unimplemented || !connected && attempts.last_error.is_none();
+            let is_hopeless =
+                attempts.is_unimplemented || !connected && attempts.last_error.is_none();
             if is_hopeless || Instant::now() + CLI_RETRY_DELAY >= deadline {
                 return Err(self.give_up(call, attempts));
             }
@@ -207,7 +227,10 @@ impl Servers {
             _ if attempts.is_unimplemented => Failure::new(
                 code,
                 format!("{}: the server does not implement this call; {last}", call.action),
-                format!("check that {} is the right port, and that the node runs the same version", self.flag),
+                format!(
+                    "check that {} is the right port, and that the node runs the same version",
+                    self.flag
+                ),
             ),
             Code::OutcomeUnknown => Failure::new(
                 code,
@@ -224,14 +247,22 @@ impl Servers {
                 attempts.last_advice.map(str::to_owned).unwrap_or_else(|| {
                     let flag = self.flag;
                     format!(
-                        "find the leader with `stampede status` and retry with its address in {flag}, or increase --timeout"
+                        "find the leader with `stampede status` and retry with its address in \
+                         {flag}, or increase --timeout"
                     )
                 }),
             ),
             _ => {
-                let each: Vec<String> =
-                    attempts.unreachable.iter().map(|(address, fault)| format!("{address} ({fault})")).collect();
-                let next = attempts.unreachable.first().map_or(Cause::Network, |(_, fault)| fault.cause).next_step();
+                let each: Vec<String> = attempts
+                    .unreachable
+                    .iter()
+                    .map(|(address, fault)| format!("{address} ({fault})"))
+                    .collect();
+                let next = attempts
+                    .unreachable
+                    .first()
+                    .map_or(Cause::Network, |(_, fault)| fault.cause)
+                    .next_step();
                 Failure::new(
                     code,
                     format!("{}: cannot connect to {}", call.action, each.join(", ")),
@@ -244,10 +275,20 @@ impl Servers {
 
 /// A local socket leads to one node, so waiting is useless while another one leads.
 fn refuse_at_follower(call: &Call, status: &Status) -> Result<(), Failure> {
-    let Some(leader) = detail(status, "leader_id").filter(|_| reason_of(status) == "NOT_LEADER") else { return Ok(()) };
-    let at = detail(status, "leader_address").map(|address| format!(", whose client address is {address}")).unwrap_or_default();
-    let message = format!("{}: this node is a follower; the leader is node {leader}{at}", call.action);
-    Err(Failure::new(Code::TimedOut, message, format!("run the same command on the machine of node {leader}")))
+    let Some(leader) = detail(status, "leader_id").filter(|_| reason_of(status) == "NOT_LEADER")
+    else {
+        return Ok(());
+    };
+    let at = detail(status, "leader_address")
+        .map(|address| format!(", whose client address is {address}"))
+        .unwrap_or_default();
+    let message =
+        format!("{}: this node is a follower; the leader is node {leader}{at}", call.action);
+    Err(Failure::new(
+        Code::TimedOut,
+        message,
+        format!("run the same command on the machine of node {leader}"),
+    ))
 }
 
 fn detail(status: &Status, key: &str) -> Option<String> {
@@ -255,7 +296,9 @@ fn detail(status: &Status, key: &str) -> Option<String> {
 }
 
 /// Reports a denial as such, for a command that asks several nodes and cannot go on.
-pub(super) fn fail_if_denied<'a>(failures: impl IntoIterator<Item = &'a Failure>) -> Result<(), Failure> {
+pub(super) fn fail_if_denied<'a>(
+    failures: impl IntoIterator<Item = &'a Failure>,
+) -> Result<(), Failure> {
     failures.into_iter().find(|failure| failure.code == Code::Denied).cloned().map_or(Ok(()), Err)
 }
 
@@ -266,12 +309,19 @@ fn hides_earlier_attempt(reason: &str) -> bool {
 }
 
 /// Refusals of a membership change that are transient, or that an earlier attempt may have caused.
-const MEMBERSHIP_REFUSALS: [&str; 6] =
-    ["CHANGE_IN_PROGRESS", "MEMBER_RUNNING", "MEMBER_UNKNOWN", "MEMBERS_FULL", "MEMBER_BEHIND", "QUORUM_AT_RISK"];
+const MEMBERSHIP_REFUSALS: [&str; 6] = [
+    "CHANGE_IN_PROGRESS",
+    "MEMBER_RUNNING",
+    "MEMBER_UNKNOWN",
+    "MEMBERS_FULL",
+    "MEMBER_BEHIND",
+    "QUORUM_AT_RISK",
+];
 
 /// Whether the refusal is transient, so that an earlier attempt still in flight may yet succeed.
 fn is_transient_refusal(reason: &str) -> bool {
-    MEMBERSHIP_REFUSALS.contains(&reason) || Refusal::of_reason(reason, "").is_some_and(Refusal::may_pass)
+    MEMBERSHIP_REFUSALS.contains(&reason)
+        || Refusal::of_reason(reason, "").is_some_and(Refusal::may_pass)
 }
 
 fn reason_of(status: &Status) -> String {
@@ -292,7 +342,11 @@ fn message_of(status: &Status) -> &str {
 /// Reads the effect from the error details. A status without them comes from a gRPC library, a
 /// proxy or a broken connection, and says nothing about what the ledger did, whatever its code.
 fn effect_of(status: &Status) -> Effect {
-    match status.get_details_error_info().and_then(|info| info.metadata.get("effect").cloned()).as_deref() {
+    match status
+        .get_details_error_info()
+        .and_then(|info| info.metadata.get("effect").cloned())
+        .as_deref()
+    {
         Some("none") => Effect::None,
         Some("retry") => Effect::Retry,
         _ => Effect::Unknown,
@@ -326,7 +380,12 @@ mod tests {
 
     fn servers(addresses: &[&str]) -> Servers {
         let addresses = addresses.iter().map(|address| (*address).to_owned()).collect();
-        Servers { addresses, flag: "--server", timeout: Duration::from_secs(60), credentials: Credentials::default() }
+        Servers {
+            addresses,
+            flag: "--server",
+            timeout: Duration::from_secs(60),
+            credentials: Credentials::default(),
+        }
     }
 
     /// A call that ends by timing out gets enough time for its attempts on a busy machine; any
@@ -338,12 +397,19 @@ mod tests {
     }
 
     fn write() -> Call {
-        Call::write("placing the order", "stampede order get 1", "stampede order place --order-id 1")
+        Call::write(
+            "placing the order",
+            "stampede order get 1",
+            "stampede order place --order-id 1",
+        )
     }
 
     fn refused(code: GrpcCode, reason: &str, effect: &str) -> Status {
-        let details =
-            tonic_types::ErrorDetails::with_error_info(reason, "stampede", [("effect".to_owned(), effect.to_owned())]);
+        let details = tonic_types::ErrorDetails::with_error_info(
+            reason,
+            "stampede",
+            [("effect".to_owned(), effect.to_owned())],
+        );
         Status::with_error_details(code, "refused", details)
     }
 
@@ -371,14 +437,20 @@ mod tests {
             (write(), Status::unavailable("broken pipe"), Code::OutcomeUnknown),
             (write(), Status::not_found("no such route"), Code::OutcomeUnknown),
             (write(), Status::failed_precondition("proxy"), Code::OutcomeUnknown),
-            (write(), Status::out_of_range("decoded message length too large"), Code::OutcomeUnknown),
+            (
+                write(),
+                Status::out_of_range("decoded message length too large"),
+                Code::OutcomeUnknown,
+            ),
             (write(), Status::unimplemented(""), Code::OutcomeUnknown),
             (read.clone(), Status::unavailable("broken pipe"), Code::TimedOut),
             (read.clone(), Status::unimplemented(""), Code::Failed),
         ];
         futures_util::future::join_all(table.map(async |(call, status, expected)| {
             let (_listener, address) = silent_listener().await;
-            let result = ending_with(expected, &address).call::<()>(&call, async |_| Err(status.clone())).await;
+            let result = ending_with(expected, &address)
+                .call::<()>(&call, async |_| Err(status.clone()))
+                .await;
             assert_eq!(result.unwrap_err().code, expected, "{status:?}");
         }))
         .await;
@@ -414,7 +486,11 @@ mod tests {
             let write = write();
             let result = servers.call::<()>(&write, async |_| {
                 attempts.set(attempts.get() + 1);
-                Err(if attempts.get() == 1 { Status::unavailable("gone") } else { refused(GrpcCode::NotFound, reason, "none") })
+                Err(if attempts.get() == 1 {
+                    Status::unavailable("gone")
+                } else {
+                    refused(GrpcCode::NotFound, reason, "none")
+                })
             });
             let failure = result.await.unwrap_err();
             assert_eq!(failure.code, expected, "{reason}: {failure}");
@@ -431,7 +507,14 @@ mod tests {
         let short = ending_with(Code::TimedOut, &address);
         let read = Call::read("reading");
         let result = short.call::<()>(&read, async |attempt| {
-            let header = attempt.request(()).metadata().get("grpc-timeout").unwrap().to_str().unwrap().to_owned();
+            let header = attempt
+                .request(())
+                .metadata()
+                .get("grpc-timeout")
+                .unwrap()
+                .to_str()
+                .unwrap()
+                .to_owned();
             assert!(attempt.timeout <= short.timeout, "{header}");
             Err(with_effect("retry"))
         });
@@ -442,8 +525,13 @@ mod tests {
     fn timeout_does_not_hide_the_servers_reason() {
         use crate::transport::errors;
 
-        let too_late = errors::Failure::new(errors::Reason::NotInTime, "the deadline passed").status();
-        for silence in [Status::cancelled("Timeout expired"), Status::deadline_exceeded("no response in time"), too_late] {
+        let too_late =
+            errors::Failure::new(errors::Reason::NotInTime, "the deadline passed").status();
+        for silence in [
+            Status::cancelled("Timeout expired"),
+            Status::deadline_exceeded("no response in time"),
+            too_late,
+        ] {
             let mut attempts = Attempts::default();
             attempts.record("a:1", &with_effect("retry"));
             attempts.record("b:1", &silence);
@@ -454,8 +542,10 @@ mod tests {
     #[tokio::test]
     async fn unreachable_server_fails_fast() {
         let started = Instant::now();
-        let failure =
-            servers(&["127.0.0.1:1"]).call::<()>(&write(), async |_| unreachable!("no connection")).await.unwrap_err();
+        let failure = servers(&["127.0.0.1:1"])
+            .call::<()>(&write(), async |_| unreachable!("no connection"))
+            .await
+            .unwrap_err();
         assert_eq!(failure.code, Code::Unreachable, "{failure}");
         assert!(started.elapsed() < Duration::from_secs(30), "it must not wait for the timeout");
     }
@@ -465,7 +555,8 @@ mod tests {
         let (listener, gone) = silent_listener().await;
         drop(listener);
         let (_listener, address) = silent_listener().await;
-        let answer = servers(&[&gone, &address]).call(&write(), async |_| Ok(Response::new(7))).await;
+        let answer =
+            servers(&[&gone, &address]).call(&write(), async |_| Ok(Response::new(7))).await;
         assert_eq!(answer, Ok(7));
     }
 }

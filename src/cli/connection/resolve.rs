@@ -11,7 +11,10 @@ use crate::limits::CLI_CONNECT_TIMEOUT;
 
 /// Returns those of `known` that `typed` stands for: its other spellings, or else the one address
 /// that resolves to the same IP address. A name that resolves to several nodes stands for none.
-pub(crate) async fn recognize<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> Vec<&'a str> {
+pub(crate) async fn recognize<'a>(
+    typed: &str,
+    known: impl IntoIterator<Item = &'a str>,
+) -> Vec<&'a str> {
     recognize_with(typed, known, resolve).await
 }
 
@@ -20,17 +23,25 @@ async fn recognize_with<'a>(
     known: impl IntoIterator<Item = &'a str>,
     resolve: impl AsyncFn(&str) -> Vec<IpAddr>,
 ) -> Vec<&'a str> {
-    let at_port = known.into_iter().filter(|address| endpoint::port(address) == endpoint::port(typed));
-    let (same, others): (Vec<_>, Vec<_>) = at_port.partition(|address| endpoint::is_same(address, typed));
+    let at_port =
+        known.into_iter().filter(|address| endpoint::port(address) == endpoint::port(typed));
+    let (same, others): (Vec<_>, Vec<_>) =
+        at_port.partition(|address| endpoint::is_same(address, typed));
     if !same.is_empty() || others.is_empty() {
         return same;
     }
     let ips = resolve(typed).await;
     let matches = async |address: &'a str| {
-        (!ips.is_empty() && resolve(address).await.iter().any(|ip| ips.contains(ip))).then_some(address)
+        (!ips.is_empty() && resolve(address).await.iter().any(|ip| ips.contains(ip)))
+            .then_some(address)
     };
-    let found: Vec<&str> = join_all(others.into_iter().map(matches)).await.into_iter().flatten().collect();
-    if found.iter().all(|address| endpoint::is_same(address, found[0])) { found } else { Vec::new() }
+    let found: Vec<&str> =
+        join_all(others.into_iter().map(matches)).await.into_iter().flatten().collect();
+    if found.iter().all(|address| endpoint::is_same(address, found[0])) {
+        found
+    } else {
+        Vec::new()
+    }
 }
 
 /// A name that cannot be resolved in time has no addresses.
@@ -62,7 +73,11 @@ mod tests {
             ("all:7701", &[]),
             ("unknown:7701", &[]),
         ] {
-            assert_eq!(recognize_with(typed, ["192.0.2.1:7701", "two:7701", "gone:7701"], &dns).await, expected, "{typed}");
+            assert_eq!(
+                recognize_with(typed, ["192.0.2.1:7701", "two:7701", "gone:7701"], &dns).await,
+                expected,
+                "{typed}"
+            );
         }
         assert_eq!(resolve("[::ffff:127.0.0.1]:1").await, [IpAddr::from([127, 0, 0, 1])]);
     }

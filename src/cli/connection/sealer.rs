@@ -19,16 +19,20 @@ use super::credentials::Credentials;
 use super::{hides_earlier_attempt, is_transient_refusal};
 use crate::cli::output::note;
 use crate::limits::{
-    CLI_PDF_GROWTH_BYTES_MAX, CLI_RETRY_DELAY, CLI_SEALER_RETRY_DELAY_MAX, CLI_SEALER_TIMEOUT, CLI_UPLOAD_BYTES_PER_SECOND_MIN,
+    CLI_PDF_GROWTH_BYTES_MAX, CLI_RETRY_DELAY, CLI_SEALER_RETRY_DELAY_MAX, CLI_SEALER_TIMEOUT,
+    CLI_UPLOAD_BYTES_PER_SECOND_MIN,
 };
 use crate::operations::exit::{Code, Failure};
 use crate::transport::peers::Fault;
 
-const CHECK_THE_ADDRESS: &str = "check that --sealer is the address of `stampede sealer`, and any proxy before it";
-const SAFE_TO_REPEAT: &str = "repeat the same command, with a longer --timeout on a slow link: it never uses a second stamp";
+const CHECK_THE_ADDRESS: &str =
+    "check that --sealer is the address of `stampede sealer`, and any proxy before it";
+const SAFE_TO_REPEAT: &str =
+    "repeat the same command, with a longer --timeout on a slow link: it never uses a second stamp";
 /// Refusals that another sealer, or the same one with less load, may not have made. The empty one
 /// is a proxy's.
-const REFUSALS_OF_ONE_SEALER: [&str; 5] = ["", "UNSUPPORTED", "FILE_TOO_LARGE", "RESULT_TOO_LARGE", "PDF_TOO_COMPLEX"];
+const REFUSALS_OF_ONE_SEALER: [&str; 5] =
+    ["", "UNSUPPORTED", "FILE_TOO_LARGE", "RESULT_TOO_LARGE", "PDF_TOO_COMPLEX"];
 
 pub(crate) struct Sealers {
     pub(crate) addresses: Vec<String>,
@@ -62,8 +66,16 @@ impl Upload {
             Source::Account(id) if id == "." || id == ".." => ("accounts", format!("~{id}")),
             Source::Account(id) => ("accounts", id.clone()),
         };
-        sealer.path_segments_mut().expect("an HTTP URL has a path").pop_if_empty().extend(["v1", collection, &id, "documents"]);
-        sealer.query_pairs_mut().extend_pairs(&self.query).extend_pairs(self.is_preview.then_some(("preview", "true")));
+        sealer.path_segments_mut().expect("an HTTP URL has a path").pop_if_empty().extend([
+            "v1",
+            collection,
+            &id,
+            "documents",
+        ]);
+        sealer
+            .query_pairs_mut()
+            .extend_pairs(&self.query)
+            .extend_pairs(self.is_preview.then_some(("preview", "true")));
         sealer
     }
 }
@@ -81,7 +93,8 @@ impl Sealed {
 
     fn is_result_of(&self, upload: &Upload) -> bool {
         self.file.strip_prefix(&upload.original[..]).is_some_and(|update| !update.is_empty())
-            && self.header("stampede-sha256") == Some(hex::encode(Sha256::digest(&self.file)).as_str())
+            && self.header("stampede-sha256")
+                == Some(hex::encode(Sha256::digest(&self.file)).as_str())
             && self.header("stampede-code").is_none() == upload.is_preview
     }
 }
@@ -100,7 +113,13 @@ struct Problem {
 impl Problem {
     /// For a failure that no sealer has explained.
     fn unexplained(detail: impl Into<String>, effect: &str) -> Self {
-        Self { detail: detail.into(), reason: String::new(), effect: effect.to_owned(), retry_after_ms: 0, request_id: None }
+        Self {
+            detail: detail.into(),
+            reason: String::new(),
+            effect: effect.to_owned(),
+            retry_after_ms: 0,
+            request_id: None,
+        }
     }
 
     fn quoted_id(&self) -> String {
@@ -108,7 +127,11 @@ impl Problem {
     }
 
     fn text(&self) -> String {
-        if self.reason.is_empty() { self.detail.clone() } else { format!("{} ({})", self.detail, self.reason) }
+        if self.reason.is_empty() {
+            self.detail.clone()
+        } else {
+            format!("{} ({})", self.detail, self.reason)
+        }
     }
 
     fn advice(&self) -> (Code, &'static str) {
@@ -133,11 +156,14 @@ impl Sealers {
     /// have been used.
     pub(crate) async fn send(&self, upload: &Upload) -> Result<Sealed, Failure> {
         let request = |address: &String| {
-            let request = self.credentials.request(Method::POST, upload.url(self.credentials.url_of(address)?))?;
+            let request = self
+                .credentials
+                .request(Method::POST, upload.url(self.credentials.url_of(address)?))?;
             Ok(request.header(CONTENT_TYPE, "application/pdf").body(upload.original.clone()))
         };
         let requests = self.addresses.iter().map(request).collect::<Result<Vec<_>, Failure>>()?;
-        let transfer = Duration::from_secs(upload.original.len() as u64 / CLI_UPLOAD_BYTES_PER_SECOND_MIN);
+        let transfer =
+            Duration::from_secs(upload.original.len() as u64 / CLI_UPLOAD_BYTES_PER_SECOND_MIN);
         let within = self.timeout.unwrap_or(CLI_SEALER_TIMEOUT + transfer);
         // A sealer that hangs must leave time for another.
         let deadline = Instant::now() + within;
@@ -152,10 +178,14 @@ impl Sealers {
                     break;
                 }
                 let reply = timeout(share.min(left), exchange(request, upload)).await;
-                match reply.unwrap_or_else(|_| Reply::Problem(Problem::unexplained("no response in time", "unknown"))) {
+                match reply.unwrap_or_else(|_| {
+                    Reply::Problem(Problem::unexplained("no response in time", "unknown"))
+                }) {
                     Reply::Sealed(sealed) if sealed.is_result_of(upload) => return Ok(sealed),
                     Reply::Sealed(_) => return Err(wrong_response(address, upload)),
-                    Reply::Unreachable(fault) => attempts.unreachable.push(format!("{address} ({fault})")),
+                    Reply::Unreachable(fault) => {
+                        attempts.unreachable.push(format!("{address} ({fault})"))
+                    }
                     Reply::Problem(problem) => {
                         delay = delay.max(Duration::from_millis(problem.retry_after_ms));
                         attempts.record(address, problem, upload)?;
@@ -203,7 +233,9 @@ impl Attempts {
             note!("{address}: {}; retrying", problem.text());
         }
         // A broken connection must not overwrite a reason that a sealer gave.
-        if !problem.reason.is_empty() || self.last.as_ref().is_none_or(|(_, last)| last.reason.is_empty()) {
+        if !problem.reason.is_empty()
+            || self.last.as_ref().is_none_or(|(_, last)| last.reason.is_empty())
+        {
             self.last = Some((address.to_owned(), problem));
         }
         Ok(())
@@ -213,9 +245,10 @@ impl Attempts {
         let action = upload.action();
         let within = humantime::format_duration(within);
         let Some((address, problem)) = self.last else {
-            let message = format!("{action}: cannot connect to a sealer at {}", self.unreachable.join(", "));
-            let next = "start `stampede sealer`, or name one with --sealer; for HTTPS, --tls-dir needs the ca.crt of its \
-                        certificate, unless that is from a public CA";
+            let message =
+                format!("{action}: cannot connect to a sealer at {}", self.unreachable.join(", "));
+            let next = "start `stampede sealer`, or name one with --sealer; for HTTPS, --tls-dir \
+                        needs the ca.crt of its certificate, unless that is from a public CA";
             return Failure::new(Code::Unreachable, message, next);
         };
         let last = format!("{address}: {}{}", problem.text(), problem.quoted_id());
@@ -223,28 +256,47 @@ impl Attempts {
             let message = format!("{action}: outcome unknown after {within} ({last})");
             return Failure::new(Code::OutcomeUnknown, message, SAFE_TO_REPEAT);
         }
-        let next = after_restore(&problem.reason)
-            .map_or("no stamp was used: see the sealer's log and `stampede health`, or increase --timeout", |(_, next)| next);
-        Failure::new(Code::TimedOut, format!("{action}: not done within {within}; last response from {last}"), next)
+        let next = after_restore(&problem.reason).map_or(
+            "no stamp was used: see the sealer's log and `stampede health`, or increase --timeout",
+            |(_, next)| next,
+        );
+        Failure::new(
+            Code::TimedOut,
+            format!("{action}: not done within {within}; last response from {last}"),
+            next,
+        )
     }
 }
 
 fn wrong_response(address: &str, upload: &Upload) -> Failure {
-    let message = format!("{}: the response from {address} is not the stamped original, and was not saved", upload.action());
+    let message = format!(
+        "{}: the response from {address} is not the stamped original, and was not saved",
+        upload.action()
+    );
     let code = if upload.is_preview { Code::Failed } else { Code::OutcomeUnknown };
-    Failure::new(code, message, format!("{CHECK_THE_ADDRESS}; then repeat the command, which never uses a second stamp"))
+    Failure::new(
+        code,
+        message,
+        format!("{CHECK_THE_ADDRESS}; then repeat the command, which never uses a second stamp"),
+    )
 }
 
 async fn exchange(request: RequestBuilder, upload: &Upload) -> Reply {
     let receive = async {
         let mut response = request.send().await?;
-        let body = read_body(&mut response, upload.original.len() + CLI_PDF_GROWTH_BYTES_MAX).await?;
+        let body =
+            read_body(&mut response, upload.original.len() + CLI_PDF_GROWTH_BYTES_MAX).await?;
         Ok::<_, reqwest::Error>((response, body))
     };
     let (response, body) = match receive.await {
         Ok(received) => received,
         Err(error) if error.is_connect() => return Reply::Unreachable(Fault::of_error(&error)),
-        Err(error) => return Reply::Problem(Problem::unexplained(Fault::of_error(&error).to_string(), "unknown")),
+        Err(error) => {
+            return Reply::Problem(Problem::unexplained(
+                Fault::of_error(&error).to_string(),
+                "unknown",
+            ));
+        }
     };
     let status = response.status();
     if status == StatusCode::OK {
@@ -256,7 +308,8 @@ async fn exchange(request: RequestBuilder, upload: &Upload) -> Reply {
         _ if status.is_client_error() || status.is_redirection() => "none",
         _ => "unknown",
     };
-    let foreign = |_| Problem::unexplained(format!("the server responded with HTTP {status}"), effect);
+    let foreign =
+        |_| Problem::unexplained(format!("the server responded with HTTP {status}"), effect);
     Reply::Problem(serde_json::from_slice(&body).unwrap_or_else(foreign))
 }
 

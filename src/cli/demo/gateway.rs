@@ -40,12 +40,19 @@ struct RefundRequest {
 
 /// Serves until it is dropped.
 pub(super) async fn serve(listener: TcpListener, nodes: Vec<String>) -> std::io::Result<()> {
-    let router = Router::new().route("/v2/{id}/status", get(status)).route("/v2/{id}/refund", post(refund));
-    axum::serve(listener, router.with_state(Arc::new(Gateway { nodes, refunds: Mutex::default() }))).await
+    let router =
+        Router::new().route("/v2/{id}/status", get(status)).route("/v2/{id}/refund", post(refund));
+    axum::serve(listener, router.with_state(Arc::new(Gateway { nodes, refunds: Mutex::default() })))
+        .await
 }
 
 async fn status(State(gateway): State<Arc<Gateway>>, Path(id): Path<String>) -> Json<Value> {
-    Json(gateway.payment(&id).await.map_or_else(|code| json!({ "status_code": code }), |payment| gateway.status(&payment)))
+    Json(
+        gateway
+            .payment(&id)
+            .await
+            .map_or_else(|code| json!({ "status_code": code }), |payment| gateway.status(&payment)),
+    )
 }
 
 async fn refund(
@@ -53,7 +60,10 @@ async fn refund(
     Path(id): Path<String>,
     Json(request): Json<RefundRequest>,
 ) -> Json<Value> {
-    let code = gateway.payment(&id).await.map_or_else(|code| code, |payment| gateway.refund(&payment, request));
+    let code = gateway
+        .payment(&id)
+        .await
+        .map_or_else(|code| code, |payment| gateway.refund(&payment, request));
     Json(json!({ "status_code": code }))
 }
 
@@ -69,12 +79,21 @@ impl Gateway {
     /// # Errors
     /// Midtrans' status code.
     async fn payment(&self, id: &str) -> Result<Payment, &'static str> {
-        let request = GetPaymentRequest { gateway: GATEWAY.to_owned(), payment_id: id.to_owned(), ..Default::default() };
+        let request = GetPaymentRequest {
+            gateway: GATEWAY.to_owned(),
+            payment_id: id.to_owned(),
+            ..Default::default()
+        };
         for node in &self.nodes {
-            let Ok(mut client) = IssuanceServiceClient::connect(format!("http://{node}")).await else { continue };
+            let Ok(mut client) = IssuanceServiceClient::connect(format!("http://{node}")).await
+            else {
+                continue;
+            };
             match client.get_payment(request.clone()).await {
                 Ok(response) => return response.into_inner().payment.ok_or("404"),
-                Err(status) if [Code::NotFound, Code::InvalidArgument].contains(&status.code()) => return Err("404"),
+                Err(status) if [Code::NotFound, Code::InvalidArgument].contains(&status.code()) => {
+                    return Err("404");
+                }
                 Err(_) => {}
             }
         }
@@ -119,7 +138,11 @@ impl Gateway {
         if !(1..=payment.amount_idr - sum(refunds)).contains(&request.amount) {
             return "414";
         }
-        print_line(&format!("  simulated Midtrans: refunding {} of {GATEWAY}/{}", rupiah(request.amount), id_of(payment)));
+        print_line(&format!(
+            "  simulated Midtrans: refunding {} of {GATEWAY}/{}",
+            rupiah(request.amount),
+            id_of(payment)
+        ));
         refunds.push((request, Instant::now()));
         "200"
     }
@@ -136,9 +159,13 @@ mod tests {
         let name = Some(PaymentName { gateway: GATEWAY.to_owned(), payment_id: "p-1".to_owned() });
         let payment = Payment { name, amount_idr: 100, ..Payment::default() };
         assert_eq!(gateway.status(&payment)["transaction_status"], "settlement");
-        let refund =
-            |(key, amount): (&str, i64)| gateway.refund(&payment, RefundRequest { refund_key: key.to_owned(), amount });
-        assert_eq!([("a", 75), ("a", 25), ("b", 26), ("b", -1), ("b", 25)].map(refund), ["200", "406", "414", "414", "200"]);
+        let refund = |(key, amount): (&str, i64)| {
+            gateway.refund(&payment, RefundRequest { refund_key: key.to_owned(), amount })
+        };
+        assert_eq!(
+            [("a", 75), ("a", 25), ("b", 26), ("b", -1), ("b", 25)].map(refund),
+            ["200", "406", "414", "414", "200"]
+        );
         let status = gateway.status(&payment);
         assert_eq!([&status["transaction_status"], &status["refund_amount"]], ["refund", "100.00"]);
     }

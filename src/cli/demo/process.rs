@@ -15,7 +15,11 @@ const LOG_LINES_SHOWN: usize = 5;
 
 pub(super) fn cannot(what: &'static str) -> impl Fn(std::io::Error) -> Failure {
     move |error| {
-        Failure::new(Code::Failed, format!("cannot {what}: {error}"), "check the machine's resource limits and free disk space")
+        Failure::new(
+            Code::Failed,
+            format!("cannot {what}: {error}"),
+            "check the machine's resource limits and free disk space",
+        )
     }
 }
 

@@ -14,17 +14,33 @@ use crate::proto::admin::member_service_client::MemberServiceClient;
 use crate::proto::admin::refund_service_client::RefundServiceClient;
 use crate::proto::admin::{GetUpgradeStatusRequest, RefundPolicy, SetRefundPolicyRequest};
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use crate::proto::v1::{CancelOrderRequest, GetPaymentRequest, PlaceOrderRequest, RecordPaymentRequest};
+use crate::proto::v1::{
+    CancelOrderRequest, GetPaymentRequest, PlaceOrderRequest, RecordPaymentRequest,
+};
 
 const DAILY_CAP_IDR: i64 = 100_000_000;
 const PAYMENT_ID: &str = "demo-paid-too-late";
 
 /// Turns automatic refunds on, and returns the payment that is to arrive too late.
-pub(super) async fn prepare(admins: &Servers, clients: &Servers) -> Result<RecordPaymentRequest, Failure> {
+pub(super) async fn prepare(
+    admins: &Servers,
+    clients: &Servers,
+) -> Result<RecordPaymentRequest, Failure> {
     wait_for_feature_level(admins).await?;
     let call = Call::write("preparing a refund", "stampede settings get", "stampede demo");
-    let policy = RefundPolicy { version: 1, midtrans: true, daily_cap_idr: DAILY_CAP_IDR, ..RefundPolicy::default() };
-    admins.send(&call, RefundServiceClient::set_refund_policy, &SetRefundPolicyRequest { policy: Some(policy) }).await?;
+    let policy = RefundPolicy {
+        version: 1,
+        midtrans: true,
+        daily_cap_idr: DAILY_CAP_IDR,
+        ..RefundPolicy::default()
+    };
+    admins
+        .send(
+            &call,
+            RefundServiceClient::set_refund_policy,
+            &SetRefundPolicyRequest { policy: Some(policy) },
+        )
+        .await?;
     let order_id = uuid::Uuid::now_v7().to_string();
     let order = PlaceOrderRequest {
         order_id: order_id.clone(),
@@ -33,11 +49,20 @@ pub(super) async fn prepare(admins: &Servers, clients: &Servers) -> Result<Recor
         quantity: 2,
     };
     let amount_idr = clients.send(&call, Client::place_order, &order).await?.amount_idr;
-    clients.send(&call, Client::cancel_order, &CancelOrderRequest { order_id: order_id.clone() }).await?;
+    clients
+        .send(&call, Client::cancel_order, &CancelOrderRequest { order_id: order_id.clone() })
+        .await?;
     let gateway = GATEWAY.to_owned();
     let payment_id = PAYMENT_ID.to_owned();
     let method = "gopay".to_owned();
-    Ok(RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, method, ..Default::default() })
+    Ok(RecordPaymentRequest {
+        gateway,
+        payment_id,
+        order_id,
+        amount_idr,
+        method,
+        ..Default::default()
+    })
 }
 
 /// On a busy machine, `Init` responds before the new cluster has raised its level. After the
@@ -46,7 +71,10 @@ async fn wait_for_feature_level(admins: &Servers) -> Result<(), Failure> {
     let call = Call::read("reading the feature level");
     let deadline = Instant::now() + START_TIMEOUT;
     while Instant::now() < deadline
-        && admins.send(&call, MemberServiceClient::get_upgrade_status, &GetUpgradeStatusRequest {}).await?.level
+        && admins
+            .send(&call, MemberServiceClient::get_upgrade_status, &GetUpgradeStatusRequest {})
+            .await?
+            .level
             < FeatureLevel::TWO.0
     {
         sleep(POLL).await;
@@ -58,20 +86,35 @@ async fn wait_for_feature_level(admins: &Servers) -> Result<(), Failure> {
 pub(super) async fn show(clients: &Servers, payment: &RecordPaymentRequest) -> Result<(), Failure> {
     let look_up = format!("stampede payment get {GATEWAY}/{PAYMENT_ID}");
     print_line(&format!(
-        "\nA refund, through a simulated Midtrans inside this demo. No real gateway is called.\n\n\
-         \x20 a buyer pays {} for a cancelled order, so a refund is due",
+        "\nA refund, through a simulated Midtrans inside this demo. No real gateway is \
+         called.\n\n\x20 a buyer pays {} for a cancelled order, so a refund is due",
         rupiah(payment.amount_idr)
     ));
-    clients.send(&Call::write("recording the payment", &look_up, "stampede demo"), Client::record_payment, payment).await?;
-    let request = GetPaymentRequest { gateway: GATEWAY.to_owned(), payment_id: PAYMENT_ID.to_owned(), ..Default::default() };
+    clients
+        .send(
+            &Call::write("recording the payment", &look_up, "stampede demo"),
+            Client::record_payment,
+            payment,
+        )
+        .await?;
+    let request = GetPaymentRequest {
+        gateway: GATEWAY.to_owned(),
+        payment_id: PAYMENT_ID.to_owned(),
+        ..Default::default()
+    };
     let deadline = Instant::now() + START_TIMEOUT;
     while Instant::now() < deadline {
-        let found = clients.send(&Call::read("reading the refund"), Client::get_payment, &request).await?;
+        let found =
+            clients.send(&Call::read("reading the refund"), Client::get_payment, &request).await?;
         if found.payment.and_then(|payment| payment.refund?.settled).is_some() {
             print_line(&format!("  the refund is paid: see `{look_up}`"));
             return Ok(());
         }
         sleep(POLL).await;
     }
-    Err(Failure::new(Code::Failed, "the demo's refund is not paid yet", format!("`{look_up}` shows where it is")))
+    Err(Failure::new(
+        Code::Failed,
+        "the demo's refund is not paid yet",
+        format!("`{look_up}` shows where it is"),
+    ))
 }

@@ -35,11 +35,17 @@ pub(super) fn start(folder: &Path, ports: Ports, nodes: &[String]) -> Result<Pro
     signing::create(folder, folder, ISSUER, CERTIFICATE_LIFETIME, false)?;
     let mut sealer = stampede()?;
     // The user's variables may name another cluster, its credentials or another sealer's files.
-    for (name, _) in std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"STAMPEDE_")) {
+    for (name, _) in
+        std::env::vars_os().filter(|(name, _)| name.as_encoded_bytes().starts_with(b"STAMPEDE_"))
+    {
         sealer.env_remove(name);
     }
     sealer.args(["sealer", "--log-format", "text", "--server", &nodes.join(",")]);
-    sealer.arg("--signing-cert").arg(folder.join(signing::CERTIFICATE)).arg("--signing-key").arg(folder.join(signing::KEY));
+    sealer
+        .arg("--signing-cert")
+        .arg(folder.join(signing::CERTIFICATE))
+        .arg("--signing-key")
+        .arg(folder.join(signing::KEY));
     sealer.args(["--public-url", &format!("http://{}", nodes[0])]);
     sealer.args(["--listen", &format!("127.0.0.1:{}", ports.documents)]);
     sealer.args(["--metrics-listen", &format!("127.0.0.1:{}", ports.metrics)]);
@@ -48,6 +54,10 @@ pub(super) fn start(folder: &Path, ports: Ports, nodes: &[String]) -> Result<Pro
 
 pub(super) async fn is_ready(ports: Ports) -> Result<bool, Failure> {
     let probe = Url::parse(&format!("http://127.0.0.1:{}/readyz", ports.metrics)).expect("a URL");
-    let response = Credentials::default().request(Method::GET, probe)?.timeout(super::START_TIMEOUT).send().await;
+    let response = Credentials::default()
+        .request(Method::GET, probe)?
+        .timeout(super::START_TIMEOUT)
+        .send()
+        .await;
     Ok(response.is_ok_and(|response| response.status().is_success()))
 }

@@ -55,7 +55,8 @@ type Files = BTreeMap<String, Vec<u8>>;
 
 pub(crate) async fn run(global: &Global, command: &DebugCommand) -> Result<(), Failure> {
     let DebugCommand::Bundle(args) = command;
-    let collected = join_all(global.admin.iter().map(|address| collect(global, args, address))).await;
+    let collected =
+        join_all(global.admin.iter().map(|address| collect(global, args, address))).await;
     let mut nodes = Vec::new();
     let mut silent = Vec::new();
     for (address, files) in global.admin.iter().zip(collected) {
@@ -76,11 +77,15 @@ pub(crate) async fn run(global: &Global, command: &DebugCommand) -> Result<(), F
         ));
     }
     let bundle = Bundle::new(global, args, nodes, &silent);
-    let path = args.file.clone().unwrap_or_else(|| PathBuf::from(format!("{}.tar.gz", bundle.name)));
+    let path =
+        args.file.clone().unwrap_or_else(|| PathBuf::from(format!("{}.tar.gz", bundle.name)));
     let bytes = bundle.write(&path).map_err(|error| cannot_write(&path, &error))?;
     let not_asked: Vec<&u64> = bundle.members.difference(&bundle.included).collect();
     if !not_asked.is_empty() {
-        note!("members missing from the bundle: {not_asked:?}; pass the admin addresses of all members to --admin");
+        note!(
+            "members missing from the bundle: {not_asked:?}; pass the admin addresses of all \
+             members to --admin"
+        );
     }
     output::print_record(
         global.output,
@@ -102,18 +107,31 @@ async fn collect(global: &Global, args: &BundleArgs, address: &str) -> Result<Fi
     let request = CollectDebugFilesRequest { unredacted: args.unredacted, metrics_apart_ms: apart };
     let call = Call::read("collecting diagnostics");
     let mut parts = servers.send(&call, Client::collect_debug_files, &request).await?;
-    let broken_off =
-        |cause: String| Failure::new(Code::TimedOut, format!("collecting diagnostics: {cause}"), "run the command again");
+    let broken_off = |cause: String| {
+        Failure::new(
+            Code::TimedOut,
+            format!("collecting diagnostics: {cause}"),
+            "run the command again",
+        )
+    };
     let mut files = Files::new();
     let mut bytes = 0;
     loop {
         let part = timeout(global.timeout, parts.message()).await;
-        let part =
-            part.map_err(|_| broken_off(format!("no data received for {}", humantime::format_duration(global.timeout))))?;
-        let Some(part) = part.map_err(|status| broken_off(status.message().to_owned()))? else { return Ok(files) };
+        let part = part.map_err(|_| {
+            broken_off(format!(
+                "no data received for {}",
+                humantime::format_duration(global.timeout)
+            ))
+        })?;
+        let Some(part) = part.map_err(|status| broken_off(status.message().to_owned()))? else {
+            return Ok(files);
+        };
         bytes += part.content.len();
         if bytes > DEBUG_NODE_BYTES_MAX || !is_safe_name(&part.name) {
-            return Err(broken_off(format!("{address} sent too much data or an invalid file name")));
+            return Err(broken_off(format!(
+                "{address} sent too much data or an invalid file name"
+            )));
         }
         files.entry(part.name).or_default().extend(part.content);
     }
@@ -143,37 +161,74 @@ struct Bundle {
 }
 
 impl Bundle {
-    fn new(global: &Global, args: &BundleArgs, nodes: Vec<(String, Files)>, silent: &[(String, Failure)]) -> Self {
+    fn new(
+        global: &Global,
+        args: &BundleArgs,
+        nodes: Vec<(String, Files)>,
+        silent: &[(String, Failure)],
+    ) -> Self {
         let made_at = clock::unix_ms() / 1_000;
-        let mut bundle =
-            Self { name: String::new(), made_at, files: Files::new(), included: BTreeSet::new(), members: BTreeSet::new() };
+        let mut bundle = Self {
+            name: String::new(),
+            made_at,
+            files: Files::new(),
+            included: BTreeSet::new(),
+            members: BTreeSet::new(),
+        };
         let mut cluster = String::new();
         for (_, files) in nodes {
-            let status: Value = files.get("status.json").and_then(|text| serde_json::from_slice(text).ok()).unwrap_or_default();
+            let status: Value = files
+                .get("status.json")
+                .and_then(|text| serde_json::from_slice(text).ok())
+                .unwrap_or_default();
             let id = status["node_id"].as_u64().unwrap_or(0);
-            bundle.members.extend(status["members"].as_array().into_iter().flatten().filter_map(|m| m["node_id"].as_u64()));
-            if let Some(name) = status["cluster_name"].as_str().filter(|name| !name.is_empty() && is_safe_name(name)) {
+            bundle.members.extend(
+                status["members"]
+                    .as_array()
+                    .into_iter()
+                    .flatten()
+                    .filter_map(|m| m["node_id"].as_u64()),
+            );
+            if let Some(name) = status["cluster_name"]
+                .as_str()
+                .filter(|name| !name.is_empty() && is_safe_name(name))
+            {
                 cluster = format!("-{name}");
             }
             // A node that was listed twice is included once.
             if bundle.included.insert(id) {
-                bundle.files.extend(files.into_iter().map(|(name, content)| (format!("node-{id}/{name}"), content)));
+                bundle.files.extend(
+                    files.into_iter().map(|(name, content)| (format!("node-{id}/{name}"), content)),
+                );
             }
         }
-        let time = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(made_at)).to_string();
+        let time = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_secs(made_at))
+            .to_string();
         bundle.name = format!("stampede-debug{cluster}-{}", time.replace([':', '-'], ""));
         let manifest = bundle.manifest(global, args, silent, &time);
         bundle.files.insert("MANIFEST.json".to_owned(), format!("{manifest:#}\n").into_bytes());
         bundle
     }
 
-    fn manifest(&self, global: &Global, args: &BundleArgs, silent: &[(String, Failure)], time: &str) -> Value {
+    fn manifest(
+        &self,
+        global: &Global,
+        args: &BundleArgs,
+        silent: &[(String, Failure)],
+        time: &str,
+    ) -> Value {
         // Identify nodes by their position in --admin, because addresses are redacted.
-        let place = |address: &String| global.admin.iter().position(|known| known == address).map_or(0, |at| at + 1);
+        let place = |address: &String| {
+            global.admin.iter().position(|known| known == address).map_or(0, |at| at + 1)
+        };
         let errors = silent.iter().map(|(address, failure)| {
             let place = place(address);
             let message = &failure.message;
-            let shown = if args.unredacted { message.clone() } else { message.replace(address, &format!("<admin-{place}>")) };
+            let shown = if args.unredacted {
+                message.clone()
+            } else {
+                message.replace(address, &format!("<admin-{place}>"))
+            };
             json!({ "admin": place, "error": shown })
         });
         let files = self.files.iter().map(|(name, content)| {

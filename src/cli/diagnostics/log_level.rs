@@ -45,7 +45,9 @@ pub(crate) async fn run(global: &Global, command: &LogLevelCommand) -> Result<()
         }
         LogLevelCommand::Reset => Some(SetLogLevelRequest::default()),
     };
-    let responses = join_all(global.admin.iter().map(|address| get_or_set(global, address, set.as_ref()))).await;
+    let responses =
+        join_all(global.admin.iter().map(|address| get_or_set(global, address, set.as_ref())))
+            .await;
     let mut rows = Vec::new();
     let mut failures = Vec::new();
     for (address, level) in global.admin.iter().zip(responses) {
@@ -59,14 +61,23 @@ pub(crate) async fn run(global: &Global, command: &LogLevelCommand) -> Result<()
     }
     output::print_records(global.output, &["admin", "filter", "configured", "back_in"], rows);
     if let Some(first) = failures.pop() {
-        let message = format!("{} of {}: {}", failures.len() + 1, counted(global.admin.len(), "node"), first.message);
+        let message = format!(
+            "{} of {}: {}",
+            failures.len() + 1,
+            counted(global.admin.len(), "node"),
+            first.message
+        );
         return Err(Failure { message, ..first });
     }
     Ok(())
 }
 
 /// Gets or sets the filter of one node. Both calls are safe to retry.
-async fn get_or_set(global: &Global, address: &str, set: Option<&SetLogLevelRequest>) -> Result<LogLevel, Failure> {
+async fn get_or_set(
+    global: &Global,
+    address: &str,
+    set: Option<&SetLogLevelRequest>,
+) -> Result<LogLevel, Failure> {
     let servers = global.admin_at(address);
     let level = match set {
         None => {
@@ -75,13 +86,18 @@ async fn get_or_set(global: &Global, address: &str, set: Option<&SetLogLevelRequ
             got.await?.level
         }
         Some(message) => {
-            let call = Call::write("setting the log level", "stampede log-level show", "the same command");
+            let call =
+                Call::write("setting the log level", "stampede log-level show", "the same command");
             let set = servers.send(&call, Client::set_log_level, message);
             set.await?.level
         }
     };
     level.ok_or_else(|| {
-        Failure::new(Code::Failed, format!("{address} returned no log level"), "check that the node runs the same version")
+        Failure::new(
+            Code::Failed,
+            format!("{address} returned no log level"),
+            "check that the node runs the same version",
+        )
     })
 }
 
@@ -91,7 +107,10 @@ fn describe(address: &str, level: &LogLevel) -> Record {
         ("admin", json!(address)),
         ("filter", json!(level.filter)),
         ("configured", json!(level.configured_filter)),
-        ("back_in", json!((level.left_ms > 0).then(|| humantime::format_duration(left).to_string()))),
+        (
+            "back_in",
+            json!((level.left_ms > 0).then(|| humantime::format_duration(left).to_string())),
+        ),
     ]
 }
 

@@ -71,24 +71,39 @@ pub(super) fn run(args: &ClusterArgs) -> Result<(), Failure> {
     args.hosts.iter().try_for_each(|host| machines.write(host, None))?;
     let admin = certs.join(format!("admin-{}", args.admin_name));
     if !admin.join(CERTIFICATE).exists() {
-        let caller = Caller::new(Role::Admin, &args.admin_name, Credential::Certificate).expect("the name was parsed");
+        let caller = Caller::new(Role::Admin, &args.admin_name, Credential::Certificate)
+            .expect("the name was parsed");
         authority.issue(&admin, Holder::Client(caller), &[], GENERATED_CERTIFICATE_LIFETIME)?;
     }
     context::select(&args.name, &args.hosts, &admin)?;
     note!("context {} is now the current one", args.name);
-    note!("back up {}, and keep it off the nodes: it holds the CA's key and the serial key", dir.display());
+    note!(
+        "back up {}, and keep it off the nodes: it holds the CA's key and the serial key",
+        dir.display()
+    );
     let steps: Vec<_> = args.hosts.iter().map(|host| machine::steps(&dir, host)).collect();
-    print_line(&format!("{}\nstampede init --wait {}\nstampede health --wait", steps.join("\n"), SAMPLE.flags()));
+    print_line(&format!(
+        "{}\nstampede init --wait {}\nstampede health --wait",
+        steps.join("\n"),
+        SAMPLE.flags()
+    ));
     Ok(())
 }
 
 fn check_hosts(hosts: &[String]) -> Result<(), Failure> {
     let mut seen = BTreeSet::new();
     if let Some(twice) = hosts.iter().find(|host| !seen.insert(*host)) {
-        return Err(Failure::new(Code::Usage, format!("--hosts lists {twice} twice"), "give each node a machine of its own"));
+        return Err(Failure::new(
+            Code::Usage,
+            format!("--hosts lists {twice} twice"),
+            "give each node a machine of its own",
+        ));
     }
     if hosts.len() > MEMBERS_MAX {
-        let message = format!("--hosts lists {} machines, but a cluster has at most {MEMBERS_MAX}", hosts.len());
+        let message = format!(
+            "--hosts lists {} machines, but a cluster has at most {MEMBERS_MAX}",
+            hosts.len()
+        );
         return Err(Failure::new(Code::Usage, message, "list three or five"));
     }
     if hosts.len() < 3 {
@@ -98,12 +113,20 @@ fn check_hosts(hosts: &[String]) -> Result<(), Failure> {
 }
 
 fn check_authority(certs: &Path, name: &str) -> Result<(), Failure> {
-    let refused =
-        |problem| Failure::new(Code::RefusedForSafety, problem, "check the name, or choose another folder with --dir");
+    let refused = |problem| {
+        Failure::new(
+            Code::RefusedForSafety,
+            problem,
+            "check the name, or choose another folder with --dir",
+        )
+    };
     let file = certs.join(AUTHORITIES);
     let uri = format!("spiffe://{name}");
     let all = tls_dir::certificates(&file).map_err(refused)?;
-    if all.iter().any(|der| Certificate::parse(der).is_ok_and(|authority| authority.uris.contains(&uri))) {
+    if all
+        .iter()
+        .any(|der| Certificate::parse(der).is_ok_and(|authority| authority.uris.contains(&uri)))
+    {
         return Ok(());
     }
     Err(refused(format!("{} is not the CA of a cluster named {name}", file.display())))
@@ -118,7 +141,11 @@ fn create(dir: &Path, args: &ClusterArgs) -> Result<(), Failure> {
     if !dir.join(SERIAL_KEY).exists() {
         let mut key = [0; 32];
         getrandom::fill(&mut key).map_err(|error| {
-            Failure::new(Code::Failed, format!("cannot get random bytes: {error}"), "check the system's random source")
+            Failure::new(
+                Code::Failed,
+                format!("cannot get random bytes: {error}"),
+                "check the system's random source",
+            )
         })?;
         write_file(&dir.join(SERIAL_KEY), &format!("{}\n", hex::encode(key)), PRIVATE, false)?;
     }
@@ -129,14 +156,20 @@ fn create(dir: &Path, args: &ClusterArgs) -> Result<(), Failure> {
 fn shared_toml(args: &ClusterArgs) -> String {
     let member = |(id, host): (u64, &String)| {
         let [client, peer, admin] = [7700, 7701, 7703].map(|port| at_port(host, port));
-        format!("    {{ id = {id}, client = \"{client}\", peer = \"{peer}\", admin = \"{admin}\" }},")
+        format!(
+            "    {{ id = {id}, client = \"{client}\", peer = \"{peer}\", admin = \"{admin}\" }},"
+        )
     };
     let has_ipv6 = args.hosts.iter().any(|host| host.contains(':'));
     let fill_in = |line: &str| match line.trim_start_matches([' ', '#']).split(' ').next() {
         Some("{") => Vec::new(),
         Some("name") => vec![format!("name = \"{}\"", args.name)],
-        Some("members") => std::iter::once(line.to_owned()).chain((1..).zip(&args.hosts).map(member)).collect(),
-        Some("public_url") => vec![format!("public_url = {}", toml::Value::from(args.public_url.as_str()))],
+        Some("members") => {
+            std::iter::once(line.to_owned()).chain((1..).zip(&args.hosts).map(member)).collect()
+        }
+        Some("public_url") => {
+            vec![format!("public_url = {}", toml::Value::from(args.public_url.as_str()))]
+        }
         _ if has_ipv6 => vec![line.replace("0.0.0.0", "[::]")],
         _ => vec![line.to_owned()],
     };
@@ -146,7 +179,8 @@ fn shared_toml(args: &ClusterArgs) -> String {
 /// An existing `shared.toml` may have been edited, so it is kept, and the arguments must fit it.
 fn check_agreement(dir: &Path, config: &Config, args: &ClusterArgs) -> Result<(), Failure> {
     let peers: Vec<_> = config.cluster.members.iter().map(|member| member.peer.as_str()).collect();
-    let is_listed = |host: &String| peers.iter().any(|peer| endpoint::is_same(peer, &at_port(host, 7701)));
+    let is_listed =
+        |host: &String| peers.iter().any(|peer| endpoint::is_same(peer, &at_port(host, 7701)));
     let found = if config.cluster.name != args.name {
         format!("the name {}", config.cluster.name)
     } else if config.serials.public_url != args.public_url {
@@ -159,6 +193,7 @@ fn check_agreement(dir: &Path, config: &Config, args: &ClusterArgs) -> Result<()
     Err(Failure::new(
         Code::RefusedForSafety,
         format!("{} already has {found}", dir.join(SHARED).display()),
-        "repeat those values, or edit that file; for a further machine, see `stampede generate machine --help`",
+        "repeat those values, or edit that file; for a further machine, see `stampede generate \
+         machine --help`",
     ))
 }

@@ -29,7 +29,8 @@ pub(super) const SHARED: &str = "shared.toml";
 /// Only the folder of a machine that joins has this file, with its token.
 const JOIN: &str = "join.env";
 const INSTALLER: &str = carried!("systemd/install.sh");
-const SERVICE_FILES: [&str; 4] = ["stampede.service", "stampede.sysusers.conf", "stampede.tmpfiles.conf", "node.env"];
+const SERVICE_FILES: [&str; 4] =
+    ["stampede.service", "stampede.sysusers.conf", "stampede.tmpfiles.conf", "node.env"];
 /// Names in every node's certificate, for probes and commands on its own machine.
 const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 const EXECUTABLE: u32 = 0o700;
@@ -62,16 +63,32 @@ pub(super) struct SharedArgs {
 impl SharedArgs {
     pub(super) fn program(&self) -> Result<PathBuf, Failure> {
         let unusable = |cause: &dyn std::fmt::Display| {
-            Failure::new(Code::Usage, format!("cannot read the program: {cause}"), "pass its file to --program")
+            Failure::new(
+                Code::Usage,
+                format!("cannot read the program: {cause}"),
+                "pass its file to --program",
+            )
         };
-        let path = self.program.clone().map_or_else(std::env::current_exe, Ok).map_err(|error| unusable(&error))?;
-        if path.is_file() { Ok(path) } else { Err(unusable(&format_args!("{} is not a file", path.display()))) }
+        let path = self
+            .program
+            .clone()
+            .map_or_else(std::env::current_exe, Ok)
+            .map_err(|error| unusable(&error))?;
+        if path.is_file() {
+            Ok(path)
+        } else {
+            Err(unusable(&format_args!("{} is not a file", path.display())))
+        }
     }
 }
 
 pub(super) fn parse_machine(text: &str) -> Result<String, String> {
     let host = parse_host(text)?;
-    if host.starts_with('*') { Err("must name one machine, without a wildcard".to_owned()) } else { Ok(host) }
+    if host.starts_with('*') {
+        Err("must name one machine, without a wildcard".to_owned())
+    } else {
+        Ok(host)
+    }
 }
 
 pub(super) fn at_port(host: &str, port: u16) -> String {
@@ -82,11 +99,15 @@ pub(super) fn run(args: &MachineArgs) -> Result<(), Failure> {
     let machines = Machines::open(&args.dir, args.shared.program()?, &args.shared.also)?;
     let join = args.join.as_deref().map(input::unquote);
     if let Some(text) = join {
-        let refused = |problem| Failure::new(Code::Usage, problem, "create a token with `stampede member add`");
+        let refused = |problem| {
+            Failure::new(Code::Usage, problem, "create a token with `stampede member add`")
+        };
         let theirs = token::parse(text).map_err(refused)?.cluster_name;
         let ours = &machines.config.cluster.name;
         if theirs != *ours {
-            return Err(refused(format!("the token is for cluster {theirs:?}, but this folder is that of {ours}")));
+            return Err(refused(format!(
+                "the token is for cluster {theirs:?}, but this folder is that of {ours}"
+            )));
         }
     }
     machines.write(&args.host, join)?;
@@ -100,7 +121,8 @@ pub(super) fn steps(dir: &Path, host: &str) -> String {
     let is_plain = path.chars().all(|c| c.is_ascii_alphanumeric() || "/._-".contains(c));
     // scp takes a colon before the first slash for the end of a host's name.
     let from_here = if path.starts_with('/') { "" } else { "./" };
-    let path = if is_plain { path } else { format!("'{from_here}{}'", path.replace('\'', r"'\''")) };
+    let path =
+        if is_plain { path } else { format!("'{from_here}{}'", path.replace('\'', r"'\''")) };
     let target = if host.contains(':') { format!("'[{host}]:'") } else { format!("{host}:") };
     format!("scp -r {path} {target}\nssh -t {host} sudo sh {host}/install.sh")
 }
@@ -118,9 +140,14 @@ pub(super) struct Machines<'a> {
 }
 
 impl<'a> Machines<'a> {
-    pub(super) fn open(dir: &'a Path, program: PathBuf, also: &'a [String]) -> Result<Self, Failure> {
+    pub(super) fn open(
+        dir: &'a Path,
+        program: PathBuf,
+        also: &'a [String],
+    ) -> Result<Self, Failure> {
         let invalid = |problem: String| {
-            let next = "pass the folder from `stampede generate cluster` to --dir; restore a lost file from your backup";
+            let next = "pass the folder from `stampede generate cluster` to --dir; restore a lost \
+                        file from your backup";
             Failure::new(Code::Configuration, problem, next)
         };
         let sources = Sources { files: vec![dir.join(SHARED)], ..Sources::default() };
@@ -128,7 +155,9 @@ impl<'a> Machines<'a> {
         serial_key::read_all(&config.serials).map_err(invalid)?;
         let read = |name: &str| {
             let text = input::read_file(&dir.join(name));
-            text.map_err(|error| invalid(format!("cannot read {}: {error}", dir.join(name).display())))
+            text.map_err(|error| {
+                invalid(format!("cannot read {}: {error}", dir.join(name).display()))
+            })
         };
         let shared = read(SHARED)?;
         let mut files = Vec::new();
@@ -161,12 +190,20 @@ impl<'a> Machines<'a> {
             write(&format!("etc/{name}"), text)?;
         }
         for name in tls_dir::FILES {
-            write(&format!("etc/tls/{name}"), &tls_dir::read_pem(&tls.join(name)).map_err(unusable_certificate)?)?;
+            write(
+                &format!("etc/tls/{name}"),
+                &tls_dir::read_pem(&tls.join(name)).map_err(unusable_certificate)?,
+            )?;
         }
         for (name, text) in SYSTEMD.iter().filter(|(name, _)| SERVICE_FILES.contains(name)) {
             write(name, text)?;
         }
-        write("etc/node.toml", &format!("# /etc/stampede/node.toml: settings of {host}. Read after shared.toml.\n\n{node}"))?;
+        write(
+            "etc/node.toml",
+            &format!(
+                "# /etc/stampede/node.toml: settings of {host}. Read after shared.toml.\n\n{node}"
+            ),
+        )?;
         write("host", &format!("{host}\n"))?;
         write("serial-keys", &self.serial_keys)?;
         copy_program(&self.program, &folder)?;
@@ -176,16 +213,26 @@ impl<'a> Machines<'a> {
     }
 
     fn joining_node(&self, host: &str) -> String {
-        let [client, peer] = [self.config.listen.client, self.config.listen.peer].map(|address| at_port(host, address.port()));
+        let [client, peer] = [self.config.listen.client, self.config.listen.peer]
+            .map(|address| at_port(host, address.port()));
         format!("[advertise]\nclient = \"{client}\"\npeer = \"{peer}\"\n")
     }
 
     fn founding_node(&self, host: &str) -> Result<String, Failure> {
         let peer = at_port(host, self.config.listen.peer.port());
-        let member = self.config.cluster.members.iter().find(|member| endpoint::is_same(&member.peer, &peer));
+        let member = self
+            .config
+            .cluster
+            .members
+            .iter()
+            .find(|member| endpoint::is_same(&member.peer, &peer));
         member.map(|member| format!("[node]\nid = {}\n", member.id)).ok_or_else(|| {
             let message = format!("{} lists no member at {peer}", self.dir.join(SHARED).display());
-            Failure::new(Code::Usage, message, "for a new member, pass the token from `stampede member add` to --join")
+            Failure::new(
+                Code::Usage,
+                message,
+                "for a new member, pass the token from `stampede member add` to --join",
+            )
         })
     }
 
@@ -195,19 +242,41 @@ impl<'a> Machines<'a> {
         let certs = self.dir.join(CERTS);
         let folder = self.dir.join(CERTS).join(host);
         let read = || tls_dir::key_pair(&folder)?.certificate();
-        let existing = folder.join(CERTIFICATE).exists().then(read).transpose().map_err(unusable_certificate)?;
+        let existing = folder
+            .join(CERTIFICATE)
+            .exists()
+            .then(read)
+            .transpose()
+            .map_err(unusable_certificate)?;
         let is_kept = existing.is_some() && !is_new_member;
         let mut hosts = existing.map(|certificate| certificate.hosts).unwrap_or_default();
         if !is_kept {
-            hosts.extend(LOOPBACK.into_iter().chain([host]).map(str::to_owned).chain(self.also.iter().cloned()));
+            hosts.extend(
+                LOOPBACK
+                    .into_iter()
+                    .chain([host])
+                    .map(str::to_owned)
+                    .chain(self.also.iter().cloned()),
+            );
             hosts.sort();
             hosts.dedup();
-            Authority::open(&certs)?.issue(&folder, Holder::Node, &hosts, GENERATED_CERTIFICATE_LIFETIME)?;
+            Authority::open(&certs)?.issue(
+                &folder,
+                Holder::Node,
+                &hosts,
+                GENERATED_CERTIFICATE_LIFETIME,
+            )?;
         } else if let Some(missing) = self.also.iter().find(|name| !hosts.contains(name)) {
             return Err(Failure::new(
                 Code::RefusedForSafety,
-                format!("the certificate in {} already exists, and lacks the name {missing}", folder.display()),
-                format!("run `stampede cert create-node {host} --also {missing} --overwrite` beside {CERTS}, and repeat this"),
+                format!(
+                    "the certificate in {} already exists, and lacks the name {missing}",
+                    folder.display()
+                ),
+                format!(
+                    "run `stampede cert create-node {host} --also {missing} --overwrite` beside \
+                     {CERTS}, and repeat this"
+                ),
             ));
         }
         tls_dir::of_node(&folder).map_err(unusable_certificate)?;
@@ -216,22 +285,38 @@ impl<'a> Machines<'a> {
 }
 
 fn unusable_certificate(problem: String) -> Failure {
-    Failure::new(Code::VerificationFailed, problem, "renew it with `stampede cert create-node HOST --overwrite`")
+    Failure::new(
+        Code::VerificationFailed,
+        problem,
+        "renew it with `stampede cert create-node HOST --overwrite`",
+    )
 }
 
 /// Returns the section and the name of each file that the configuration names beside itself. An
 /// absolute path is that of a file which the machine already has.
 fn named_files(shared: &str) -> Result<Vec<(String, String)>, String> {
-    let sections: toml::Table = shared.parse().map_err(|error: toml::de::Error| error.message().to_owned())?;
+    let sections: toml::Table =
+        shared.parse().map_err(|error: toml::de::Error| error.message().to_owned())?;
     let mut files = Vec::new();
     for (section, keys) in &sections {
         let keys = keys.as_table().into_iter().flatten();
-        for (key, value) in keys.filter(|(key, _)| key.ends_with("_file") || key.ends_with("_files")) {
+        for (key, value) in
+            keys.filter(|(key, _)| key.ends_with("_file") || key.ends_with("_files"))
+        {
             let values = value.as_array().map_or(std::slice::from_ref(value), Vec::as_slice);
-            let names = values.iter().filter_map(toml::Value::as_str).flat_map(|text| text.split(',')).map(str::trim);
+            let names = values
+                .iter()
+                .filter_map(toml::Value::as_str)
+                .flat_map(|text| text.split(','))
+                .map(str::trim);
             for name in names.filter(|name| !name.is_empty() && !name.starts_with('/')) {
-                if name.starts_with('.') || !name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c)) {
-                    return Err(format!("{section}.{key} is {name:?}, but must be absolute, or a plain name beside {SHARED}"));
+                if name.starts_with('.')
+                    || !name.chars().all(|c| c.is_ascii_alphanumeric() || "._-".contains(c))
+                {
+                    return Err(format!(
+                        "{section}.{key} is {name:?}, but must be absolute, or a plain name \
+                         beside {SHARED}"
+                    ));
                 }
                 files.push((section.clone(), name.to_owned()));
             }
@@ -251,6 +336,10 @@ fn copy_program(program: &Path, folder: &Path) -> Result<(), Failure> {
     };
     copy().map_err(|error| {
         let message = format!("cannot copy {} to {}: {error}", program.display(), folder.display());
-        Failure::new(Code::Failed, message, "check the permissions and the free disk space, and repeat the command")
+        Failure::new(
+            Code::Failed,
+            message,
+            "check the permissions and the free disk space, and repeat the command",
+        )
     })
 }

@@ -62,8 +62,14 @@ const COMPOSE: &Files = &[
     ("dev-only-serial.key", carried!("dev-only-serial.key")),
     ("containers/cluster.toml", carried!("containers/cluster.toml")),
     ("containers/prometheus.yml", carried!("containers/prometheus.yml")),
-    ("containers/grafana/datasources/prometheus.yml", carried!("containers/grafana/datasources/prometheus.yml")),
-    ("containers/grafana/dashboards/stampede.yml", carried!("containers/grafana/dashboards/stampede.yml")),
+    (
+        "containers/grafana/datasources/prometheus.yml",
+        carried!("containers/grafana/datasources/prometheus.yml"),
+    ),
+    (
+        "containers/grafana/dashboards/stampede.yml",
+        carried!("containers/grafana/dashboards/stampede.yml"),
+    ),
     ("monitoring/rules.yml", RULES),
     ("monitoring/alerts.yml", ALERTS),
 ];
@@ -139,7 +145,8 @@ pub(super) fn run(command: &GenerateCommand) -> Result<(), Failure> {
         }
         GenerateCommand::Man(Folder { dir: None }) => print(&manual()?),
         GenerateCommand::Man(Folder { dir: Some(dir) }) => {
-            clap_mangen::generate_to(help::command(), dir).map_err(|error| cannot_write(dir, &error))?;
+            clap_mangen::generate_to(help::command(), dir)
+                .map_err(|error| cannot_write(dir, &error))?;
             note!("wrote the manual to {}", dir.display());
         }
         GenerateCommand::PrometheusRules(args) => print(&rules(args.runbooks.as_deref())),
@@ -160,7 +167,13 @@ pub(super) fn run(command: &GenerateCommand) -> Result<(), Failure> {
 fn manual() -> Result<String, Failure> {
     let mut page = Vec::new();
     let made = Man::new(help::command()).render(&mut page);
-    made.map_err(|error| Failure::new(Code::Failed, format!("cannot render the manual: {error}"), "report this as a bug"))?;
+    made.map_err(|error| {
+        Failure::new(
+            Code::Failed,
+            format!("cannot render the manual: {error}"),
+            "report this as a bug",
+        )
+    })?;
     Ok(String::from_utf8_lossy(&page).into_owned())
 }
 
@@ -169,13 +182,19 @@ fn rules(runbooks: Option<&str>) -> String {
     let alerts = ALERTS.split_once("\ngroups:\n").map_or(ALERTS, |(_, groups)| groups);
     let all = format!("{RULES}{alerts}");
     match runbooks {
-        Some(url) => all.replace(RUNBOOK_PATH, &format!("runbook_url: {}/", url.trim_end_matches('/'))),
+        Some(url) => {
+            all.replace(RUNBOOK_PATH, &format!("runbook_url: {}/", url.trim_end_matches('/')))
+        }
         None => all,
     }
 }
 
 fn dashboards(args: &DashboardsArgs) -> Result<(), Failure> {
-    let names = || DASHBOARDS.iter().map(|(file, _)| file.trim_start_matches("stampede-").trim_end_matches(".json"));
+    let names = || {
+        DASHBOARDS
+            .iter()
+            .map(|(file, _)| file.trim_start_matches("stampede-").trim_end_matches(".json"))
+    };
     match (&args.folder.dir, &args.name) {
         (Some(dir), _) => return write_all(dir, DASHBOARDS),
         (None, None) => names().for_each(|name| print(&format!("{name}\n"))),
@@ -183,7 +202,11 @@ fn dashboards(args: &DashboardsArgs) -> Result<(), Failure> {
             let found = names().zip(DASHBOARDS).find(|(name, _)| name == asked);
             let (_, (_, text)) = found.ok_or_else(|| {
                 let known = names().collect::<Vec<_>>().join(", ");
-                Failure::new(Code::Usage, format!("unknown dashboard {asked}"), format!("choose one of {known}"))
+                Failure::new(
+                    Code::Usage,
+                    format!("unknown dashboard {asked}"),
+                    format!("choose one of {known}"),
+                )
             })?;
             print(text);
         }
@@ -208,7 +231,11 @@ fn write(dir: &Path, name: &str, text: &str) -> Result<(), Failure> {
 /// Creates a folder for secrets. One that exists keeps its mode.
 fn private_folder(path: &Path) -> Result<(), Failure> {
     DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(|error| {
-        Failure::new(Code::Failed, format!("cannot create {}: {error}", path.display()), "choose another folder with --dir")
+        Failure::new(
+            Code::Failed,
+            format!("cannot create {}: {error}", path.display()),
+            "choose another folder with --dir",
+        )
     })
 }
 
@@ -229,8 +256,10 @@ mod tests {
     #[test]
     fn every_dashboard_is_embedded() {
         let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config/monitoring/dashboards");
-        let there: BTreeSet<String> =
-            std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+        let there: BTreeSet<String> = std::fs::read_dir(folder)
+            .unwrap()
+            .map(|entry| entry.unwrap().file_name().into_string().unwrap())
+            .collect();
         assert_eq!(there, DASHBOARDS.iter().map(|(name, _)| (*name).to_owned()).collect());
     }
 
@@ -239,8 +268,15 @@ mod tests {
         let plain = rules(None);
         let count = |text: &str, line: &str| text.lines().filter(|of| of.starts_with(line)).count();
         assert_eq!(count(&plain, "groups:"), 1);
-        assert_eq!(count(&plain, "  - name: "), count(RULES, "  - name: ") + count(ALERTS, "  - name: "));
+        assert_eq!(
+            count(&plain, "  - name: "),
+            count(RULES, "  - name: ") + count(ALERTS, "  - name: ")
+        );
         let at = rules(Some("https://wiki/stampede/"));
-        assert!(at.contains("runbook_url: https://wiki/stampede/StampedeNoLeader.md") && !at.contains(RUNBOOK_PATH), "{at}");
+        assert!(
+            at.contains("runbook_url: https://wiki/stampede/StampedeNoLeader.md")
+                && !at.contains(RUNBOOK_PATH),
+            "{at}"
+        );
     }
 }

@@ -12,7 +12,9 @@ use crate::operations::exit::Failure;
 pub(super) use crate::proto::admin::manual_entry::Entry;
 use crate::proto::admin::refund_service_client::RefundServiceClient as Client;
 use crate::proto::admin::reverse_payment_request::Amount;
-use crate::proto::admin::{ApproveEntryRequest, ManualEntry, ReversePaymentRequest, SettleRefundRequest, manual_entry};
+use crate::proto::admin::{
+    ApproveEntryRequest, ManualEntry, ReversePaymentRequest, SettleRefundRequest, manual_entry,
+};
 use crate::proto::v1::{Receipt, RecordPaymentRequest};
 
 #[derive(Debug, Clone, Copy, Args)]
@@ -24,12 +26,18 @@ pub(crate) struct ApproveArgs {
 }
 
 pub(super) fn payment(request: &RecordPaymentRequest) -> Entry {
-    Entry::Payment(manual_entry::Payment { order_id: request.order_id.clone(), amount_idr: request.amount_idr })
+    Entry::Payment(manual_entry::Payment {
+        order_id: request.order_id.clone(),
+        amount_idr: request.amount_idr,
+    })
 }
 
 /// Also the entry of a payout that a restore lost.
 pub(super) fn settlement(request: &SettleRefundRequest) -> Entry {
-    Entry::Settlement(manual_entry::Settlement { amount_idr: request.amount_idr, reference: request.reference.clone() })
+    Entry::Settlement(manual_entry::Settlement {
+        amount_idr: request.amount_idr,
+        reference: request.reference.clone(),
+    })
 }
 
 pub(super) fn reversal(request: &ReversePaymentRequest) -> Entry {
@@ -37,7 +45,11 @@ pub(super) fn reversal(request: &ReversePaymentRequest) -> Entry {
         Amount::AmountIdr(idr) => manual_entry::reversal::Amount::AmountIdr(idr),
         Amount::TotalIdr(idr) => manual_entry::reversal::Amount::TotalIdr(idr),
     });
-    Entry::Reversal(manual_entry::Reversal { reference: request.reference.clone(), kind: request.kind, amount })
+    Entry::Reversal(manual_entry::Reversal {
+        reference: request.reference.clone(),
+        kind: request.kind,
+        amount,
+    })
 }
 
 /// Approves one entry. It must name its payment by the same gateway and id.
@@ -46,9 +58,14 @@ pub(super) async fn send(
     (gateway, payment_id): (&str, &str),
     entry: Entry,
 ) -> Result<Option<Receipt>, Failure> {
-    let call = Call::write("approving the entry", "the other clerk's command", "repeat the command");
+    let call =
+        Call::write("approving the entry", "the other clerk's command", "repeat the command");
     let entry = Some(ManualEntry { entry: Some(entry) });
-    let message = ApproveEntryRequest { gateway: gateway.to_owned(), payment_id: payment_id.to_owned(), entry };
+    let message = ApproveEntryRequest {
+        gateway: gateway.to_owned(),
+        payment_id: payment_id.to_owned(),
+        entry,
+    };
     Ok(global.admins().send(&call, Client::approve_entry, &message).await?.receipt)
 }
 
@@ -58,24 +75,42 @@ pub(super) async fn run(global: &Global, name: (&str, &str), entry: Entry) -> Re
     record.extend(describe(&entry));
     record.extend(describe_receipt(send(global, name, entry).await?));
     output::print_record(global.output, record);
-    note!("approved, and not yet recorded: another clerk now runs the same command without --approve");
+    note!(
+        "approved, and not yet recorded: another clerk now runs the same command without --approve"
+    );
     Ok(())
 }
 
 pub(super) fn describe(entry: &Entry) -> Record {
     let (kind, fields) = match entry {
-        Entry::Payment(paid) => ("payment", vec![("order_id", json!(paid.order_id)), ("amount_idr", json!(paid.amount_idr))]),
-        Entry::Settlement(it) => ("settlement", vec![("amount_idr", json!(it.amount_idr)), ("reference", json!(it.reference))]),
-        Entry::Correction(at) => ("correction", vec![("entry", json!(format!("{}.{}", at.log_index, at.offset)))]),
+        Entry::Payment(paid) => (
+            "payment",
+            vec![("order_id", json!(paid.order_id)), ("amount_idr", json!(paid.amount_idr))],
+        ),
+        Entry::Settlement(it) => (
+            "settlement",
+            vec![("amount_idr", json!(it.amount_idr)), ("reference", json!(it.reference))],
+        ),
+        Entry::Correction(at) => {
+            ("correction", vec![("entry", json!(format!("{}.{}", at.log_index, at.offset)))])
+        }
         Entry::Reversal(reversal) => {
             let amount = reversal.amount.map(|amount| match amount {
                 manual_entry::reversal::Amount::AmountIdr(idr) => ("amount_idr", json!(idr)),
                 manual_entry::reversal::Amount::TotalIdr(idr) => ("total_idr", json!(idr)),
             });
             let kind = output::short_name(reversal.kind().as_str_name(), "REVERSAL_KIND_");
-            ("reversal", [("kind", kind), ("reference", json!(reversal.reference))].into_iter().chain(amount).collect())
+            (
+                "reversal",
+                [("kind", kind), ("reference", json!(reversal.reference))]
+                    .into_iter()
+                    .chain(amount)
+                    .collect(),
+            )
         }
-        Entry::FailedTransfer(reference) => ("failed_transfer", vec![("reference", json!(reference))]),
+        Entry::FailedTransfer(reference) => {
+            ("failed_transfer", vec![("reference", json!(reference))])
+        }
         Entry::AbandonedAttempt(number) => ("abandoned_attempt", vec![("attempt", json!(number))]),
     };
     [vec![("approved", json!(kind))], fields].concat()

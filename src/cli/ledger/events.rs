@@ -53,7 +53,9 @@ impl FromStr for Position {
         let record = parts.next().map(<[u8; 32]>::from_hex).transpose();
         match (log_index, events, record) {
             (Some(log_index), Some(events), Ok(record)) => Ok(Self { log_index, events, record }),
-            _ => Err("must be a log index, or the `next` value of a line, with or without its last part".to_owned()),
+            _ => Err("must be a log index, or the `next` value of a line, with or without its \
+                      last part"
+                .to_owned()),
         }
     }
 }
@@ -64,15 +66,24 @@ pub(crate) async fn run(global: &Global, args: EventsArgs) -> Result<(), Failure
     if let Some(record) = args.from.record {
         // The server checks the hash only for a watch that starts after the entry. The entry is
         // then read anyway, because some of its events may be unread.
-        let behind = WatchLedgerRequest { from_index: args.from.log_index.saturating_add(1), after: record.to_vec() };
+        let behind = WatchLedgerRequest {
+            from_index: args.from.log_index.saturating_add(1),
+            after: record.to_vec(),
+        };
         watch(global, &behind).await?;
     }
     let mut next = WatchLedgerRequest { from_index: args.from.log_index, after: Vec::new() };
     let mut left = args.limit.unwrap_or(u64::MAX);
     while left > 0 {
-        let mut answers = watch(global, &next).await.map_err(|failure| match next.from_index > args.from.log_index {
-            true => Failure { next: "resume with the `next` value of the last line read: --from NEXT".to_owned(), ..failure },
-            false => failure,
+        let mut answers = watch(global, &next).await.map_err(|failure| {
+            match next.from_index > args.from.log_index {
+                true => Failure {
+                    next: "resume with the `next` value of the last line read: --from NEXT"
+                        .to_owned(),
+                    ..failure
+                },
+                false => failure,
+            }
         })?;
         if print_until_interrupted(&mut answers, args.from, &mut next, &mut left).await.is_err() {
             // The reader has closed the pipe (`| head`), which is not an error.
@@ -82,7 +93,10 @@ pub(crate) async fn run(global: &Global, args: EventsArgs) -> Result<(), Failure
     Ok(())
 }
 
-async fn watch(global: &Global, request: &WatchLedgerRequest) -> Result<Streaming<WatchLedgerResponse>, Failure> {
+async fn watch(
+    global: &Global,
+    request: &WatchLedgerRequest,
+) -> Result<Streaming<WatchLedgerResponse>, Failure> {
     let call = Call::read("watching the ledger");
     global.admins().send(&call, Client::watch_ledger, request).await
 }
@@ -97,10 +111,14 @@ async fn print_until_interrupted(
 ) -> io::Result<()> {
     loop {
         // The server sends progress messages regularly, so silence means that it is gone.
-        let Ok(answer) = timeout(3 * WATCH_PROGRESS_INTERVAL, answers.message()).await else { return Ok(()) };
+        let Ok(answer) = timeout(3 * WATCH_PROGRESS_INTERVAL, answers.message()).await else {
+            return Ok(());
+        };
         match answer {
             Ok(Some(answer)) => {
-                for line in answer.entry.iter().flat_map(|entry| lines(entry, &answer.next_after, from)) {
+                for line in
+                    answer.entry.iter().flat_map(|entry| lines(entry, &answer.next_after, from))
+                {
                     output::write_line(&escape(&line.to_string()))?;
                     *left -= 1;
                     if *left == 0 {
@@ -108,7 +126,10 @@ async fn print_until_interrupted(
                     }
                 }
                 if answer.next_index != next.from_index {
-                    *next = WatchLedgerRequest { from_index: answer.next_index, after: answer.next_after };
+                    *next = WatchLedgerRequest {
+                        from_index: answer.next_index,
+                        after: answer.next_after,
+                    };
                 }
             }
             Ok(None) => return Ok(()),
@@ -160,13 +181,22 @@ fn describe(event: &Event) -> (&'static str, Value) {
                     "stamps": serials.map(|serials| serials.quantity), "fee_idr": paid.fee_idr}),
             )
         }
-        Event::PaymentReversed(reversed) => ("payment_reversed", Value::from_iter(reverse::describe(reversed.clone()))),
-        Event::EntryCorrected(correction) => ("entry_corrected", Value::from_iter(correct::describe(correction.clone()))),
-        Event::TransferFailed(failed) => ("transfer_failed", Value::from_iter(undo::describe(failed.clone()))),
+        Event::PaymentReversed(reversed) => {
+            ("payment_reversed", Value::from_iter(reverse::describe(reversed.clone())))
+        }
+        Event::EntryCorrected(correction) => {
+            ("entry_corrected", Value::from_iter(correct::describe(correction.clone())))
+        }
+        Event::TransferFailed(failed) => {
+            ("transfer_failed", Value::from_iter(undo::describe(failed.clone())))
+        }
         Event::RefundStep(step) => refund_step(step),
         Event::OrderCancelled(order) => ("order_cancelled", json!({"order_id": order.order_id})),
         Event::OrderExpired(order) => ("order_expired", json!({"order_id": order.order_id})),
-        Event::OrderVoided(order) => ("order_voided", json!({"order_id": order.order_id, "refund_due_idr": order.refund_idr})),
+        Event::OrderVoided(order) => (
+            "order_voided",
+            json!({"order_id": order.order_id, "refund_due_idr": order.refund_idr}),
+        ),
         Event::DocumentStamped(stamp) => (
             "document_stamped",
             json!({"order_id": stamp.order_id, "document_sha256": hex::encode(&stamp.document_sha256),
@@ -188,12 +218,14 @@ fn describe(event: &Event) -> (&'static str, Value) {
             json!({"version": policy.version, "void_refund_percent": policy.void_refund_percent,
                 "void_window_ms": policy.void_window_ms}),
         ),
-        Event::HistoryRestored(restore) => {
-            ("history_restored", json!({"old_cluster_id": restore.old_cluster_id, "restored_at_ms": restore.restored_at_ms}))
-        }
-        Event::SerialKeyRotated(rotation) => {
-            ("serial_key_rotated", json!({"from_key_check": rotation.from_key_check, "to_key_check": rotation.to_key_check}))
-        }
+        Event::HistoryRestored(restore) => (
+            "history_restored",
+            json!({"old_cluster_id": restore.old_cluster_id, "restored_at_ms": restore.restored_at_ms}),
+        ),
+        Event::SerialKeyRotated(rotation) => (
+            "serial_key_rotated",
+            json!({"from_key_check": rotation.from_key_check, "to_key_check": rotation.to_key_check}),
+        ),
         Event::SerialsSkipped(skipped) => {
             let gap = skipped.gap.unwrap_or_default();
             (
@@ -207,24 +239,36 @@ fn describe(event: &Event) -> (&'static str, Value) {
 fn refund_step(step: &RefundCommand) -> (&'static str, Value) {
     let (name, mut fields) = match &step.command {
         None => return ("unknown", json!({})),
-        Some(Step::SetPolicy(policy)) => return ("refund_policy_set", Value::from_iter(settings::refunds::describe(policy))),
-        Some(Step::Approve(approved)) => ("entry_approved", approved.entry.iter().flat_map(approve::describe).collect()),
+        Some(Step::SetPolicy(policy)) => {
+            return ("refund_policy_set", Value::from_iter(settings::refunds::describe(policy)));
+        }
+        Some(Step::Approve(approved)) => {
+            ("entry_approved", approved.entry.iter().flat_map(approve::describe).collect())
+        }
         Some(Step::Claim(batch)) => ("refund_claimed", json!({"batch": batch})),
         Some(Step::Unclaim(batch)) => ("refund_unclaimed", json!({"batch": batch})),
         Some(Step::Retry(_)) => ("refund_retried", json!({})),
         Some(Step::OpenDispute(reference)) => ("dispute_opened", json!({"reference": reference})),
         Some(Step::FailTransfer(reference)) => ("transfer_failed", json!({"reference": reference})),
         Some(Step::Defer(deferred)) => ("refund_deferred", json!({"obstacle": deferred.obstacle})),
-        Some(Step::Start(it)) => {
-            ("attempt_started", json!({"attempt": it.number, "link": it.link, "amount_idr": it.amount_idr}))
-        }
+        Some(Step::Start(it)) => (
+            "attempt_started",
+            json!({"attempt": it.number, "link": it.link, "amount_idr": it.amount_idr}),
+        ),
         Some(Step::Resend(it)) => ("attempt_resent", json!({"attempt": it.number})),
-        Some(Step::Accept(it)) => ("attempt_accepted", json!({"attempt": it.number, "reference": it.reference})),
-        Some(Step::Fail(it)) => ("attempt_failed", json!({"attempt": it.number, "obstacle": it.obstacle})),
+        Some(Step::Accept(it)) => {
+            ("attempt_accepted", json!({"attempt": it.number, "reference": it.reference}))
+        }
+        Some(Step::Fail(it)) => {
+            ("attempt_failed", json!({"attempt": it.number, "obstacle": it.obstacle}))
+        }
         Some(Step::Abandon(number)) => ("attempt_abandoned", json!({"attempt": number})),
-        Some(Step::RecordPayout(it)) => ("attempt_paid", json!({"attempt": it.number, "reference": it.reference})),
+        Some(Step::RecordPayout(it)) => {
+            ("attempt_paid", json!({"attempt": it.number, "reference": it.reference}))
+        }
     };
-    fields["payment"] = json!(step.payment.as_ref().map(|name| format!("{}/{}", name.gateway, name.payment_id)));
+    fields["payment"] =
+        json!(step.payment.as_ref().map(|name| format!("{}/{}", name.gateway, name.payment_id)));
     (name, fields)
 }
 
@@ -239,7 +283,11 @@ mod tests {
             let event = Event::OrderExpired(OrderEnded { order_id: (*order_id).to_owned() });
             LedgerEvent { offset: 0, event: Some(event) }
         };
-        LedgerEntry { log_index: 812, events: orders.iter().map(event).collect(), ..LedgerEntry::default() }
+        LedgerEntry {
+            log_index: 812,
+            events: orders.iter().map(event).collect(),
+            ..LedgerEntry::default()
+        }
     }
 
     #[test]

@@ -98,10 +98,23 @@ pub(crate) async fn orders(global: &Global, args: OrdersArgs) -> Result<(), Fail
         placed_until_ms: until,
     };
     let mut list = List::new(global, "listing orders");
-    let columns = ["order_id", "account_id", "series", "quantity", "amount_idr", "state", "placed_at_ms", "paid_by"];
+    let columns = [
+        "order_id",
+        "account_id",
+        "series",
+        "quantity",
+        "amount_idr",
+        "state",
+        "placed_at_ms",
+        "paid_by",
+    ];
     let page = async |page_token| {
         request.page_token = page_token;
-        let page = list.fetch_page(async |to| Client::new(to.channel()).list_orders(to.request(request.clone())).await).await?;
+        let page = list
+            .fetch_page(async |to| {
+                Client::new(to.channel()).list_orders(to.request(request.clone())).await
+            })
+            .await?;
         list.mark = page.mark;
         let records = page.orders.into_iter().map(describe_order).collect();
         Ok(Page { records, next_page_token: page.next_page_token })
@@ -134,23 +147,31 @@ pub(crate) async fn payments(global: &Global, args: PaymentsArgs) -> Result<(), 
     let mut is_any_taken = false;
     let page = async |page_token| {
         request.page_token = page_token;
-        let page =
-            list.fetch_page(async |to| Client::new(to.channel()).list_payments(to.request(request.clone())).await).await?;
+        let page = list
+            .fetch_page(async |to| {
+                Client::new(to.channel()).list_payments(to.request(request.clone())).await
+            })
+            .await?;
         list.mark = page.mark;
         for refund in page.payments.iter().flat_map(|payment| &payment.refund) {
             is_any_due |= refund.settled.is_none();
             is_any_taken |= payment::status::is_not_for_a_clerk(refund);
         }
         // A node of an earlier release ignores this filter.
-        let wanted =
-            page.payments.into_iter().filter(|payment| request.order_id.is_empty() || payment.order_id == request.order_id);
+        let wanted = page
+            .payments
+            .into_iter()
+            .filter(|payment| request.order_id.is_empty() || payment.order_id == request.order_id);
         let records = wanted.map(|payment| payment::describe(global.output, payment)).collect();
         Ok(Page { records, next_page_token: page.next_page_token })
     };
     let printed = pages::print(global.output, &payment::COLUMNS, args.common.limit, page).await?;
     list.print_summary("payment", printed.as_ref());
     if is_any_taken {
-        note!("warning: some of these refunds are claimed, held or paid automatically. Pay only from `stampede refund list`");
+        note!(
+            "warning: some of these refunds are claimed, held or paid automatically. Pay only \
+             from `stampede refund list`"
+        );
     }
     if is_any_due {
         recovery::warn_if_refunds_are_held(global).await;
@@ -167,8 +188,11 @@ pub(super) async fn each_payment(
     let mut list = List::new(global, "listing payments");
     let mut request = ListPaymentsRequest { page_size: page_size(None), ..filter };
     loop {
-        let page =
-            list.fetch_page(async |to| Client::new(to.channel()).list_payments(to.request(request.clone())).await).await?;
+        let page = list
+            .fetch_page(async |to| {
+                Client::new(to.channel()).list_payments(to.request(request.clone())).await
+            })
+            .await?;
         page.payments.into_iter().for_each(&mut take);
         if page.next_page_token.is_empty() {
             return Ok(page.mark.unwrap_or_default().read_index);
@@ -189,7 +213,10 @@ impl List {
         Self { servers: global.admins(), call: Call::read(doing), mark: None }
     }
 
-    async fn fetch_page<T>(&mut self, send: impl AsyncFn(&Attempt) -> Result<Response<T>, Status>) -> Result<T, Failure> {
+    async fn fetch_page<T>(
+        &mut self,
+        send: impl AsyncFn(&Attempt) -> Result<Response<T>, Status>,
+    ) -> Result<T, Failure> {
         let keeper = RefCell::default();
         let page = self.servers.call(&self.call, async |to| {
             keeper.replace(vec![to.address().to_owned()]);
@@ -217,6 +244,11 @@ fn describe_order(order: Order) -> Record {
         ("amount_idr", json!(order.amount_idr)),
         ("state", short_name(state, "ORDER_STATE_")),
         ("placed_at_ms", json!(order.placed_at_ms)),
-        ("paid_by", json!(order.paid_by.map(|payment| format!("{}/{}", payment.gateway, payment.payment_id)))),
+        (
+            "paid_by",
+            json!(
+                order.paid_by.map(|payment| format!("{}/{}", payment.gateway, payment.payment_id))
+            ),
+        ),
     ]
 }

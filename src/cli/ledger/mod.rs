@@ -50,12 +50,17 @@ fn describe_present(present: Option<PresentState>) -> Record {
         record.push(("order_unused", json!(order.unused)));
     }
     if let Some(payment) = payment {
-        let refund_state = payment.refund.map(|refund| short_name(refund.state().as_str_name(), "REFUND_STATE_"));
+        let refund_state =
+            payment.refund.map(|refund| short_name(refund.state().as_str_name(), "REFUND_STATE_"));
         record.push(("payment_reversed_idr", json!(payment.reversed_idr)));
         record.push(("payment_disputed", json!(payment.disputed)));
         record.push(("refund_state", json!(refund_state)));
     }
-    record.extend(stamp.map(|stamp| ("stamp_status", short_name(stamp.status().as_str_name(), "SERIAL_STATUS_"))));
+    record.extend(
+        stamp.map(|stamp| {
+            ("stamp_status", short_name(stamp.status().as_str_name(), "SERIAL_STATUS_"))
+        }),
+    );
     record
 }
 
@@ -71,5 +76,11 @@ fn has_reason(failure: &Failure, reason: &str) -> bool {
 
 async fn feature_level(global: &Global) -> Result<FeatureLevel, Failure> {
     let call = Call::read("reading the feature level");
-    Ok(FeatureLevel(global.admins().send(&call, AdminServiceClient::get_status, &GetStatusRequest {}).await?.level))
+    Ok(FeatureLevel(
+        global
+            .admins()
+            .send(&call, AdminServiceClient::get_status, &GetStatusRequest {})
+            .await?
+            .level,
+    ))
 }

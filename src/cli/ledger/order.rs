@@ -19,8 +19,8 @@ use crate::input::typed;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use crate::proto::v1::{
-    CancelOrderRequest, GetOrderRequest, GetOrderResponse, Order, OrderState, PaymentOutcome, PlaceOrderRequest,
-    ReadConsistency, RecordPaymentRequest, SerialRange,
+    CancelOrderRequest, GetOrderRequest, GetOrderResponse, Order, OrderState, PaymentOutcome,
+    PlaceOrderRequest, ReadConsistency, RecordPaymentRequest, SerialRange,
 };
 
 #[derive(Debug, Subcommand)]
@@ -128,7 +128,11 @@ pub(crate) async fn run(global: &Global, command: OrderCommand) -> Result<(), Fa
         OrderCommand::Place(args) => place(global, args).await?,
         OrderCommand::Pay(args) => return pay(global, args).await,
         OrderCommand::List(args) => return list::orders(global, args).await,
-        OrderCommand::Get(args) => return get(global, args.order_id, args.stale).await.map(|found| show(global.output, found)),
+        OrderCommand::Get(args) => {
+            return get(global, args.order_id, args.stale)
+                .await
+                .map(|found| show(global.output, found));
+        }
         OrderCommand::Cancel { order_id } => cancel(global, order_id).await?,
         OrderCommand::Void(args) => void::run(global, &args).await?,
     };
@@ -158,18 +162,26 @@ async fn place(global: &Global, args: PlaceArgs) -> Result<Record, Failure> {
     ];
     record.extend(describe_receipt(placed.receipt));
     record.extend(super::describe_present(placed.present));
-    if placed.present.and_then(|present| present.order).is_some_and(|order| order.state() != OrderState::AwaitingPayment) {
-        note!("this order was placed earlier and is no longer awaiting payment: do not charge for it");
+    if placed
+        .present
+        .and_then(|present| present.order)
+        .is_some_and(|order| order.state() != OrderState::AwaitingPayment)
+    {
+        note!(
+            "this order was placed earlier and is no longer awaiting payment: do not charge for it"
+        );
     }
     Ok(record)
 }
 
 async fn pay(global: &Global, args: PayArgs) -> Result<(), Failure> {
-    let Some(gateway) = args.gateway.filter(|gateway| gateway == MANUAL || args.payment_id.is_some()) else {
-        let message =
-            "the payment lacks a gateway or id, and would count twice if its gateway reported it: nothing was changed";
-        let next =
-            "add --gateway and --payment-id, as in the gateway's notifications, or --gateway manual if there was no gateway";
+    let Some(gateway) =
+        args.gateway.filter(|gateway| gateway == MANUAL || args.payment_id.is_some())
+    else {
+        let message = "the payment lacks a gateway or id, and would count twice if its gateway \
+                       reported it: nothing was changed";
+        let next = "add --gateway and --payment-id, as in the gateway's notifications, or \
+                    --gateway manual if there was no gateway";
         return Err(Failure::new(Code::Usage, message, next));
     };
     let (payment_id, amount_idr) = match (args.payment_id, args.amount_idr) {
@@ -182,34 +194,63 @@ async fn pay(global: &Global, args: PayArgs) -> Result<(), Failure> {
     };
     let fee_idr = args.fee_idr.unwrap_or(0);
     if !args.yes && output::is_interactive() {
-        confirm_refund(global, args.order_id, (&gateway, &payment_id), amount_idr.saturating_sub(fee_idr)).await?;
+        confirm_refund(
+            global,
+            args.order_id,
+            (&gateway, &payment_id),
+            amount_idr.saturating_sub(fee_idr),
+        )
+        .await?;
     }
     let order_id = args.order_id.to_string();
     let method = args.method.unwrap_or_default().to_ascii_lowercase();
-    let message = RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, fee_idr, method, ..Default::default() };
+    let message = RecordPaymentRequest {
+        gateway,
+        payment_id,
+        order_id,
+        amount_idr,
+        fee_idr,
+        method,
+        ..Default::default()
+    };
     if args.approval.approve {
-        return approve::run(global, (&message.gateway, &message.payment_id), approve::payment(&message)).await;
+        return approve::run(
+            global,
+            (&message.gateway, &message.payment_id),
+            approve::payment(&message),
+        )
+        .await;
     }
     output::print_record(global.output, record_payment(global, &message).await?);
     Ok(())
 }
 
-async fn record_payment(global: &Global, message: &RecordPaymentRequest) -> Result<Record, Failure> {
-    let RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, fee_idr, method, .. } = message;
+async fn record_payment(
+    global: &Global,
+    message: &RecordPaymentRequest,
+) -> Result<Record, Failure> {
+    let RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, fee_idr, method, .. } =
+        message;
     note!("recording payment {gateway}/{payment_id} of {}", rupiah(*amount_idr));
     let fee = if *fee_idr == 0 { String::new() } else { format!(" --fee-idr {fee_idr}") };
     let method = if method.is_empty() { String::new() } else { format!(" --method {method}") };
     let again = format!(
-        "stampede order pay {order_id} --gateway {gateway} --payment-id {payment_id} --amount-idr {amount_idr}{fee}{method}"
+        "stampede order pay {order_id} --gateway {gateway} --payment-id {payment_id} --amount-idr \
+         {amount_idr}{fee}{method}"
     );
-    let call = Call::write("recording the payment", format!("stampede order get {order_id}"), again);
+    let call =
+        Call::write("recording the payment", format!("stampede order get {order_id}"), again);
     let recorded = global.servers().send(&call, Client::record_payment, message).await?;
     let outcome = PaymentOutcome::try_from(recorded.outcome).unwrap_or_default();
     if outcome != PaymentOutcome::Applied {
         let refund = recorded.present.and_then(|present| present.payment?.refund);
-        let is_paid = refund.is_some_and(|refund| refund.state() == crate::proto::v1::RefundState::Paid);
+        let is_paid =
+            refund.is_some_and(|refund| refund.state() == crate::proto::v1::RefundState::Paid);
         let refund = if is_paid { "its refund is paid" } else { "a refund is due" };
-        note!("no stamps were issued and {refund}: `stampede payment get {gateway}/{payment_id}` shows why");
+        note!(
+            "no stamps were issued and {refund}: `stampede payment get {gateway}/{payment_id}` \
+             shows why"
+        );
     }
     let mut record = vec![
         ("order_id", json!(order_id)),
@@ -225,7 +266,12 @@ async fn record_payment(global: &Global, message: &RecordPaymentRequest) -> Resu
 }
 
 /// Asks before a payment that would issue nothing, which is usually a typing error.
-async fn confirm_refund(global: &Global, order_id: Uuid, name: (&str, &str), amount_idr: i64) -> Result<(), Failure> {
+async fn confirm_refund(
+    global: &Global,
+    order_id: Uuid,
+    name: (&str, &str),
+    amount_idr: i64,
+) -> Result<(), Failure> {
     let why = match get(global, order_id, false).await {
         Ok(found) => why_nothing_is_issued(&found.order.unwrap_or_default(), name, amount_idr),
         Err(failure) if failure.code == Code::NotFound => Some("there is no such order".to_owned()),
@@ -234,19 +280,29 @@ async fn confirm_refund(global: &Global, order_id: Uuid, name: (&str, &str), amo
         Err(failure) => return Err(failure),
     };
     let Some(why) = why else { return Ok(()) };
-    let question = format!("{why}, so {} would issue no stamps and become a refund due. Record it?", rupiah(amount_idr));
+    let question = format!(
+        "{why}, so {} would issue no stamps and become a refund due. Record it?",
+        rupiah(amount_idr)
+    );
     if output::agrees(&question) {
         return Ok(());
     }
-    Err(Failure::new(Code::RefusedForSafety, "nothing was changed", "check the order id and --amount-idr"))
+    Err(Failure::new(
+        Code::RefusedForSafety,
+        "nothing was changed",
+        "check the order id and --amount-idr",
+    ))
 }
 
 fn why_nothing_is_issued(order: &Order, name: (&str, &str), amount_idr: i64) -> Option<String> {
     match &order.paid_by {
         Some(paid) if (paid.gateway.as_str(), paid.payment_id.as_str()) == name => None,
-        Some(paid) => Some(format!("the order was already paid by {}/{}", paid.gateway, paid.payment_id)),
+        Some(paid) => {
+            Some(format!("the order was already paid by {}/{}", paid.gateway, paid.payment_id))
+        }
         None if order.state() == OrderState::Cancelled => Some("the order is cancelled".to_owned()),
-        None => (order.amount_idr != amount_idr).then(|| format!("the order costs {}", rupiah(order.amount_idr))),
+        None => (order.amount_idr != amount_idr)
+            .then(|| format!("the order costs {}", rupiah(order.amount_idr))),
     }
 }
 
@@ -257,18 +313,26 @@ fn why_nothing_is_issued(order: &Order, name: (&str, &str), amount_idr: i64) -> 
 fn default_payment_id(order: &Order) -> Result<String, Failure> {
     match &order.paid_by {
         Some(other) if (other.gateway.as_str(), &other.payment_id) != (MANUAL, &order.order_id) => {
-            let message = format!("the order was already paid by {}/{}: nothing was changed", other.gateway, other.payment_id);
-            let next =
-                "if money was received twice, record it with its own --gateway and --payment-id: it becomes a refund due";
+            let message = format!(
+                "the order was already paid by {}/{}: nothing was changed",
+                other.gateway, other.payment_id
+            );
+            let next = "if money was received twice, record it with its own --gateway and \
+                        --payment-id: it becomes a refund due";
             Err(Failure::new(Code::RefusedForSafety, message, next))
         }
         _ => Ok(order.order_id.clone()),
     }
 }
 
-pub(crate) async fn get(global: &Global, order_id: Uuid, is_stale: bool) -> Result<GetOrderResponse, Failure> {
+pub(crate) async fn get(
+    global: &Global,
+    order_id: Uuid,
+    is_stale: bool,
+) -> Result<GetOrderResponse, Failure> {
     let consistency = if is_stale { ReadConsistency::Stale } else { ReadConsistency::Linearizable };
-    let message = GetOrderRequest { order_id: order_id.to_string(), consistency: consistency.into() };
+    let message =
+        GetOrderRequest { order_id: order_id.to_string(), consistency: consistency.into() };
     let call = Call::read("reading the order");
     global.servers().send(&call, Client::get_order, &message).await
 }
@@ -288,23 +352,34 @@ async fn cancel(global: &Global, order_id: Uuid) -> Result<Record, Failure> {
 fn show(format: Format, found: GetOrderResponse) {
     let mut record = describe(found.order.unwrap_or_default());
     let details: Vec<_> = found.payments.iter().map(payment::status::details).collect();
-    let mut payments: Vec<_> = found.payments.into_iter().map(|one| payment::describe(format, one)).collect();
-    let recovery = [("unconfirmed", json!(found.unconfirmed)), describe_recovery_receipt(found.recovery_receipt)];
+    let mut payments: Vec<_> =
+        found.payments.into_iter().map(|one| payment::describe(format, one)).collect();
+    let recovery = [
+        ("unconfirmed", json!(found.unconfirmed)),
+        describe_recovery_receipt(found.recovery_receipt),
+    ];
     if found.unconfirmed {
-        note!("this order was sold before a restore, so its unused stamps get new codes when they are used");
+        note!(
+            "this order was sold before a restore, so its unused stamps get new codes when they \
+             are used"
+        );
     }
     if format == Format::Table {
         record.extend(recovery);
         output::print_record(format, record);
         print_payments(payments, details);
         if found.has_more_payments {
-            note!("later payments are left out: `stampede payment list --order ORDER_ID` shows them all");
+            note!(
+                "later payments are left out: `stampede payment list --order ORDER_ID` shows them \
+                 all"
+            );
         }
         return;
     }
     payments.iter_mut().zip(details).for_each(|(payment, details)| payment.extend(details));
     let names = || payments.iter().map(|payment| payment[0].1.clone()).collect();
-    record.push(("payments", if format == Format::Csv { names() } else { output::array(payments) }));
+    record
+        .push(("payments", if format == Format::Csv { names() } else { output::array(payments) }));
     record.push(("has_more_payments", json!(found.has_more_payments)));
     record.extend(recovery);
     output::print_record(format, record);
@@ -317,12 +392,19 @@ fn print_payments(mut payments: Vec<Record>, details: Vec<Record>) {
     }
     payments.iter_mut().for_each(|payment| payment.retain(|(name, _)| *name != "order_id"));
     output::print_line("");
-    output::print_records(Format::Table, &payments[0].iter().map(|(name, _)| *name).collect::<Vec<_>>(), payments.clone());
+    output::print_records(
+        Format::Table,
+        &payments[0].iter().map(|(name, _)| *name).collect::<Vec<_>>(),
+        payments.clone(),
+    );
     for (payment, mut details) in payments.into_iter().zip(details) {
         details.retain(|(_, value)| !value.is_null() && *value != json!([]));
         if !details.is_empty() {
             output::print_line("");
-            output::print_record(Format::Table, payment.into_iter().take(1).chain(details).collect());
+            output::print_record(
+                Format::Table,
+                payment.into_iter().take(1).chain(details).collect(),
+            );
         }
     }
 }
@@ -362,14 +444,25 @@ mod tests {
     #[test]
     fn default_manual_payment_id_never_makes_a_second_payment() {
         let paid_by = |gateway: &str, payment_id: &str| {
-            let name = PaymentName { gateway: gateway.to_owned(), payment_id: payment_id.to_owned() };
-            default_payment_id(&Order { order_id: "an-order".to_owned(), paid_by: Some(name), ..Order::default() })
+            let name =
+                PaymentName { gateway: gateway.to_owned(), payment_id: payment_id.to_owned() };
+            default_payment_id(&Order {
+                order_id: "an-order".to_owned(),
+                paid_by: Some(name),
+                ..Order::default()
+            })
         };
         let waits = Order { order_id: "an-order".to_owned(), ..Order::default() };
         assert_eq!(default_payment_id(&waits), Ok("an-order".to_owned()));
         assert_eq!(paid_by(MANUAL, "an-order"), Ok("an-order".to_owned()), "a repeat");
-        for (gateway, payment_id) in [("midtrans", "p-1"), (MANUAL, "receipt-1"), ("midtrans", "an-order")] {
-            assert_eq!(paid_by(gateway, payment_id).unwrap_err().code, Code::RefusedForSafety, "{gateway}/{payment_id}");
+        for (gateway, payment_id) in
+            [("midtrans", "p-1"), (MANUAL, "receipt-1"), ("midtrans", "an-order")]
+        {
+            assert_eq!(
+                paid_by(gateway, payment_id).unwrap_err().code,
+                Code::RefusedForSafety,
+                "{gateway}/{payment_id}"
+            );
         }
     }
 }

@@ -39,34 +39,62 @@ pub(crate) struct ReportArgs {
 }
 
 fn describe(day: String, gateway: &str, sums: &Sums) -> Record {
-    let amounts = [sums.received, sums.kept(), sums.refund_due, sums.refunded, sums.reversed, sums.fees, sums.lost];
-    let values = [json!(day), json!(gateway), json!(sums.payments)].into_iter().chain(amounts.map(|idr| json!(idr)));
+    let amounts = [
+        sums.received,
+        sums.kept(),
+        sums.refund_due,
+        sums.refunded,
+        sums.reversed,
+        sums.fees,
+        sums.lost,
+    ];
+    let values = [json!(day), json!(gateway), json!(sums.payments)]
+        .into_iter()
+        .chain(amounts.map(|idr| json!(idr)));
     COLUMNS.into_iter().zip(values).collect()
 }
 
 pub(crate) async fn run(global: &Global, args: ReportArgs) -> Result<(), Failure> {
     let [recorded_from_ms, recorded_until_ms] = args.period.bounds()?;
     let gateway = args.gateway.unwrap_or_default();
-    let filter = ListPaymentsRequest { gateway, recorded_from_ms, recorded_until_ms, ..ListPaymentsRequest::default() };
+    let filter = ListPaymentsRequest {
+        gateway,
+        recorded_from_ms,
+        recorded_until_ms,
+        ..ListPaymentsRequest::default()
+    };
     let mut rows = BTreeMap::<_, Sums>::new();
     let mut total = Sums::default();
     let mut taken = 0_i64;
     let add = |mut payment: Payment| {
         let gateway = payment.name.take().unwrap_or_default().gateway;
-        rows.entry((args.period.zone.day_of(payment.recorded_at_ms), gateway)).or_default().add(&payment);
+        rows.entry((args.period.zone.day_of(payment.recorded_at_ms), gateway))
+            .or_default()
+            .add(&payment);
         total.add(&payment);
-        taken = taken.saturating_add(payment.refund.filter(is_not_for_a_clerk).map_or(0, |refund| refund.amount_idr));
+        taken = taken.saturating_add(
+            payment.refund.filter(is_not_for_a_clerk).map_or(0, |refund| refund.amount_idr),
+        );
     };
     let log_index = each_payment(global, filter, add).await?;
-    let records = rows.iter().map(|((day, gateway), sums)| describe(day.to_string(), gateway, sums)).collect();
+    let records = rows
+        .iter()
+        .map(|((day, gateway), sums)| describe(day.to_string(), gateway, sums))
+        .collect();
     output::print_records(global.output, &COLUMNS, records);
-    let [received, due, refunded, reversed] = [total.received, total.refund_due, total.refunded, total.reversed].map(rupiah);
+    let [received, due, refunded, reversed] =
+        [total.received, total.refund_due, total.refunded, total.reversed].map(rupiah);
     note!(
-        "{} as of log index {log_index}: {received} received, {due} due back, {refunded} refunded, {reversed} reversed",
+        "{} as of log index {log_index}: {received} received, {due} due back, {refunded} \
+         refunded, {reversed} reversed",
         counted(total.payments, "payment")
     );
     if taken > 0 {
-        note!("{} of what is due back is claimed, held or paid automatically: see `stampede refund list --all`", rupiah(taken));
+        note!(
+            "{} of what is due back is claimed, held or paid automatically: see `stampede refund \
+             list --all`",
+            rupiah(taken)
+        );
     }
     if total.refund_due > 0 {
         super::recovery::warn_if_refunds_are_held(global).await;

@@ -9,7 +9,9 @@ use crate::cli::connection::Call;
 use crate::cli::output::{self, Record, note};
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::admin_service_client::AdminServiceClient as Client;
-use crate::proto::admin::{GetSerialKeysRequest, GetSerialKeysResponse, MemberSerialKeys, RotateSerialKeyRequest};
+use crate::proto::admin::{
+    GetSerialKeysRequest, GetSerialKeysResponse, MemberSerialKeys, RotateSerialKeyRequest,
+};
 use crate::transport::wire::validate;
 
 const COLUMNS: [&str; 5] = ["key_check", "state", "series", "held_by", "missing_on"];
@@ -42,7 +44,11 @@ async fn status(global: &Global) -> Result<(), Failure> {
     let status = servers.send(&call, Client::get_serial_keys, &message).await?;
     output::print_records(global.output, &COLUMNS, rows(&status));
     for member in status.members.iter().filter(|member| !member.problem.is_empty()) {
-        note!("warning: the serial keys of node {} are not known: {}", member.node_id, member.problem);
+        note!(
+            "warning: the serial keys of node {} are not known: {}",
+            member.node_id,
+            member.problem
+        );
     }
     Ok(())
 }
@@ -51,12 +57,18 @@ async fn status(global: &Global) -> Result<(), Failure> {
 fn rows(GetSerialKeysResponse { keys, members, .. }: &GetSerialKeysResponse) -> Vec<Record> {
     let row = |check: &String, state: &str, series: &[String]| -> Record {
         let known = members.iter().filter(|member| member.problem.is_empty());
-        let (held, missing): (Vec<_>, Vec<_>) = known.partition(|member| member.key_checks.contains(check));
-        let ids = |members: Vec<&MemberSerialKeys>| members.iter().map(|member| member.node_id).collect();
-        COLUMNS.into_iter().zip([json!(check), json!(state), json!(series), ids(held), ids(missing)]).collect()
+        let (held, missing): (Vec<_>, Vec<_>) =
+            known.partition(|member| member.key_checks.contains(check));
+        let ids =
+            |members: Vec<&MemberSerialKeys>| members.iter().map(|member| member.node_id).collect();
+        COLUMNS
+            .into_iter()
+            .zip([json!(check), json!(state), json!(series), ids(held), ids(missing)])
+            .collect()
     };
     let state = |number| if number == keys.len() { "current" } else { "replaced" };
-    let used = (1..).zip(keys).map(|(number, key)| row(&key.key_check, state(number), &key.series_codes));
+    let used =
+        (1..).zip(keys).map(|(number, key)| row(&key.key_check, state(number), &key.series_codes));
     let mut unused: Vec<_> = members.iter().flat_map(|member| &member.key_checks).collect();
     unused.retain(|check| keys.iter().all(|key| key.key_check != **check));
     unused.sort_unstable();
@@ -67,7 +79,8 @@ fn rows(GetSerialKeysResponse { keys, members, .. }: &GetSerialKeysResponse) -> 
 async fn rotate(global: &Global, typed: &str) -> Result<(), Failure> {
     // The argument may be the key itself, so it is neither sent nor repeated.
     let key_check = validate::key_check(typed.trim()).map(hex::encode).map_err(|_| {
-        let next = "pass the key_check that `stampede serial-key status` shows, not the key or its file";
+        let next =
+            "pass the key_check that `stampede serial-key status` shows, not the key or its file";
         Failure::new(Code::Usage, "a check value has 16 hexadecimal digits", next)
     })?;
     let again = format!("stampede serial-key rotate {key_check}");
@@ -76,9 +89,15 @@ async fn rotate(global: &Global, typed: &str) -> Result<(), Failure> {
     let message = RotateSerialKeyRequest { key_check };
     let rotated = servers.send(&call, Client::rotate_serial_key, &message).await?;
     let rotation = rotated.rotation.unwrap_or_default();
-    let mut record = vec![("from_key_check", json!(rotation.from_key_check)), ("to_key_check", json!(rotation.to_key_check))];
+    let mut record = vec![
+        ("from_key_check", json!(rotation.from_key_check)),
+        ("to_key_check", json!(rotation.to_key_check)),
+    ];
     record.extend(describe_receipt(rotated.receipt));
     output::print_record(global.output, record);
-    note!("new series use this key; keep every earlier key on all nodes, and a copy of each away from them");
+    note!(
+        "new series use this key; keep every earlier key on all nodes, and a copy of each away \
+         from them"
+    );
     Ok(())
 }

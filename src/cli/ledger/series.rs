@@ -64,9 +64,11 @@ fn parse_new_code(text: &str) -> Result<String, &'static str> {
 
 /// Asks at a terminal, because a series can be neither changed nor closed.
 fn confirm_unusual_terms(args: &OpenArgs) -> Result<(), Failure> {
-    let is_usual = args.face_value == STATUTORY_FACE_VALUE_IDR && args.payment_window >= PAYMENT_WINDOW_USUAL_MIN;
+    let is_usual = args.face_value == STATUTORY_FACE_VALUE_IDR
+        && args.payment_window >= PAYMENT_WINDOW_USUAL_MIN;
     let question = format!(
-        "A stamp of series {} would cost {}, and have to be paid within {}. This cannot be changed. Open it?",
+        "A stamp of series {} would cost {}, and have to be paid within {}. This cannot be \
+         changed. Open it?",
         args.code,
         output::rupiah(args.face_value),
         output::duration(u64::try_from(args.payment_window.as_millis()).unwrap_or(u64::MAX))
@@ -74,7 +76,11 @@ fn confirm_unusual_terms(args: &OpenArgs) -> Result<(), Failure> {
     if is_usual || args.yes || !output::is_interactive() || output::agrees(&question) {
         return Ok(());
     }
-    Err(Failure::new(Code::RefusedForSafety, "nothing was changed", "check --face-value and --payment-window"))
+    Err(Failure::new(
+        Code::RefusedForSafety,
+        "nothing was changed",
+        "check --face-value and --payment-window",
+    ))
 }
 
 pub(crate) async fn run(global: &Global, command: SeriesCommand) -> Result<(), Failure> {
@@ -87,7 +93,8 @@ pub(crate) async fn run(global: &Global, command: SeriesCommand) -> Result<(), F
 async fn open(global: &Global, args: OpenArgs) -> Result<(), Failure> {
     confirm_unusual_terms(&args)?;
     let again = format!(
-        "stampede series open {} --capacity {} --first-number {} --face-value {} --payment-window {}{}",
+        "stampede series open {} --capacity {} --first-number {} --face-value {} --payment-window \
+         {}{}",
         args.code,
         args.capacity,
         args.first_number,
@@ -112,10 +119,16 @@ async fn open(global: &Global, args: OpenArgs) -> Result<(), Failure> {
     let mut record = vec![("series", json!(args.code)), ("capacity", json!(args.capacity))];
     record.extend(describe_receipt(opened.receipt));
     output::print_record(global.output, record);
-    let is_sealed = |series: &Series| series.series_code == args.code && Stock::of(series).is_sealed;
-    if opened.receipt.is_some_and(|receipt| receipt.replayed) && fetch(global).await.is_ok_and(|all| all.iter().any(is_sealed))
+    let is_sealed =
+        |series: &Series| series.series_code == args.code && Stock::of(series).is_sealed;
+    if opened.receipt.is_some_and(|receipt| receipt.replayed)
+        && fetch(global).await.is_ok_and(|all| all.iter().any(is_sealed))
     {
-        note!("warning: series {} was sealed by a restore, and sells nothing: open one with a new code", args.code);
+        note!(
+            "warning: series {} was sealed by a restore, and sells nothing: open one with a new \
+             code",
+            args.code
+        );
     }
     Ok(())
 }
@@ -126,7 +139,9 @@ async fn require_floors(global: &Global) -> Result<(), Failure> {
     let request = GetUpgradeStatusRequest {};
     let status = admins.send(&call, MemberServiceClient::get_upgrade_status, &request);
     let level = FeatureLevel(status.await?.level);
-    level.require(FeatureLevel::ONE).map_err(|error| Failure::new(Code::Failed, error.to_string(), "or leave --floor out"))
+    level
+        .require(FeatureLevel::ONE)
+        .map_err(|error| Failure::new(Code::Failed, error.to_string(), "or leave --floor out"))
 }
 
 pub(super) async fn fetch(global: &Global) -> Result<Vec<Series>, Failure> {
@@ -144,7 +159,8 @@ pub(super) struct Stock {
 
 impl Stock {
     pub(super) fn of(series: &Series) -> Self {
-        let skipped: u64 = series.gaps.iter().map(|gap| gap.end_number.saturating_sub(gap.first_number)).sum();
+        let skipped: u64 =
+            series.gaps.iter().map(|gap| gap.end_number.saturating_sub(gap.first_number)).sum();
         let parts = [series.issued, series.voided, skipped, series.replacements, series.reserved];
         // A restored serial counts both as skipped and as issued or voided.
         let taken = parts.into_iter().fold(0, u64::saturating_add).saturating_sub(series.restored);

@@ -24,7 +24,9 @@ use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::admin::recovery_service_client::RecoveryServiceClient;
 use crate::proto::admin::refund_service_client::RefundServiceClient;
-use crate::proto::admin::{PayoutEffect, RecordLostPayoutRequest, SettleRefundRequest, TransferRequest};
+use crate::proto::admin::{
+    PayoutEffect, RecordLostPayoutRequest, SettleRefundRequest, TransferRequest,
+};
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
 use crate::proto::v1::{GetPaymentRequest, Payment};
 use crate::reconciliation::payouts::{Payout, Status, Step};
@@ -71,10 +73,13 @@ impl Verdict {
         Some(match self {
             Self::Bounced(0) => "it came back, and nothing is due for it".to_owned(),
             Self::Bounced(due_idr) => format!("it came back, so {} is due again", rupiah(*due_idr)),
-            Self::CameBack => "the ledger has this transfer as failed or returned, so it settles nothing. If the bank has \
-                               sent it again under the same reference, settle it under a new one"
+            Self::CameBack => "the ledger has this transfer as failed or returned, so it settles \
+                               nothing. If the bank has sent it again under the same reference, \
+                               settle it under a new one"
                 .to_owned(),
-            Self::NotPaidOut if payout.status == Status::Paid => format!("it came back, as {} says", payout.counterpart?),
+            Self::NotPaidOut if payout.status == Status::Paid => {
+                format!("it came back, as {} says", payout.counterpart?)
+            }
             Self::PaymentUnknown(why) | Self::Refused(why) => why.clone(),
             _ => return None,
         })
@@ -94,7 +99,8 @@ pub(super) fn describe(payout: &Payout) -> Record {
 /// Whether a failure concerns only the entry that was sent, so that others can follow.
 pub(super) fn is_refusal(failure: &Failure) -> bool {
     let reasons = ["APPROVAL_REQUIRED", "ATTEMPT_OPEN", "REFUND_CLAIMED", "PAYMENT_DISPUTED"];
-    matches!(failure.code, Code::Failed | Code::NotFound) || reasons.iter().any(|reason| has_reason(failure, reason))
+    matches!(failure.code, Code::Failed | Code::NotFound)
+        || reasons.iter().any(|reason| has_reason(failure, reason))
 }
 
 pub(super) struct Recorder<'a> {
@@ -111,7 +117,14 @@ pub(super) struct Recorder<'a> {
 
 impl<'a> Recorder<'a> {
     pub(super) fn new(global: &'a Global, mode: Mode, are_lost: bool) -> Self {
-        Self { global, mode, are_lost, level: OnceCell::new(), unreadable: RefCell::default(), proposed: RefCell::default() }
+        Self {
+            global,
+            mode,
+            are_lost,
+            level: OnceCell::new(),
+            unreadable: RefCell::default(),
+            proposed: RefCell::default(),
+        }
     }
 
     /// Returns the verdicts by the indexes of their rows. It stops if the cluster does not answer,
@@ -123,9 +136,14 @@ impl<'a> Recorder<'a> {
     ) -> (BTreeMap<usize, Verdict>, Option<(usize, Failure)>) {
         let mut verdicts = BTreeMap::new();
         let mut rounds = BTreeMap::<u32, Vec<usize>>::new();
-        payouts.iter().enumerate().for_each(|(index, payout)| rounds.entry(payout.round).or_default().push(index));
+        payouts
+            .iter()
+            .enumerate()
+            .for_each(|(index, payout)| rounds.entry(payout.round).or_default().push(index));
         for round in rounds.into_values() {
-            let attempt = async |index: usize| (index, self.verdict(&payouts[index], is_at_gateway(index)).await);
+            let attempt = async |index: usize| {
+                (index, self.verdict(&payouts[index], is_at_gateway(index)).await)
+            };
             let mut results = stream::iter(round).map(&attempt).buffered(ROWS_IN_FLIGHT);
             while let Some((index, result)) = results.next().await {
                 match result {
@@ -139,14 +157,18 @@ impl<'a> Recorder<'a> {
 
     async fn verdict(&self, payout: &Payout, is_at_gateway: bool) -> Result<Verdict, Failure> {
         match self.record(payout, is_at_gateway).await {
-            Err(failure) if has_reason(&failure, "PAYMENT_UNKNOWN") && payout.status == Status::Failed => {
+            Err(failure)
+                if has_reason(&failure, "PAYMENT_UNKNOWN") && payout.status == Status::Failed =>
+            {
                 Ok(Verdict::NotPaidOut)
             }
-            Err(failure) if has_reason(&failure, "PAYMENT_UNKNOWN") => Ok(Verdict::PaymentUnknown(failure.message)),
-            Err(failure) if has_reason(&failure, "TRANSFER_FAILED") => Ok(Verdict::CameBack),
-            Err(failure) if has_reason(&failure, "APPROVAL_REQUIRED") => {
-                Ok(Verdict::Refused(format!("{}; have another clerk run this command with --approve", failure.message)))
+            Err(failure) if has_reason(&failure, "PAYMENT_UNKNOWN") => {
+                Ok(Verdict::PaymentUnknown(failure.message))
             }
+            Err(failure) if has_reason(&failure, "TRANSFER_FAILED") => Ok(Verdict::CameBack),
+            Err(failure) if has_reason(&failure, "APPROVAL_REQUIRED") => Ok(Verdict::Refused(
+                format!("{}; have another clerk run this command with --approve", failure.message),
+            )),
             Err(failure) if is_refusal(&failure) => Ok(Verdict::Refused(failure.message)),
             other => other,
         }
@@ -178,12 +200,22 @@ impl<'a> Recorder<'a> {
             }
         }
         let payment = self.fetch(payout).await?;
-        let own_id = payment.name.as_ref().filter(|_| !self.are_lost).map_or(&payout.payment_id, |name| &name.payment_id);
+        let own_id = payment
+            .name
+            .as_ref()
+            .filter(|_| !self.are_lost)
+            .map_or(&payout.payment_id, |name| &name.payment_id);
         Ok(match (payout.step(&payment, is_at_gateway), self.mode) {
-            (Step::Pay(reference), Mode::Record) => self.pay(&request(payout, own_id, &reference)).await?,
-            (Step::Pay(reference), _) => self.foresee(&payment, &request(payout, own_id, &reference)).await?,
+            (Step::Pay(reference), Mode::Record) => {
+                self.pay(&request(payout, own_id, &reference)).await?
+            }
+            (Step::Pay(reference), _) => {
+                self.foresee(&payment, &request(payout, own_id, &reference)).await?
+            }
             (Step::Undo(reference), _) => self.undo(payout, &payment, reference).await?,
-            (Step::Remember(reference), Mode::Record) if self.has_failures().await? => self.fail(payout, reference).await?,
+            (Step::Remember(reference), Mode::Record) if self.has_failures().await? => {
+                self.fail(payout, reference).await?
+            }
             (Step::Remember(_) | Step::Nothing, _) => Verdict::NotPaidOut,
             (Step::Recorded, _) => Verdict::AlreadyRecorded,
             (Step::CameBack, _) => Verdict::CameBack,
@@ -194,17 +226,30 @@ impl<'a> Recorder<'a> {
 
     /// If the client port does not answer, only the rows that need it are refused.
     async fn fetch(&self, Payout { gateway, payment_id, .. }: &Payout) -> Result<Payment, Failure> {
-        let message = GetPaymentRequest { gateway: gateway.clone(), payment_id: payment_id.clone(), ..Default::default() };
+        let message = GetPaymentRequest {
+            gateway: gateway.clone(),
+            payment_id: payment_id.clone(),
+            ..Default::default()
+        };
         if self.unreadable.borrow().is_none() {
             let call = Call::read("reading the payment");
-            match self.global.servers().send(&call, IssuanceServiceClient::get_payment, &message).await {
+            match self
+                .global
+                .servers()
+                .send(&call, IssuanceServiceClient::get_payment, &message)
+                .await
+            {
                 Ok(found) => return Ok(found.payment.unwrap_or_default()),
                 Err(failure) if is_refusal(&failure) => return Err(failure),
                 Err(failure) => *self.unreadable.borrow_mut() = Some(failure.message),
             }
         }
         let why = self.unreadable.borrow().clone().unwrap_or_default();
-        Err(Failure::new(Code::Failed, format!("this row must be compared with its payment, so check --server: {why}"), ""))
+        Err(Failure::new(
+            Code::Failed,
+            format!("this row must be compared with its payment, so check --server: {why}"),
+            "",
+        ))
     }
 
     /// Whether the ledger can record that a transfer failed.
@@ -215,14 +260,22 @@ impl<'a> Recorder<'a> {
     async fn pay(&self, message: &SettleRefundRequest) -> Result<Verdict, Failure> {
         let SettleRefundRequest { gateway, payment_id, amount_idr, reference } = message.clone();
         let admins = self.global.admins();
-        let call =
-            Call::write("recording the payout", format!("stampede payment get {gateway}/{payment_id}"), "repeat the command");
+        let call = Call::write(
+            "recording the payout",
+            format!("stampede payment get {gateway}/{payment_id}"),
+            "repeat the command",
+        );
         let (receipt, effect, loss_idr) = if self.are_lost {
             let message = RecordLostPayoutRequest { gateway, payment_id, amount_idr, reference };
-            let recorded = admins.send(&call, RecoveryServiceClient::record_lost_payout, &message).await?;
+            let recorded =
+                admins.send(&call, RecoveryServiceClient::record_lost_payout, &message).await?;
             (recorded.receipt, recorded.effect(), recorded.loss_idr)
         } else {
-            (admins.send(&call, AdminServiceClient::settle_refund, message).await?.receipt, PayoutEffect::Settled, 0)
+            (
+                admins.send(&call, AdminServiceClient::settle_refund, message).await?.receipt,
+                PayoutEffect::Settled,
+                0,
+            )
         };
         Ok(if receipt.is_some_and(|receipt| receipt.replayed) {
             Verdict::AlreadyRecorded
@@ -232,40 +285,65 @@ impl<'a> Recorder<'a> {
     }
 
     /// Says what [`Self::pay`] would do, and approves that if this is the second clerk.
-    async fn foresee(&self, payment: &Payment, message: &SettleRefundRequest) -> Result<Verdict, Failure> {
+    async fn foresee(
+        &self,
+        payment: &Payment,
+        message: &SettleRefundRequest,
+    ) -> Result<Verdict, Failure> {
         let refund = payment.refund.clone().unwrap_or_default();
         let settled = refund.settled.map(|it| (it.reference, refund.amount_idr));
-        let parts = refund.parts.into_iter().filter_map(|part| Some((part.settlement?.reference, part.amount_idr)));
-        if parts.chain(settled.clone()).any(|(reference, idr)| reference == message.reference && idr == message.amount_idr) {
+        let parts = refund
+            .parts
+            .into_iter()
+            .filter_map(|part| Some((part.settlement?.reference, part.amount_idr)));
+        if parts
+            .chain(settled.clone())
+            .any(|(reference, idr)| reference == message.reference && idr == message.amount_idr)
+        {
             return Ok(Verdict::AlreadyRecorded);
         }
         match settled.filter(|_| !self.proposed.borrow().contains_key(&name_of(payment))) {
-            Some((other, idr)) => {
-                Ok(Verdict::Refused(format!("its refund was settled by transfer {other} of {}", rupiah(idr))))
-            }
+            Some((other, idr)) => Ok(Verdict::Refused(format!(
+                "its refund was settled by transfer {other} of {}",
+                rupiah(idr)
+            ))),
             None => self.propose(payment, &message.payment_id, approve::settlement(message)).await,
         }
     }
 
     /// Approves an entry, unless this is a dry run.
-    async fn propose(&self, payment: &Payment, payment_id: &str, entry: Entry) -> Result<Verdict, Failure> {
-        let is_first = *self.proposed.borrow_mut().entry(name_of(payment)).or_insert_with(|| entry.clone()) == entry;
+    async fn propose(
+        &self,
+        payment: &Payment,
+        payment_id: &str,
+        entry: Entry,
+    ) -> Result<Verdict, Failure> {
+        let is_first =
+            *self.proposed.borrow_mut().entry(name_of(payment)).or_insert_with(|| entry.clone())
+                == entry;
         if self.mode == Mode::DryRun {
             return Ok(Verdict::WouldRecord);
         }
         if !is_first {
-            let why = "a payment has one approval at a time: approve the file again once its other row is recorded";
+            let why = "a payment has one approval at a time: approve the file again once its \
+                       other row is recorded";
             return Ok(Verdict::Refused(why.to_owned()));
         }
         let gateway = payment.name.as_ref().map_or("", |name| &name.gateway);
         approve::send(self.global, (gateway, payment_id), entry).await.map(|_| Verdict::Approved)
     }
 
-    async fn undo(&self, payout: &Payout, payment: &Payment, reference: String) -> Result<Verdict, Failure> {
+    async fn undo(
+        &self,
+        payout: &Payout,
+        payment: &Payment,
+        reference: String,
+    ) -> Result<Verdict, Failure> {
         if !self.has_failures().await? {
             return Ok(Verdict::Refused(
-                "it came back, but the ledger has it as paid, and needs feature level 2 to record that: finish the upgrade, \
-                 or undo a settlement with `stampede payment correct --settlement`"
+                "it came back, but the ledger has it as paid, and needs feature level 2 to record \
+                 that: finish the upgrade, or undo a settlement with `stampede payment correct \
+                 --settlement`"
                     .to_owned(),
             ));
         }
@@ -275,11 +353,17 @@ impl<'a> Recorder<'a> {
         self.propose(payment, &payout.payment_id, Entry::FailedTransfer(reference)).await
     }
 
-    async fn fail(&self, Payout { gateway, payment_id, .. }: &Payout, reference: String) -> Result<Verdict, Failure> {
+    async fn fail(
+        &self,
+        Payout { gateway, payment_id, .. }: &Payout,
+        reference: String,
+    ) -> Result<Verdict, Failure> {
         let check = format!("stampede payment get {gateway}/{payment_id}");
         let call = Call::write("recording the failed transfer", check, "repeat the command");
-        let message = TransferRequest { gateway: gateway.clone(), payment_id: payment_id.clone(), reference };
-        let response = self.global.admins().send(&call, RefundServiceClient::fail_transfer, &message).await?;
+        let message =
+            TransferRequest { gateway: gateway.clone(), payment_id: payment_id.clone(), reference };
+        let response =
+            self.global.admins().send(&call, RefundServiceClient::fail_transfer, &message).await?;
         let transfer = response.failed.and_then(|failed| failed.transfer).unwrap_or_default();
         Ok(match response.receipt.is_some_and(|receipt| receipt.replayed) {
             _ if transfer.amount_idr == 0 => Verdict::NotPaidOut,
@@ -290,11 +374,20 @@ impl<'a> Recorder<'a> {
 }
 
 fn name_of(payment: &Payment) -> String {
-    payment.name.as_ref().map(|name| format!("{}/{}", name.gateway, name.payment_id)).unwrap_or_default()
+    payment
+        .name
+        .as_ref()
+        .map(|name| format!("{}/{}", name.gateway, name.payment_id))
+        .unwrap_or_default()
 }
 
 fn request(payout: &Payout, payment_id: &str, reference: &str) -> SettleRefundRequest {
     let gateway = payout.gateway.clone();
     let amount_idr = payout.amount_idr.unwrap_or_default();
-    SettleRefundRequest { gateway, payment_id: payment_id.to_owned(), amount_idr, reference: reference.to_owned() }
+    SettleRefundRequest {
+        gateway,
+        payment_id: payment_id.to_owned(),
+        amount_idr,
+        reference: reference.to_owned(),
+    }
 }

@@ -38,7 +38,10 @@ pub(crate) struct VoidArgs {
 
 pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Failure> {
     let order_id = args.order_id;
-    let again = format!("stampede order void {order_id} --yes{}", if args.seller_fault { " --seller-fault" } else { "" });
+    let again = format!(
+        "stampede order void {order_id} --yes{}",
+        if args.seller_fault { " --seller-fault" } else { "" }
+    );
     let call = Call::write("voiding the order", format!("stampede order get {order_id}"), again);
     let got = order::get(global, order_id, false).await?;
     let order = got.order.unwrap_or_default();
@@ -46,16 +49,18 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
     // An order that is already void has nothing more to lose: the ledger replays its response.
     if order.state() != OrderState::Voided {
         let in_force = if args.seller_fault { None } else { Some(settings::fetch(global).await?) };
-        let policy = in_force.as_ref().map(|it| terms_of(&it.policy.unwrap_or_default())).transpose()?;
+        let policy =
+            in_force.as_ref().map(|it| terms_of(&it.policy.unwrap_or_default())).transpose()?;
         let paid = match order.paid_by.clone().filter(|_| order.stamped == 0) {
             Some(name) => payment::fetch(global, (name.gateway, name.payment_id)).await?,
             None => Payment::default(),
         };
         let recovery = in_force.and_then(|it| it.recovery);
-        let loss = VoidPreview::of(&order, &paid, policy.as_ref(), recovery, now).map_err(|refusal| {
-            let refused = errors::Failure::refused(refusal, None).status();
-            connection::refusal(&call, &refused)
-        })?;
+        let loss =
+            VoidPreview::of(&order, &paid, policy.as_ref(), recovery, now).map_err(|refusal| {
+                let refused = errors::Failure::refused(refusal, None).status();
+                connection::refusal(&call, &refused)
+            })?;
         output::note_lines(&loss.to_string());
         if args.dry_run {
             return Ok(loss.record());
@@ -64,7 +69,10 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
             require_yes(output::prompt("type yes to void the order:").as_deref())?;
         }
     } else if args.dry_run {
-        return Ok(vec![("order_id", json!(order.order_id)), ("outcome", json!("was voided before"))]);
+        return Ok(vec![
+            ("order_id", json!(order.order_id)),
+            ("outcome", json!("was voided before")),
+        ]);
     }
     let message = VoidOrderRequest { order_id: order_id.to_string() };
     let voided = if args.seller_fault {
@@ -72,8 +80,11 @@ pub(crate) async fn run(global: &Global, args: &VoidArgs) -> Result<Record, Fail
     } else {
         global.servers().send(&call, Client::void_order, &message).await?
     };
-    let mut record =
-        vec![("order_id", json!(order_id.to_string())), ("state", json!("voided")), ("refund_idr", json!(voided.refund_idr))];
+    let mut record = vec![
+        ("order_id", json!(order_id.to_string())),
+        ("state", json!("voided")),
+        ("refund_idr", json!(voided.refund_idr)),
+    ];
     record.extend(describe_receipt(voided.receipt));
     record.extend(super::describe_present(voided.present));
     Ok(record)
@@ -84,17 +95,25 @@ fn require_yes(answer: Option<&str>) -> Result<(), Failure> {
     let message = match answer {
         Some("yes") => return Ok(()),
         Some(_) => "not confirmed: nothing was changed",
-        None => "a void cannot be undone, and there is no terminal to confirm it on: nothing was changed",
+        None => {
+            "a void cannot be undone, and there is no terminal to confirm it on: nothing was \
+             changed"
+        }
     };
-    Err(Failure::new(Code::RefusedForSafety, message, "preview the void with --dry-run, or skip the prompt with --yes"))
+    Err(Failure::new(
+        Code::RefusedForSafety,
+        message,
+        "preview the void with --dry-run, or skip the prompt with --yes",
+    ))
 }
 
 fn terms_of(policy: &Policy) -> Result<PolicyTerms, Failure> {
     // Version 0, the default, is not valid in `PolicyTerms`. Only its terms matter here.
-    PolicyTerms::new(policy.version.max(1), policy.void_refund_percent, policy.void_window_ms).map_err(|error| {
-        let message = format!("this program does not support the current policy: {error}");
-        Failure::new(Code::Failed, message, "use the same version of `stampede` as the nodes")
-    })
+    PolicyTerms::new(policy.version.max(1), policy.void_refund_percent, policy.void_window_ms)
+        .map_err(|error| {
+            let message = format!("this program does not support the current policy: {error}");
+            Failure::new(Code::Failed, message, "use the same version of `stampede` as the nodes")
+        })
 }
 
 /// Consequences of a void.
@@ -134,12 +153,16 @@ impl VoidPreview {
             return Err(Refusal::OrderStamped);
         }
         let time = |ms: i64| LedgerTime(u64::try_from(ms).unwrap_or(0));
-        let RecoveryState { open, void_delay_ms, finished_at_ms, .. } = recovery.unwrap_or_default();
+        let RecoveryState { open, void_delay_ms, finished_at_ms, .. } =
+            recovery.unwrap_or_default();
         if open {
             return Err(Refusal::RecoveryOpen);
         }
-        let recovery =
-            Recovery { void_delay_ms: void_delay_ms.unsigned_abs(), finished_at: time(finished_at_ms), ..Recovery::default() };
+        let recovery = Recovery {
+            void_delay_ms: void_delay_ms.unsigned_abs(),
+            finished_at: time(finished_at_ms),
+            ..Recovery::default()
+        };
         let window_start = recovery.void_window_start(time(order.issued_at_ms));
         if policy.is_some_and(|policy| !policy.allows_void(window_start, time(now_ms))) {
             return Err(Refusal::VoidWindowClosed);
@@ -147,7 +170,9 @@ impl VoidPreview {
         let price = Rupiah::from_idr(u64::try_from(order.amount_idr).unwrap_or(0));
         let paid_idr = order.amount_idr + paid.fee_idr;
         let reversed_idr = withdrawn_idr(paid);
-        let share = policy.map_or(paid_idr, |policy| i64::try_from(policy.refund_of(price).as_idr()).unwrap_or(i64::MAX));
+        let share = policy.map_or(paid_idr, |policy| {
+            i64::try_from(policy.refund_of(price).as_idr()).unwrap_or(i64::MAX)
+        });
         let paid_by = order.paid_by.clone().unwrap_or_default();
         Ok(Self {
             order_id: order.order_id.clone(),
@@ -194,8 +219,16 @@ impl fmt::Display for VoidPreview {
             writeln!(f, "  returned before:  {} by the gateway", rupiah(self.reversed_idr))?;
         }
         writeln!(f, "  not refunded:     {kept}")?;
-        writeln!(f, "  permanently void: numbers {} to {last} of series {}", self.first_number, self.series)?;
-        write!(f, "  voidable until:   {}", self.until_ms.and_then(date).as_deref().unwrap_or("any time"))
+        writeln!(
+            f,
+            "  permanently void: numbers {} to {last} of series {}",
+            self.first_number, self.series
+        )?;
+        write!(
+            f,
+            "  voidable until:   {}",
+            self.until_ms.and_then(date).as_deref().unwrap_or("any time")
+        )
     }
 }
 
@@ -215,20 +248,33 @@ mod tests {
             amount_idr: 10_001,
             state: OrderState::Issued.into(),
             issued_at_ms: ISSUED_AT_MS,
-            serials: Some(SerialRange { series_code: "CPN".to_owned(), first_number: 7, quantity: 3, codes: Vec::new() }),
+            serials: Some(SerialRange {
+                series_code: "CPN".to_owned(),
+                first_number: 7,
+                quantity: 3,
+                codes: Vec::new(),
+            }),
             paid_by: Some(PaymentName { gateway, payment_id }),
             ..Order::default()
         }
     }
 
     fn policy() -> PolicyTerms {
-        terms_of(&Policy { void_refund_percent: 75, void_window_ms: HOUR_MS, ..Policy::default() }).unwrap()
+        terms_of(&Policy { void_refund_percent: 75, void_window_ms: HOUR_MS, ..Policy::default() })
+            .unwrap()
     }
 
     #[test]
     fn preview_shows_refund_loss_and_serials() {
-        let preview =
-            VoidPreview::of(&issued(), &Payment::default(), Some(&policy()), None, ISSUED_AT_MS + HOUR_MS).unwrap().to_string();
+        let preview = VoidPreview::of(
+            &issued(),
+            &Payment::default(),
+            Some(&policy()),
+            None,
+            ISSUED_AT_MS + HOUR_MS,
+        )
+        .unwrap()
+        .to_string();
         for expected in [
             "paid with Rp10 001 (midtrans/p-1)",
             "Rp7 501 (75 %)",
@@ -242,7 +288,9 @@ mod tests {
 
     #[test]
     fn predicts_the_ledgers_refusals() {
-        let of = |order: Order, at| VoidPreview::of(&order, &Payment::default(), Some(&policy()), None, at).unwrap_err();
+        let of = |order: Order, at| {
+            VoidPreview::of(&order, &Payment::default(), Some(&policy()), None, at).unwrap_err()
+        };
         let waits = Order { state: OrderState::AwaitingPayment.into(), serials: None, ..issued() };
         assert_eq!(of(waits, ISSUED_AT_MS), Refusal::OrderNotIssued);
         assert_eq!(of(Order { stamped: 1, ..issued() }, ISSUED_AT_MS), Refusal::OrderStamped);
@@ -251,10 +299,23 @@ mod tests {
 
     #[test]
     fn recovery_suspends_a_void_and_extends_its_window() {
-        let of = |state, at| VoidPreview::of(&issued(), &Payment::default(), Some(&policy()), Some(state), at).map(drop);
-        assert_eq!(of(RecoveryState { open: true, ..RecoveryState::default() }, ISSUED_AT_MS), Err(Refusal::RecoveryOpen));
-        let finished = RecoveryState { void_delay_ms: 10, finished_at_ms: ISSUED_AT_MS + 50, ..RecoveryState::default() };
-        assert_eq!([10, 11].map(|late| of(finished, ISSUED_AT_MS + HOUR_MS + late)), [Ok(()), Err(Refusal::VoidWindowClosed)]);
+        let of = |state, at| {
+            VoidPreview::of(&issued(), &Payment::default(), Some(&policy()), Some(state), at)
+                .map(drop)
+        };
+        assert_eq!(
+            of(RecoveryState { open: true, ..RecoveryState::default() }, ISSUED_AT_MS),
+            Err(Refusal::RecoveryOpen)
+        );
+        let finished = RecoveryState {
+            void_delay_ms: 10,
+            finished_at_ms: ISSUED_AT_MS + 50,
+            ..RecoveryState::default()
+        };
+        assert_eq!(
+            [10, 11].map(|late| of(finished, ISSUED_AT_MS + HOUR_MS + late)),
+            [Ok(()), Err(Refusal::VoidWindowClosed)]
+        );
     }
 
     #[test]

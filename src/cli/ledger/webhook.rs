@@ -23,16 +23,15 @@ use crate::cli::output::{self, Record, counted, note};
 use crate::input;
 use crate::input::notifications::{self, Notification};
 use crate::limits::{
-    CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_DELAY, MIDTRANS_STATUS_TIMEOUT, REPLAY_FILE_BYTES_MAX,
-    WEBHOOK_BODY_BYTES_MAX,
+    CLI_ATTEMPT_TIMEOUT, CLI_CONNECT_TIMEOUT, CLI_RETRY_DELAY, MIDTRANS_STATUS_TIMEOUT,
+    REPLAY_FILE_BYTES_MAX, WEBHOOK_BODY_BYTES_MAX,
 };
 use crate::operations::exit::{Code, Failure};
 use crate::transport::security::Dialer;
 
 /// The output has a row for every line, so an error names only the first ones.
 const LINES_NAMED_MAX: usize = 10;
-const FORM: &str =
-    r#"nothing was sent; save each notification as {"gateway":"xendit","headers":{"x-callback-token":"…"},"body":"…"}"#;
+const FORM: &str = r#"nothing was sent; save each notification as {"gateway":"xendit","headers":{"x-callback-token":"…"},"body":"…"}"#;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum WebhookCommand {
@@ -56,7 +55,9 @@ type Answer = (StatusCode, Value);
 
 pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), Failure> {
     let WebhookCommand::Replay { file, webhook } = command;
-    let webhook = Some(WEBHOOK.resolve(&webhook)?).filter(|given| !given.is_empty()).unwrap_or_else(|| global.webhook.clone());
+    let webhook = Some(WEBHOOK.resolve(&webhook)?)
+        .filter(|given| !given.is_empty())
+        .unwrap_or_else(|| global.webhook.clone());
     let notifications = read(&file)?;
     let dialer = global.credentials.dialer()?;
     let mut records = Vec::new();
@@ -83,22 +84,38 @@ pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), 
     }
     let sent = records.len();
     let unsent = notifications.get(records.len());
-    output::print_records(global.output, &["line", "gateway", "status", "outcome", "payment", "message"], records);
+    output::print_records(
+        global.output,
+        &["line", "gateway", "status", "outcome", "payment", "message"],
+        records,
+    );
     note!("{} sent, {rejected} rejected", counted(sent, "notification"));
     let again = "run the command again: it is safe to repeat";
     match (last_error, unsent) {
         (Some(why), Some(first)) => {
-            let message = format!("no node responded, so line {} and those after it are left: {why}", first.line);
-            Err(Failure::new(Code::Unreachable, message, format!("specify the nodes with --webhook and {again}")))
+            let message = format!(
+                "no node responded, so line {} and those after it are left: {why}",
+                first.line
+            );
+            Err(Failure::new(
+                Code::Unreachable,
+                message,
+                format!("specify the nodes with --webhook and {again}"),
+            ))
         }
         (Some(why), None) => {
-            let code = if left.len() == sent { Code::Unreachable } else { Code::VerificationFailed };
+            let code =
+                if left.len() == sent { Code::Unreachable } else { Code::VerificationFailed };
             left.truncate(LINES_NAMED_MAX);
-            let message = format!("the notifications with status 503 are left (first lines: {}): {why}", left.join(", "));
+            let message = format!(
+                "the notifications with status 503 are left (first lines: {}): {why}",
+                left.join(", ")
+            );
             Err(Failure::new(code, message, format!("when the cause is gone, {again}")))
         }
         (None, _) if rejected > 0 => {
-            let message = format!("the nodes rejected {rejected} of {}", counted(sent, "notification"));
+            let message =
+                format!("the nodes rejected {rejected} of {}", counted(sent, "notification"));
             Err(Failure::new(
                 Code::VerificationFailed,
                 message,
@@ -110,15 +127,22 @@ pub(crate) async fn run(global: &Global, command: WebhookCommand) -> Result<(), 
 }
 
 fn read(file: &Path) -> Result<Vec<Notification>, Failure> {
-    let text = input::read_file_up_to(file, REPLAY_FILE_BYTES_MAX).map_err(|error| match error.kind() {
+    let text = input::read_file_up_to(file, REPLAY_FILE_BYTES_MAX).map_err(|error| match error
+        .kind()
+    {
         ErrorKind::FileTooLarge => {
             let message = format!("{} has more than {REPLAY_FILE_BYTES_MAX} bytes", file.display());
             Failure::new(Code::Usage, message, "nothing was sent; split it into smaller files")
         }
-        _ => Failure::new(Code::Failed, format!("cannot read {}: {error}", file.display()), "specify a readable file"),
+        _ => Failure::new(
+            Code::Failed,
+            format!("cannot read {}: {error}", file.display()),
+            "specify a readable file",
+        ),
     })?;
-    notifications::parse(&text)
-        .map_err(|(line, why)| Failure::new(Code::Usage, format!("line {line} is not a valid notification: {why}"), FORM))
+    notifications::parse(&text).map_err(|(line, why)| {
+        Failure::new(Code::Usage, format!("line {line} is not a valid notification: {why}"), FORM)
+    })
 }
 
 fn describe(notification: &Notification, (status, answer): &Answer) -> Record {
@@ -142,7 +166,12 @@ struct Stuck {
 
 /// Tries every node, and starts over for as long as `retry_for`, until one returns a status
 /// other than 503.
-async fn send(addresses: &[String], dialer: &Dialer, notice: &Notification, retry_for: Duration) -> Result<Answer, Stuck> {
+async fn send(
+    addresses: &[String],
+    dialer: &Dialer,
+    notice: &Notification,
+    retry_for: Duration,
+) -> Result<Answer, Stuck> {
     let deadline = Instant::now() + retry_for;
     let mut stuck = Stuck::default();
     let within = CLI_ATTEMPT_TIMEOUT + MIDTRANS_STATUS_TIMEOUT;
@@ -170,12 +199,17 @@ type AnyError = Box<dyn std::error::Error + Send + Sync>;
 async fn post(address: &str, dialer: &Dialer, notice: &Notification) -> Result<Answer, AnyError> {
     // A notification may carry the gateway's token, so an https:// address is never called in
     // plaintext.
-    let address = if matches!(dialer, Dialer::Plaintext) { address } else { without_scheme(address) };
+    let address =
+        if matches!(dialer, Dialer::Plaintext) { address } else { without_scheme(address) };
     let stream = timeout(CLI_CONNECT_TIMEOUT, TcpStream::connect(address)).await??;
     let stream = dialer.secure(stream, host_of(address), false).await?;
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
+    let (mut sender, connection) =
+        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
     tokio::spawn(connection);
-    let mut request = Request::builder().method(Method::POST).uri(notice.path.as_str()).body(Full::new(notice.body.clone()))?;
+    let mut request = Request::builder()
+        .method(Method::POST)
+        .uri(notice.path.as_str())
+        .body(Full::new(notice.body.clone()))?;
     *request.headers_mut() = notice.headers.clone();
     request.headers_mut().insert(header::HOST, HeaderValue::from_str(address)?);
     let answer = sender.send_request(request).await?;

@@ -73,13 +73,19 @@ pub(super) fn print_records(format: Format, columns: &[&str], records: Vec<Recor
 ///
 /// # Errors
 /// Fails if standard output is closed or cannot be written.
-pub(super) fn print_refresh(format: Format, columns: &[&str], records: Vec<Record>) -> io::Result<()> {
+pub(super) fn print_refresh(
+    format: Format,
+    columns: &[&str],
+    records: Vec<Record>,
+) -> io::Result<()> {
     static HAS_REFRESHED: AtomicBool = AtomicBool::new(false);
     let clear = if io::stdout().is_terminal() { "\x1b[H\x1b[2J" } else { "" };
     let text = match format {
         Format::Table => format!("{clear}{}\n", table(columns, &records)),
         Format::Json => format!("{}\n", escape(&array(records).to_string())),
-        Format::Csv => csv((!HAS_REFRESHED.swap(true, Ordering::Relaxed)).then_some(columns), &records),
+        Format::Csv => {
+            csv((!HAS_REFRESHED.swap(true, Ordering::Relaxed)).then_some(columns), &records)
+        }
         Format::Yaml => format!("---\n{}", yaml(&array(records))),
     };
     write(&text)
@@ -106,7 +112,9 @@ pub(super) fn array(records: Vec<Record>) -> Value {
 }
 
 pub(super) fn object(record: Record) -> Value {
-    Value::Object(record.into_iter().map(|(name, value)| (name.to_owned(), value)).collect::<Map<_, _>>())
+    Value::Object(
+        record.into_iter().map(|(name, value)| (name.to_owned(), value)).collect::<Map<_, _>>(),
+    )
 }
 
 /// Suffix of keys whose value is a timestamp.
@@ -127,9 +135,13 @@ fn cell(name: &str, value: &Value) -> String {
 fn text(name: &str, value: &Value) -> String {
     match value {
         Value::Null => "-".to_owned(),
-        Value::Number(ms) if name.ends_with(TIMESTAMP_SUFFIX) => ms.as_u64().and_then(date).unwrap_or_else(|| ms.to_string()),
+        Value::Number(ms) if name.ends_with(TIMESTAMP_SUFFIX) => {
+            ms.as_u64().and_then(date).unwrap_or_else(|| ms.to_string())
+        }
         Value::String(text) => text.clone(),
-        Value::Array(values) => values.iter().map(|value| text(name, value)).collect::<Vec<_>>().join(" "),
+        Value::Array(values) => {
+            values.iter().map(|value| text(name, value)).collect::<Vec<_>>().join(" ")
+        }
         other => other.to_string(),
     }
 }
@@ -149,7 +161,9 @@ pub(super) fn date(unix_ms: u64) -> Option<String> {
 fn print_value(format: Format, value: &Value) {
     match format {
         Format::Yaml => print(&yaml(value)),
-        Format::Table | Format::Json | Format::Csv => print_line(&escape_lines(&format!("{value:#}"))),
+        Format::Table | Format::Json | Format::Csv => {
+            print_line(&escape_lines(&format!("{value:#}")))
+        }
     }
 }
 
@@ -191,7 +205,11 @@ static WRITE_ERROR: OnceLock<String> = OnceLock::new();
 pub(super) fn check_written() -> Result<(), Failure> {
     let Some(error) = WRITE_ERROR.get() else { return Ok(()) };
     let message = format!("cannot write to standard output: {error}");
-    Err(Failure::new(Code::Failed, message, "send the output to a disk with free space; the command itself took effect"))
+    Err(Failure::new(
+        Code::Failed,
+        message,
+        "send the output to a disk with free space; the command itself took effect",
+    ))
 }
 
 /// Prints one line on standard error.
@@ -213,14 +231,16 @@ pub(super) fn note_failure(Failure { code, message, next }: Failure) {
     let _unwritten = writeln!(io::stderr(), "{}", escape_lines(&text));
 }
 
-/// Whether a person is there to answer. A script that was started at a terminal may hide a question.
+/// Whether a person is there to answer. A script that was started at a terminal may hide a
+/// question.
 pub(super) fn is_interactive() -> bool {
     io::stdin().is_terminal() && io::stdout().is_terminal() && io::stderr().is_terminal()
 }
 
 /// Asks a question that a person answers with yes or no. Without a terminal, the answer is no.
 pub(super) fn agrees(question: &str) -> bool {
-    prompt(&format!("{question} [y/N]")).is_some_and(|reply| ["y", "yes"].contains(&reply.to_ascii_lowercase().as_str()))
+    prompt(&format!("{question} [y/N]"))
+        .is_some_and(|reply| ["y", "yes"].contains(&reply.to_ascii_lowercase().as_str()))
 }
 
 /// Prompts on the terminal and returns the reply, or `None` if there is no terminal.
@@ -245,14 +265,20 @@ mod tests {
         let value = json!([{ "node": 1, "leader": null, "version": "0.10", "codes": ["A1", "null"], "is_new": true }]);
         let yaml = yaml_serde::to_string(&value).unwrap();
         assert_eq!(yaml_serde::from_str::<Value>(&yaml).unwrap(), value, "{yaml}");
-        assert!(yaml.contains("version: '0.10'"), "text that looks like a number stays text: {yaml}");
+        assert!(
+            yaml.contains("version: '0.10'"),
+            "text that looks like a number stays text: {yaml}"
+        );
     }
 
     #[test]
     fn table_shows_control_characters_as_text() {
         let record = vec![("message", json!("a\x1b[2J\nb")), ("ids", json!(["\u{202e}c", "d\r"]))];
         let shown = table(&["message", "ids"], &[record]);
-        assert_eq!(shown.lines().skip(1).map(str::trim).collect::<Vec<_>>(), [r"a\u001b[2J\nb  \u202ec d\r"]);
+        assert_eq!(
+            shown.lines().skip(1).map(str::trim).collect::<Vec<_>>(),
+            [r"a\u001b[2J\nb  \u202ec d\r"]
+        );
     }
 
     #[test]
@@ -269,6 +295,10 @@ mod tests {
         let last = 253_402_300_799_999_u64;
         let behind = 253_402_300_800_000_u64;
         assert_eq!(cell("expires_at_ms", &json!(last)), "9999-12-31T23:59:59Z");
-        assert_eq!(cell("expires_at_ms", &json!(behind)), behind.to_string(), "too large for a date");
+        assert_eq!(
+            cell("expires_at_ms", &json!(behind)),
+            behind.to_string(),
+            "too large for a date"
+        );
     }
 }

@@ -55,7 +55,8 @@ async fn print_to(
     let mut lines = ListRenderer::new(format, columns);
     let mut page_token = String::new();
     loop {
-        let Page { mut records, next_page_token } = page(page_token).await.map_err(|failure| lines.interrupted(failure))?;
+        let Page { mut records, next_page_token } =
+            page(page_token).await.map_err(|failure| lines.interrupted(failure))?;
         let are_more = records.len() > left;
         records.truncate(left);
         left -= records.len();
@@ -102,7 +103,9 @@ impl<'a> ListRenderer<'a> {
     fn table(&mut self, records: &[Record], has_header: bool) -> String {
         let mut table = output::rows(records);
         if has_header {
-            table.set_header(self.columns.iter().map(|name| output::header(name)).collect::<Vec<_>>());
+            table.set_header(
+                self.columns.iter().map(|name| output::header(name)).collect::<Vec<_>>(),
+            );
         }
         for (widest, width) in self.widths.iter_mut().zip(table.column_max_content_widths()) {
             *widest = width.max(*widest);
@@ -118,10 +121,13 @@ impl<'a> ListRenderer<'a> {
         if self.printed == 0 {
             return failure;
         }
-        let message =
-            format!("{}; the list was interrupted after {}", failure.message, output::counted(self.printed, "record"));
-        let next = "run the command again to start over; redirect a long list to a file (`> FILE`), as a node keeps an idle \
-                    list for only a minute";
+        let message = format!(
+            "{}; the list was interrupted after {}",
+            failure.message,
+            output::counted(self.printed, "record")
+        );
+        let next = "run the command again to start over; redirect a long list to a file (`> \
+                    FILE`), as a node keeps an idle list for only a minute";
         Failure::new(failure.code, message, next)
     }
 }
@@ -133,7 +139,8 @@ fn json(records: Vec<Record>, is_first: bool, is_last: bool) -> String {
         return format!("{page}\n");
     }
     // An empty page has nothing between the brackets.
-    let inner = page.strip_prefix("[\n").and_then(|page| page.strip_suffix("\n]")).unwrap_or_default();
+    let inner =
+        page.strip_prefix("[\n").and_then(|page| page.strip_suffix("\n]")).unwrap_or_default();
     let begin = match (inner.is_empty(), is_first) {
         (true, _) => "",
         (false, true) => "[\n",
@@ -170,8 +177,12 @@ mod tests {
     #[test]
     fn pages_render_as_one_document() {
         let whole = &[&["a", "b", "c"][..]];
-        let splits: [&[&[&str]]; 4] =
-            [&[&["a"], &["b", "c"]], &[&[], &["a", "b"], &[], &["c"]], &[&["a", "b", "c"], &[]], &[&[], &["a", "b", "c"]]];
+        let splits: [&[&[&str]]; 4] = [
+            &[&["a"], &["b", "c"]],
+            &[&[], &["a", "b"], &[], &["c"]],
+            &[&["a", "b", "c"], &[]],
+            &[&[], &["a", "b", "c"]],
+        ];
         for format in [Format::Json, Format::Yaml, Format::Csv, Format::Table] {
             for pages in splits {
                 assert_eq!(text(format, pages), text(format, whole), "{format:?} of {pages:?}");
@@ -181,23 +192,34 @@ mod tests {
         assert_eq!(read[2], json!({ "order_id": "c", "placed_at_ms": 1_725_260_400_000_u64 }));
         assert_eq!(text(Format::Json, &[&[], &[]]), "[]\n");
         assert_eq!(text(Format::Yaml, &[&[], &[]]), "[]\n");
-        assert!(text(Format::Table, &[&[], &[]]).starts_with(" order_id"), "a header without a row");
+        assert!(
+            text(Format::Table, &[&[], &[]]).starts_with(" order_id"),
+            "a header without a row"
+        );
     }
 
     #[test]
     fn later_pages_align_with_the_first() {
         let text = text(Format::Table, &[&["a-long-one"], &["b"]]);
-        let at: Vec<_> = text.lines().map(|line| line.find("placed_at").or(line.find("2024"))).collect();
+        let at: Vec<_> =
+            text.lines().map(|line| line.find("placed_at").or(line.find("2024"))).collect();
         assert!(at.len() == 3 && at.iter().all(|column| *column == at[0]), "{text}");
     }
 
     /// Prints an endless list with one record per page, and returns the number of pages requested
     /// and the result. Page `breaks_at` fails, and the pipe closes after `read` lines.
-    async fn printed(limit: Option<u32>, breaks_at: usize, read: usize) -> (usize, Result<Option<(usize, bool)>, Failure>) {
+    async fn printed(
+        limit: Option<u32>,
+        breaks_at: usize,
+        read: usize,
+    ) -> (usize, Result<Option<(usize, bool)>, Failure>) {
         let asked = Cell::new(0);
         let written = RefCell::new(String::new());
         let page = async |token: String| {
-            assert_eq!(token, if asked.get() == 0 { String::new() } else { asked.get().to_string() });
+            assert_eq!(
+                token,
+                if asked.get() == 0 { String::new() } else { asked.get().to_string() }
+            );
             let lines = written.borrow().lines().count();
             assert_eq!(
                 lines,
@@ -206,22 +228,36 @@ mod tests {
             );
             asked.set(asked.get() + 1);
             if asked.get() == breaks_at {
-                return Err(Failure::new(Code::Unreachable, "the node is gone", "use another node"));
+                return Err(Failure::new(
+                    Code::Unreachable,
+                    "the node is gone",
+                    "use another node",
+                ));
             }
             Ok(Page { records: vec![record("a")], next_page_token: asked.get().to_string() })
         };
         let write = |text: &str| {
             written.borrow_mut().push_str(text);
-            if written.borrow().lines().count() > read { Err(io::ErrorKind::BrokenPipe.into()) } else { Ok(()) }
+            if written.borrow().lines().count() > read {
+                Err(io::ErrorKind::BrokenPipe.into())
+            } else {
+                Ok(())
+            }
         };
         let printed = print_to(write, Format::Table, &COLUMNS, limit, page).await;
-        (asked.get(), printed.map(|printed| printed.map(|printed| (printed.records, printed.has_more))))
+        (
+            asked.get(),
+            printed.map(|printed| printed.map(|printed| (printed.records, printed.has_more))),
+        )
     }
 
     #[tokio::test]
     async fn limit_stops_once_more_records_are_known() {
         assert_eq!(printed(Some(2), 9, 99).await, (3, Ok(Some((2, true)))));
-        assert_eq!((page_size(Some(2)), page_size(Some(u32::MAX)), page_size(None)), (3, PAGE_SIZE_MAX, PAGE_SIZE_MAX));
+        assert_eq!(
+            (page_size(Some(2)), page_size(Some(u32::MAX)), page_size(None)),
+            (3, PAGE_SIZE_MAX, PAGE_SIZE_MAX)
+        );
     }
 
     #[tokio::test]
@@ -232,7 +268,14 @@ mod tests {
     #[tokio::test]
     async fn interrupted_list_reports_its_progress() {
         let (_, broken) = printed(None, 3, 99).await;
-        assert_eq!(broken.unwrap_err().message, "the node is gone; the list was interrupted after 2 records");
-        assert_eq!(printed(None, 1, 99).await.1.unwrap_err().message, "the node is gone", "nothing was printed");
+        assert_eq!(
+            broken.unwrap_err().message,
+            "the node is gone; the list was interrupted after 2 records"
+        );
+        assert_eq!(
+            printed(None, 1, 99).await.1.unwrap_err().message,
+            "the node is gone",
+            "nothing was printed"
+        );
     }
 }

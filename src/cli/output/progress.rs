@@ -15,12 +15,16 @@ pub(crate) enum Progress {
 impl Progress {
     pub(crate) fn of_entries(what: &'static str, entries: u64) -> Self {
         let template = "{msg} {wide_bar} {human_pos} of {human_len} entries, {eta} left";
-        Self::new(what, entries, template, |done, all| format!("{} of {} entries", HumanCount(done), HumanCount(all)))
+        Self::new(what, entries, template, |done, all| {
+            format!("{} of {} entries", HumanCount(done), HumanCount(all))
+        })
     }
 
     pub(crate) fn of_bytes(what: &'static str, bytes: u64) -> Self {
         let template = "{msg} {wide_bar} {bytes} of {total_bytes}, {eta} left";
-        Self::new(what, bytes, template, |done, all| format!("{} of {}", HumanBytes(done), HumanBytes(all)))
+        Self::new(what, bytes, template, |done, all| {
+            format!("{} of {}", HumanBytes(done), HumanBytes(all))
+        })
     }
 
     /// Reports on standard error, in the form that suits it.
@@ -79,14 +83,21 @@ mod tests {
 
     fn lines(of: u64) -> ProgressLines {
         let shown = |done: u64, all: u64| format!("{done} of {all}");
-        ProgressLines { label: "exporting", total: of, format: shown, done: Cell::default(), tenths_reported: Cell::default() }
+        ProgressLines {
+            label: "exporting",
+            total: of,
+            format: shown,
+            done: Cell::default(),
+            tenths_reported: Cell::default(),
+        }
     }
 
     #[test]
     fn prints_one_line_per_tenth() {
         let lines = lines(1_000);
         let printed: Vec<String> = (0..1_000).filter_map(|_| lines.advance(1)).collect();
-        let expected: Vec<String> = (1..=10).map(|tenth| format!("exporting: {} of 1000", tenth * 100)).collect();
+        let expected: Vec<String> =
+            (1..=10).map(|tenth| format!("exporting: {} of 1000", tenth * 100)).collect();
         assert_eq!(printed, expected);
         assert_eq!(lines.advance(500), None, "progress beyond the total adds no line");
     }

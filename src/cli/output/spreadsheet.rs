@@ -10,14 +10,19 @@ pub(crate) fn csv(columns: Option<&[&str]>, records: &[Record]) -> String {
     let mut writer = csv::WriterBuilder::new().flexible(true).from_writer(Vec::new());
     let mut write = |row: Vec<String>| writer.write_record(row).expect("a vector takes any row");
     match (columns, records.first()) {
-        (Some(_), Some(first)) => write(first.iter().map(|(name, _)| header(name).to_owned()).collect()),
-        (Some(columns @ [_, ..]), None) => write(columns.iter().map(|name| header(name).to_owned()).collect()),
+        (Some(_), Some(first)) => {
+            write(first.iter().map(|(name, _)| header(name).to_owned()).collect())
+        }
+        (Some(columns @ [_, ..]), None) => {
+            write(columns.iter().map(|name| header(name).to_owned()).collect())
+        }
         _ => {}
     }
     for record in records {
         write(record.iter().map(|(name, value)| field(name, value)).collect());
     }
-    String::from_utf8(writer.into_inner().expect("a vector needs no flush")).expect("every field is text")
+    String::from_utf8(writer.into_inner().expect("a vector needs no flush"))
+        .expect("every field is text")
 }
 
 /// A timestamp becomes a date, so its column loses the unit.
@@ -55,7 +60,9 @@ mod tests {
 
     #[test]
     fn text_stays_text_and_numbers_stay_numbers() {
-        let row = |value| csv(None, &[vec![("value", value), ("paid_at_ms", json!(1_725_260_400_000_u64))]]);
+        let row = |value| {
+            csv(None, &[vec![("value", value), ("paid_at_ms", json!(1_725_260_400_000_u64))]])
+        };
         for (value, shown) in [
             (json!("=1+1"), "'=1+1"),
             (json!("-A1"), "'-A1"),
@@ -72,6 +79,9 @@ mod tests {
             assert_eq!(row(value), format!("{shown},2024-09-02T07:00:00Z\n"));
         }
         assert_eq!(csv(Some(&["payment", "due_at_ms"]), &[]), "payment,due_at\n");
-        assert_eq!(csv(Some(&[]), &[vec![("payment_window_ms", json!(60_000))]]), "payment_window_ms\n60000\n");
+        assert_eq!(
+            csv(Some(&[]), &[vec![("payment_window_ms", json!(60_000))]]),
+            "payment_window_ms\n60000\n"
+        );
     }
 }

@@ -31,7 +31,9 @@ mod tests {
 
     #[test]
     fn amount_has_no_point_or_comma_and_can_be_typed_back() {
-        for (idr, shown) in [(0, "Rp0"), (999, "Rp999"), (2_000, "Rp2 000"), (1_234_567, "Rp1 234 567")] {
+        for (idr, shown) in
+            [(0, "Rp0"), (999, "Rp999"), (2_000, "Rp2 000"), (1_234_567, "Rp1 234 567")]
+        {
             assert_eq!((rupiah(idr).as_str(), typed::rupiah(shown)), (shown, Ok(idr)));
         }
         assert_eq!(rupiah(-2_000), "-Rp2 000");
@@ -39,10 +41,17 @@ mod tests {
 
     #[test]
     fn duration_has_units_and_can_be_typed_back() {
-        for (ms, shown) in
-            [(0, "0s"), (1_500, "1s 500ms"), (86_400_000, "1day"), (90_000_000, "1day 1h"), (2_678_400_000, "31days")]
-        {
-            assert_eq!((duration(ms).as_str(), typed::duration(shown)), (shown, Ok(Duration::from_millis(ms))));
+        for (ms, shown) in [
+            (0, "0s"),
+            (1_500, "1s 500ms"),
+            (86_400_000, "1day"),
+            (90_000_000, "1day 1h"),
+            (2_678_400_000, "31days"),
+        ] {
+            assert_eq!(
+                (duration(ms).as_str(), typed::duration(shown)),
+                (shown, Ok(Duration::from_millis(ms)))
+            );
         }
     }
 }

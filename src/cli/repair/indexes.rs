@@ -28,12 +28,21 @@ pub(super) fn run(format: Format, args: &IndexesArgs) -> Result<(), Failure> {
     let repair = IndexRepair::examine(&args.data_dir).map_err(failure)?;
     let cluster = &repair.identity.cluster_name;
     if let Some(given) = args.confirm.as_ref().filter(|given| *given != cluster) {
-        let message = format!("the directory belongs to cluster {cluster:?}, not {given:?}: nothing was changed");
-        return Err(Failure::new(Code::RefusedForSafety, message, "check that --data-dir is the intended directory"));
+        let message = format!(
+            "the directory belongs to cluster {cluster:?}, not {given:?}: nothing was changed"
+        );
+        return Err(Failure::new(
+            Code::RefusedForSafety,
+            message,
+            "check that --data-dir is the intended directory",
+        ));
     }
     let (outcome, advice) = match (repair.is_needed(), &args.confirm) {
         (false, _) => ("intact", "The indexes need no repair.".to_owned()),
-        (true, None) => ("dry_run", format!("Nothing was changed. To repair the indexes, add --confirm {cluster:?}.")),
+        (true, None) => (
+            "dry_run",
+            format!("Nothing was changed. To repair the indexes, add --confirm {cluster:?}."),
+        ),
         (true, Some(_)) => {
             repair.rebuild().map_err(failure)?;
             ("rebuilt", REBUILT.to_owned())
@@ -53,12 +62,18 @@ pub(super) fn run(format: Format, args: &IndexesArgs) -> Result<(), Failure> {
 
 fn failure(error: StorageError) -> Failure {
     let (code, next) = match error {
-        StorageError::Io { .. } => (Code::Failed, "check the disk and the directory's permissions, then run the command again"),
+        StorageError::Io { .. } => (
+            Code::Failed,
+            "check the disk and the directory's permissions, then run the command again",
+        ),
         StorageError::Corrupt { .. } => (
             Code::RefusedForSafety,
-            "nothing was changed: indexes can be rebuilt only in an otherwise intact ledger, so use `stampede member replace`",
+            "nothing was changed: indexes can be rebuilt only in an otherwise intact ledger, so \
+             use `stampede member replace`",
         ),
-        StorageError::Unusable(_) => (Code::RefusedForSafety, "stop the node, and pass its `node.data_dir` as --data-dir"),
+        StorageError::Unusable(_) => {
+            (Code::RefusedForSafety, "stop the node, and pass its `node.data_dir` as --data-dir")
+        }
     };
     Failure::new(code, error.to_string(), next)
 }

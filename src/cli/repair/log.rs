@@ -11,8 +11,10 @@ use crate::storage::StorageError;
 use crate::storage::log::LogRepair;
 
 pub(super) const RISK: &str = "\
-If the disk damaged this write after it was synced, it may hold entries or a vote that the node acknowledged.
-Below feature level 2, start the repaired node only while `stampede status` shows all other voters up, in one term, at
+If the disk damaged this write after it was synced, it may hold entries or a vote that the node \
+                               acknowledged.
+Below feature level 2, start the repaired node only while `stampede status` shows all other voters \
+                               up, in one term, at
 one applied index. From level 2, the node itself waits until it is safe to vote.";
 const REJOINS: &str = "At its next start, the node waits for its peers until it is safe to vote.";
 
@@ -30,14 +32,29 @@ pub(super) fn run(format: Format, args: &LogArgs) -> Result<(), Failure> {
     let repair = LogRepair::examine(&args.data_dir).map_err(failure)?;
     let cluster = &repair.identity.cluster_name;
     if let Some(given) = args.confirm.as_ref().filter(|given| *given != cluster) {
-        let message = format!("the directory belongs to cluster {cluster:?}, not {given:?}: nothing was changed");
-        return Err(Failure::new(Code::RefusedForSafety, message, "check that --data-dir is the intended directory"));
+        let message = format!(
+            "the directory belongs to cluster {cluster:?}, not {given:?}: nothing was changed"
+        );
+        return Err(Failure::new(
+            Code::RefusedForSafety,
+            message,
+            "check that --data-dir is the intended directory",
+        ));
     }
-    let lost = repair.lost.as_ref().map_or_else(String::new, |lost| format!("The write was synced: {lost}.\n"));
+    let lost = repair
+        .lost
+        .as_ref()
+        .map_or_else(String::new, |lost| format!("The write was synced: {lost}.\n"));
     let risk = format!("{lost}{}", if repair.rejoins_safely() { REJOINS } else { RISK });
     let (outcome, advice) = match (&repair.damaged, &args.confirm) {
-        (None, _) => ("intact", "The log needs no repair. Earlier repairs keep what they cut in repairs/.".to_owned()),
-        (Some(_), None) => ("dry_run", format!("Nothing was changed. To cut the write, add --confirm {cluster:?}.\n{risk}")),
+        (None, _) => (
+            "intact",
+            "The log needs no repair. Earlier repairs keep what they cut in repairs/.".to_owned(),
+        ),
+        (Some(_), None) => (
+            "dry_run",
+            format!("Nothing was changed. To cut the write, add --confirm {cluster:?}.\n{risk}"),
+        ),
         (Some(_), Some(_)) => {
             repair.cut().map_err(failure)?;
             ("cut", format!("The write was cut.\n{risk}"))
@@ -68,12 +85,18 @@ fn record(repair: &LogRepair, outcome: &str) -> Record {
 
 fn failure(error: StorageError) -> Failure {
     let (code, next) = match error {
-        StorageError::Io { .. } => (Code::Failed, "check the disk and the directory's permissions, then run the command again"),
+        StorageError::Io { .. } => (
+            Code::Failed,
+            "check the disk and the directory's permissions, then run the command again",
+        ),
         StorageError::Corrupt { .. } => (
             Code::RefusedForSafety,
-            "nothing was changed: only a damaged last write can be cut, so use `stampede member replace`",
+            "nothing was changed: only a damaged last write can be cut, so use `stampede member \
+             replace`",
         ),
-        StorageError::Unusable(_) => (Code::RefusedForSafety, "stop the node, and pass its `node.data_dir` as --data-dir"),
+        StorageError::Unusable(_) => {
+            (Code::RefusedForSafety, "stop the node, and pass its `node.data_dir` as --data-dir")
+        }
     };
     Failure::new(code, error.to_string(), next)
 }

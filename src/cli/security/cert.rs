@@ -93,7 +93,8 @@ pub(crate) enum CertCommand {
         #[arg(long)]
         overwrite: bool,
     },
-    /// Show the certificates in PEM files or folders, and check a folder as a node or a client would
+    /// Show the certificates in PEM files or folders, and check a folder as a node or a client
+    /// would
     Inspect {
         /// A file, or a folder with ca.crt, tls.crt or signing.crt
         #[arg(required = true, value_name = "PATH")]
@@ -118,34 +119,53 @@ pub(crate) struct IssueArgs {
 }
 
 fn parse_lifetime(text: &str) -> Result<Duration, String> {
-    let within = |lifetime: &Duration| (Duration::from_secs(1)..=CERTIFICATE_LIFETIME_MAX).contains(lifetime);
-    Some(values::duration(text)?).filter(within).ok_or_else(|| "must be 1 second to 100 years".to_owned())
+    let within = |lifetime: &Duration| {
+        (Duration::from_secs(1)..=CERTIFICATE_LIFETIME_MAX).contains(lifetime)
+    };
+    Some(values::duration(text)?)
+        .filter(within)
+        .ok_or_else(|| "must be 1 second to 100 years".to_owned())
 }
 
 fn parse_issuer(text: &str) -> Result<String, String> {
     let name = input::unquote(text);
-    let is_valid = (1..=ISSUER_NAME_CHARS_MAX).contains(&name.chars().count()) && !name.contains(char::is_control);
-    is_valid.then(|| name.to_owned()).ok_or_else(|| format!("must be 1 to {ISSUER_NAME_CHARS_MAX} characters on one line"))
+    let is_valid = (1..=ISSUER_NAME_CHARS_MAX).contains(&name.chars().count())
+        && !name.contains(char::is_control);
+    is_valid
+        .then(|| name.to_owned())
+        .ok_or_else(|| format!("must be 1 to {ISSUER_NAME_CHARS_MAX} characters on one line"))
 }
 
 pub(crate) fn run(global: &Global, command: &CertCommand) -> Result<(), Failure> {
     let format = global.output;
     let files = match command {
-        CertCommand::CreateCa { cluster, dir, valid_for } => vec![Authority::create(dir, cluster, *valid_for)?],
+        CertCommand::CreateCa { cluster, dir, valid_for } => {
+            vec![Authority::create(dir, cluster, *valid_for)?]
+        }
         CertCommand::CreateNode { hosts, also, issue } => {
-            let names = |host: &String| [host].into_iter().chain(also).cloned().chain(LOOPBACK.map(str::to_owned)).collect();
-            issue.write(Holder::Node, hosts.iter().map(|host| (host.replace('*', "any"), names(host))).collect())?
+            let names = |host: &String| {
+                [host].into_iter().chain(also).cloned().chain(LOOPBACK.map(str::to_owned)).collect()
+            };
+            issue.write(
+                Holder::Node,
+                hosts.iter().map(|host| (host.replace('*', "any"), names(host))).collect(),
+            )?
         }
         CertCommand::CreateClient { role, name, hosts, issue } => {
             // Clients would take any other holder of these names for a server of the cluster.
             if !hosts.is_empty() && *role != Role::Sealer {
-                return Err(Failure::new(Code::Usage, "only a sealer's certificate has hosts", "leave out --hosts"));
+                return Err(Failure::new(
+                    Code::Usage,
+                    "only a sealer's certificate has hosts",
+                    "leave out --hosts",
+                ));
             }
             let folder = format!("{}-{name}", role.name());
             if issue.overwrite || !issue.dir.join(&folder).join(CERTIFICATE).exists() {
                 super::key::check_name_is_usable(global, &issue.dir, *role, name)?;
             }
-            let caller = Caller::new(*role, name, Credential::Certificate).expect("the name was parsed");
+            let caller =
+                Caller::new(*role, name, Credential::Certificate).expect("the name was parsed");
             let loopback = LOOPBACK.into_iter().filter(|_| !hosts.is_empty()).map(str::to_owned);
             let hosts = hosts.iter().cloned().chain(loopback).collect();
             issue.write(Holder::Client(caller), vec![(folder, hosts)])?
@@ -161,9 +181,14 @@ pub(crate) fn run(global: &Global, command: &CertCommand) -> Result<(), Failure>
 
 impl IssueArgs {
     /// Takes the name and the hosts of each folder, and returns the paths of the certificates.
-    fn write(&self, holder: Holder, folders: Vec<(String, Vec<String>)>) -> Result<Vec<PathBuf>, Failure> {
+    fn write(
+        &self,
+        holder: Holder,
+        folders: Vec<(String, Vec<String>)>,
+    ) -> Result<Vec<PathBuf>, Failure> {
         let authority = Authority::open(&self.dir)?;
-        let files: Vec<_> = folders.iter().map(|(name, _)| self.dir.join(name).join(CERTIFICATE)).collect();
+        let files: Vec<_> =
+            folders.iter().map(|(name, _)| self.dir.join(name).join(CERTIFICATE)).collect();
         if let Some(existing) = files.iter().find(|file| file.exists() && !self.overwrite) {
             return Err(exists(existing, "add --overwrite to renew it"));
         }
@@ -171,15 +196,19 @@ impl IssueArgs {
             let distrusted = authority.would_distrust(&folder);
             if let Some(copy) = authority.issue(&folder, holder, &hosts, self.valid_for)? {
                 note!(
-                    "the previous certificate stays valid; to end that once the new one is in use, run: stampede key revoke \
-                     --certificate {}",
+                    "the previous certificate stays valid; to end that once the new one is in \
+                     use, run: stampede key revoke --certificate {}",
                     copy.display()
                 );
             }
             for Certificate { subject, .. } in distrusted {
                 let folder = folder.display();
                 let trusted = self.dir.join(AUTHORITIES);
-                note!("warning: {folder} no longer trusts the CA {subject:?}, because that is not in {}", trusted.display());
+                note!(
+                    "warning: {folder} no longer trusts the CA {subject:?}, because that is not \
+                     in {}",
+                    trusted.display()
+                );
             }
         }
         Ok(files)
@@ -187,14 +216,20 @@ impl IssueArgs {
 
     /// Returns each folder with its hosts: those that were given, and those of its present
     /// certificate that are not dropped.
-    fn with_kept_hosts(&self, folders: Vec<(String, Vec<String>)>) -> Result<Vec<(PathBuf, Vec<String>)>, Failure> {
+    fn with_kept_hosts(
+        &self,
+        folders: Vec<(String, Vec<String>)>,
+    ) -> Result<Vec<(PathBuf, Vec<String>)>, Failure> {
         let is_same = |one: &str, other: &str| {
-            one.parse::<IpAddr>().map_or(one.eq_ignore_ascii_case(other), |ip| other.parse() == Ok(ip))
+            one.parse::<IpAddr>()
+                .map_or(one.eq_ignore_ascii_case(other), |ip| other.parse() == Ok(ip))
         };
         let mut renewals = Vec::new();
         let mut not_found = self.drop.clone();
         for (name, mut hosts) in folders {
-            if let Some(both) = self.drop.iter().find(|dropped| hosts.iter().any(|host| is_same(host, dropped))) {
+            if let Some(both) =
+                self.drop.iter().find(|dropped| hosts.iter().any(|host| is_same(host, dropped)))
+            {
                 let message = format!("{both} is a name that the new certificate must have");
                 return Err(Failure::new(Code::Usage, message, "leave it out of --drop"));
             }
@@ -212,7 +247,11 @@ impl IssueArgs {
         match not_found.first() {
             Some(host) => {
                 let message = format!("no certificate to renew has the name {host}");
-                Err(Failure::new(Code::Usage, message, "see the names with `stampede cert inspect`"))
+                Err(Failure::new(
+                    Code::Usage,
+                    message,
+                    "see the names with `stampede cert inspect`",
+                ))
             }
             None => Ok(renewals),
         }
@@ -220,7 +259,11 @@ impl IssueArgs {
 }
 
 fn refused(problem: String) -> Failure {
-    Failure::new(Code::VerificationFailed, problem, "docs/operate/certificates.md says what each file must contain")
+    Failure::new(
+        Code::VerificationFailed,
+        problem,
+        "docs/operate/certificates.md says what each file must contain",
+    )
 }
 
 fn print(format: Format, files: &[PathBuf]) -> Result<(), Failure> {
@@ -237,7 +280,11 @@ fn print(format: Format, files: &[PathBuf]) -> Result<(), Failure> {
 fn describe(file: &Path, certificate: &Certificate) -> Record {
     // The names are untrusted text.
     let shown = |text: &String| text.escape_debug().to_string();
-    let names = if certificate.uris.is_empty() { std::slice::from_ref(&certificate.subject) } else { &certificate.uris[..] };
+    let names = if certificate.uris.is_empty() {
+        std::slice::from_ref(&certificate.subject)
+    } else {
+        &certificate.uris[..]
+    };
     let identity = names.iter().map(shown).collect::<Vec<_>>().join(" ");
     vec![
         ("file", json!(file.display().to_string())),
@@ -267,7 +314,11 @@ fn inspect(format: Format, paths: &[PathBuf]) -> Result<(), Failure> {
     print(format, &paths.iter().flat_map(files_of).collect::<Vec<_>>())?;
     let mut findings = Findings::default();
     for path in paths {
-        let checked = if path.is_dir() { check_folder(path) } else { check_expiry(path).map(|()| Findings::default()) };
+        let checked = if path.is_dir() {
+            check_folder(path)
+        } else {
+            check_expiry(path).map(|()| Findings::default())
+        };
         findings.add(checked.map_err(refused)?);
     }
     for warning in &findings.warnings {
@@ -283,8 +334,10 @@ fn check_folder(folder: &Path) -> Result<Findings, String> {
         check_expiry(&folder.join(signing::CERTIFICATE))?;
     }
     if has(signing::CERTIFICATE) && has(signing::KEY) {
-        let [chain, key] = [signing::CERTIFICATE, signing::KEY].map(|name| tls_dir::read_pem(&folder.join(name)));
-        Signer::from_pem(chain?.as_bytes(), key?.as_bytes()).map_err(|problem| tls_dir::within(folder, &problem))?;
+        let [chain, key] =
+            [signing::CERTIFICATE, signing::KEY].map(|name| tls_dir::read_pem(&folder.join(name)));
+        Signer::from_pem(chain?.as_bytes(), key?.as_bytes())
+            .map_err(|problem| tls_dir::within(folder, &problem))?;
     }
     if !has(CERTIFICATE) {
         return if has(AUTHORITIES) { check::client(folder) } else { Ok(Findings::default()) };
@@ -297,11 +350,19 @@ fn check_folder(folder: &Path) -> Result<Findings, String> {
             let forms = "spiffe://CLUSTER/node or spiffe://CLUSTER/ROLE/NAME";
             Err(tls_dir::within(
                 folder,
-                &format!("tls.crt is not a node's or a client's: it needs exactly one URI name, {forms}"),
+                &format!(
+                    "tls.crt is not a node's or a client's: it needs exactly one URI name, {forms}"
+                ),
             ))
         }
         None => {
-            note!("warning: {}", tls_dir::within(folder, "tls.crt names no node or role: it only suits gateways.tls_dir"));
+            note!(
+                "warning: {}",
+                tls_dir::within(
+                    folder,
+                    "tls.crt names no node or role: it only suits gateways.tls_dir"
+                )
+            );
             Ok(check::https(folder)?.1)
         }
     }

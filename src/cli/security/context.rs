@@ -24,8 +24,13 @@ const FILE_VARIABLE: &str = "STAMPEDE_CONTEXTS_FILE";
 /// The name that selects no context.
 const NONE: &str = "none";
 /// Variables that outrank the current context.
-const OUTRANKING_VARIABLES: [&str; 5] =
-    ["STAMPEDE_CONTEXT", SERVER.variable, ADMIN.variable, "STAMPEDE_TLS_DIR", "STAMPEDE_API_KEY_FILE"];
+const OUTRANKING_VARIABLES: [&str; 5] = [
+    "STAMPEDE_CONTEXT",
+    SERVER.variable,
+    ADMIN.variable,
+    "STAMPEDE_TLS_DIR",
+    "STAMPEDE_API_KEY_FILE",
+];
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ContextCommand {
@@ -82,13 +87,16 @@ pub(crate) struct Context {
 impl Context {
     pub(crate) fn overridden_by(self, flags: &Global) -> Result<Self, Failure> {
         let or = |given: Vec<String>, saved| if given.is_empty() { saved } else { given };
-        let path =
-            |given: &Option<String>| given.as_deref().map(input::unquote).filter(|path| !path.is_empty()).map(PathBuf::from);
+        let path = |given: &Option<String>| {
+            given.as_deref().map(input::unquote).filter(|path| !path.is_empty()).map(PathBuf::from)
+        };
         let tls_dir = path(&flags.tls_dir);
         let api_key_file = path(&flags.api_key_file);
         // A key outranks a certificate, so the context's key would hide a certificate that is
         // given.
-        let saved_key = self.api_key_file.filter(|_| !tls_dir.as_ref().is_some_and(|folder| folder.join("tls.crt").exists()));
+        let saved_key = self
+            .api_key_file
+            .filter(|_| !tls_dir.as_ref().is_some_and(|folder| folder.join("tls.crt").exists()));
         Ok(Self {
             server: or(SERVER.resolve(&flags.server)?, self.server),
             admin: or(ADMIN.resolve(&flags.admin)?, self.admin),
@@ -108,7 +116,8 @@ struct Contexts {
 }
 
 fn file() -> Option<PathBuf> {
-    let variable = |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
+    let variable =
+        |name| std::env::var_os(name).filter(|value| !value.is_empty()).map(PathBuf::from);
     let folder = variable("XDG_CONFIG_HOME").or_else(|| Some(variable("HOME")?.join(".config")));
     variable(FILE_VARIABLE).or_else(|| Some(folder?.join("stampede/contexts.toml")))
 }
@@ -117,10 +126,16 @@ impl Contexts {
     fn read() -> Result<Self, Failure> {
         // A service's user may not be allowed into the home folder that it inherits.
         let is_named = std::env::var_os(FILE_VARIABLE).is_some_and(|value| !value.is_empty());
-        let Some(file) = file().filter(|file| is_named || file.exists()) else { return Ok(Self::default()) };
+        let Some(file) = file().filter(|file| is_named || file.exists()) else {
+            return Ok(Self::default());
+        };
         let unusable = |cause: &dyn std::fmt::Display| {
             let message = format!("cannot read the contexts in {}: {cause}", file.display());
-            Failure::new(Code::Configuration, message, "correct or remove that file, or pass --context none")
+            Failure::new(
+                Code::Configuration,
+                message,
+                "correct or remove that file, or pass --context none",
+            )
         };
         match input::read_file(&file) {
             Ok(text) => toml::from_str(&text).map_err(|error| unusable(&error.message())),
@@ -130,19 +145,34 @@ impl Contexts {
     }
 
     fn write(&self) -> Result<(), Failure> {
-        let no_home = || Failure::new(Code::Configuration, "there is no home folder", "set STAMPEDE_CONTEXTS_FILE");
-        let text = toml::to_string(self).map_err(|error| Failure::new(Code::Usage, error.to_string(), "use paths in UTF-8"))?;
+        let no_home = || {
+            Failure::new(
+                Code::Configuration,
+                "there is no home folder",
+                "set STAMPEDE_CONTEXTS_FILE",
+            )
+        };
+        let text = toml::to_string(self)
+            .map_err(|error| Failure::new(Code::Usage, error.to_string(), "use paths in UTF-8"))?;
         write_file(&file().ok_or_else(no_home)?, &text, PRIVATE, true)
     }
 
     fn get(&self, name: &str) -> Result<Context, Failure> {
-        let unknown = || Failure::new(Code::NotFound, format!("there is no context {name:?}"), "see `stampede context list`");
+        let unknown = || {
+            Failure::new(
+                Code::NotFound,
+                format!("there is no context {name:?}"),
+                "see `stampede context list`",
+            )
+        };
         self.contexts.get(name).cloned().ok_or_else(unknown)
     }
 
     fn print(&self, global: &Global) {
         let describe = |(name, context): (&String, &Context)| {
-            let shown = |path: &Option<PathBuf>| json!(path.as_ref().map(|path| path.display().to_string()));
+            let shown = |path: &Option<PathBuf>| {
+                json!(path.as_ref().map(|path| path.display().to_string()))
+            };
             vec![
                 ("name", json!(name)),
                 ("current", json!(self.current.as_ref() == Some(name))),
@@ -154,13 +184,18 @@ impl Contexts {
             ]
         };
         let columns = ["name", "current", "server", "admin", "tls_dir", "api_key_file", "sealer"];
-        output::print_records(global.output, &columns, self.contexts.iter().map(describe).collect());
+        output::print_records(
+            global.output,
+            &columns,
+            self.contexts.iter().map(describe).collect(),
+        );
     }
 }
 
 /// Returns the context with this name, or else the current one. Without either it is empty.
 pub(crate) fn selected(name: Option<&str>) -> Result<Context, Failure> {
-    let name = name.map(|name| input::unquote(name).to_ascii_lowercase()).filter(|name| !name.is_empty());
+    let name =
+        name.map(|name| input::unquote(name).to_ascii_lowercase()).filter(|name| !name.is_empty());
     if name.as_deref() == Some(NONE) {
         return Ok(Context::default());
     }
@@ -175,15 +210,21 @@ pub(crate) fn check_free(name: &str, certs: &Path) -> Result<(), Failure> {
     let Some(saved) = Contexts::read()?.contexts.remove(name) else { return Ok(()) };
     let is_free = saved.tls_dir.is_some_and(|folder| {
         // The certificate is gone if its folder was moved or discarded.
-        folder.canonicalize().map_or(true, |folder| certs.canonicalize().is_ok_and(|certs| folder.starts_with(certs)))
+        folder.canonicalize().map_or(true, |folder| {
+            certs.canonicalize().is_ok_and(|certs| folder.starts_with(certs))
+        })
     });
     if is_free {
         return Ok(());
     }
     Err(Failure::new(
         Code::RefusedForSafety,
-        format!("the context {name} already exists, and its certificate is not in {}", certs.display()),
-        "pass that cluster's folder to --dir, choose another name, or see `stampede context delete`",
+        format!(
+            "the context {name} already exists, and its certificate is not in {}",
+            certs.display()
+        ),
+        "pass that cluster's folder to --dir, choose another name, or see `stampede context \
+         delete`",
     ))
 }
 
@@ -191,9 +232,13 @@ pub(crate) fn check_free(name: &str, certs: &Path) -> Result<(), Failure> {
 /// the members may have changed.
 pub(crate) fn select(name: &str, hosts: &[String], tls_dir: &Path) -> Result<(), Failure> {
     let mut all = Contexts::read()?;
-    let in_use = all.contexts.remove(name).filter(|saved| saved.tls_dir.as_deref().is_some_and(Path::exists));
+    let in_use = all
+        .contexts
+        .remove(name)
+        .filter(|saved| saved.tls_dir.as_deref().is_some_and(Path::exists));
     let [server, admin, webhook] = [SERVER, ADMIN, WEBHOOK].map(|flag| flag.of_hosts(hosts));
-    let context = in_use.unwrap_or_else(|| Context { server, admin, webhook, ..Context::default() });
+    let context =
+        in_use.unwrap_or_else(|| Context { server, admin, webhook, ..Context::default() });
     let tls_dir = Some(std::path::absolute(tls_dir).unwrap_or_else(|_| tls_dir.to_owned()));
     all.contexts.insert(name.to_owned(), Context { tls_dir, api_key_file: None, ..context });
     all.current = Some(name.to_owned());
@@ -202,11 +247,18 @@ pub(crate) fn select(name: &str, hosts: &[String], tls_dir: &Path) -> Result<(),
 }
 
 fn check_name(name: &str) -> Result<(), Failure> {
-    if name == NONE { Err(Failure::new(Code::Usage, "`none` stands for no context", "choose another name")) } else { Ok(()) }
+    if name == NONE {
+        Err(Failure::new(Code::Usage, "`none` stands for no context", "choose another name"))
+    } else {
+        Ok(())
+    }
 }
 
 fn warn_if_outranked() {
-    for name in OUTRANKING_VARIABLES.iter().filter(|name| std::env::var_os(name).is_some_and(|value| !value.is_empty())) {
+    for name in OUTRANKING_VARIABLES
+        .iter()
+        .filter(|name| std::env::var_os(name).is_some_and(|value| !value.is_empty()))
+    {
         note!("warning: {name} is set, and outranks the context: run `unset {name}`");
     }
 }
@@ -220,12 +272,16 @@ pub(crate) fn run(global: &Global, command: ContextCommand) -> Result<(), Failur
         }
         ContextCommand::Set { name, hosts, webhook, sealer } => {
             check_name(&name)?;
-            let context = updated(all.get(&name).unwrap_or_default(), global, &hosts, &webhook, &sealer)?;
+            let context =
+                updated(all.get(&name).unwrap_or_default(), global, &hosts, &webhook, &sealer)?;
             if all.contexts.is_empty() {
                 all.current = Some(name.clone());
             }
             if all.current.as_ref() != Some(&name) {
-                note!("context {name} is not the current one: select it with `stampede context use {name}`");
+                note!(
+                    "context {name} is not the current one: select it with `stampede context use \
+                     {name}`"
+                );
             }
             all.contexts.insert(name, context);
         }
@@ -254,7 +310,8 @@ fn updated(
 ) -> Result<Context, Failure> {
     let mut context = context.overridden_by(flags)?;
     if !hosts.is_empty() {
-        [context.server, context.admin, context.webhook] = [SERVER, ADMIN, WEBHOOK].map(|flag| flag.of_hosts(hosts));
+        [context.server, context.admin, context.webhook] =
+            [SERVER, ADMIN, WEBHOOK].map(|flag| flag.of_hosts(hosts));
     }
     if !webhook.is_empty() {
         context.webhook = WEBHOOK.resolve(webhook)?;
@@ -262,11 +319,14 @@ fn updated(
     if !sealer.is_empty() {
         context.sealer = SEALER.resolve_urls(sealer)?;
     }
-    for (path, flag) in [(&mut context.tls_dir, &flags.tls_dir), (&mut context.api_key_file, &flags.api_key_file)] {
+    for (path, flag) in
+        [(&mut context.tls_dir, &flags.tls_dir), (&mut context.api_key_file, &flags.api_key_file)]
+    {
         let kept = path.take().filter(|_| flag.as_deref() != Some(""));
         *path = kept.map(|kept| std::path::absolute(&kept).unwrap_or(kept));
     }
-    let credentials = Credentials::read(context.tls_dir.as_deref(), context.api_key_file.as_deref());
+    let credentials =
+        Credentials::read(context.tls_dir.as_deref(), context.api_key_file.as_deref());
     credentials.dialer()?;
     context.sealer.iter().try_for_each(|address| credentials.url_of(address).map(drop))?;
     Ok(context)

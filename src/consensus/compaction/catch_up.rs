@@ -38,15 +38,26 @@ impl<RT: AsyncRuntime> CatchUps<RT> {
         transfer: impl Future<Output = Result<T, E>>,
     ) -> Result<T, E> {
         let running = Arc::new(());
-        let hold = Hold { needed, transfer: Arc::downgrade(&running), progressed_at: TypeConfig::<RT>::now() };
+        let hold = Hold {
+            needed,
+            transfer: Arc::downgrade(&running),
+            progressed_at: TypeConfig::<RT>::now(),
+        };
         self.0.lock().insert(node_id, hold);
         // The node may have a newer hold by now.
-        transfer.await.inspect_err(|_| self.0.lock().retain(|_, hold| hold.transfer.as_ptr() != Arc::as_ptr(&running)))
+        transfer.await.inspect_err(|_| {
+            self.0.lock().retain(|_, hold| hold.transfer.as_ptr() != Arc::as_ptr(&running))
+        })
     }
 
     /// Updates the holds, and returns the first entry that one of them needs. None may reach below
     /// `floor`. `matched_end` is `None` for a node to which this one does not replicate.
-    pub(crate) fn advance(&self, floor: u64, applied_end: u64, matched_end: impl Fn(u64) -> Option<u64>) -> Option<u64> {
+    pub(crate) fn advance(
+        &self,
+        floor: u64,
+        applied_end: u64,
+        matched_end: impl Fn(u64) -> Option<u64>,
+    ) -> Option<u64> {
         let mut holds = self.0.lock();
         holds.retain(|node_id, hold| {
             let matched_end = matched_end(*node_id);
@@ -56,7 +67,12 @@ impl<RT: AsyncRuntime> CatchUps<RT> {
                 hold.progressed_at = TypeConfig::<RT>::now();
             }
             if hold.needed < floor {
-                tracing::warn!(event = "catch_up_outrun", to = node_id, "the log has outgrown a node that is catching up: raise raft.snapshot_max_rate or raft.log_kept_for_catch_up");
+                tracing::warn!(
+                    event = "catch_up_outrun",
+                    to = node_id,
+                    "the log has outgrown a node that is catching up: raise \
+                     raft.snapshot_max_rate or raft.log_kept_for_catch_up"
+                );
                 return false;
             }
             let is_behind = matched_end.is_some_and(|end| end < applied_end);

@@ -38,12 +38,17 @@ impl LogSizes {
     pub(crate) fn prepend(&mut self, index: u64, entry_bytes: u64) {
         let first = self.mark(0);
         if index < first.index {
-            self.marks.push_front(Mark { index, offset: first.offset - (first.index - index) * entry_bytes });
+            self.marks.push_front(Mark {
+                index,
+                offset: first.offset - (first.index - index) * entry_bytes,
+            });
         }
     }
 
     pub(crate) fn append(&mut self, entry_bytes: u64) {
-        if self.marks.back().is_none_or(|last| self.end.offset + entry_bytes - last.offset > limits::LOG_SIZE_MARK_BYTES) {
+        if self.marks.back().is_none_or(|last| {
+            self.end.offset + entry_bytes - last.offset > limits::LOG_SIZE_MARK_BYTES
+        }) {
             self.marks.push_back(self.end);
         }
         self.end = Mark { index: self.end.index + 1, offset: self.end.offset + entry_bytes };
@@ -70,7 +75,8 @@ impl LogSizes {
         if bytes == 0 {
             return end;
         }
-        self.interpolate(self.offset(end).saturating_sub(bytes), |mark| (mark.offset, mark.index)).unwrap_or(0)
+        self.interpolate(self.offset(end).saturating_sub(bytes), |mark| (mark.offset, mark.index))
+            .unwrap_or(0)
     }
 
     fn offset(&self, index: u64) -> u64 {
@@ -100,8 +106,14 @@ mod tests {
     #[test]
     fn converts_between_entries_and_bytes() {
         let sizes = mixed();
-        assert_eq!([0..u64::MAX, 200..900, 1_099..1_101].map(|range| sizes.bytes(range)), [1_100_000, 70_000, 100_100]);
-        assert_eq!([0, 1, 1_000_500, 2_000_000].map(|bytes| sizes.index_before(1_110, bytes)), [1_110, 1_109, 1_095, 0]);
+        assert_eq!(
+            [0..u64::MAX, 200..900, 1_099..1_101].map(|range| sizes.bytes(range)),
+            [1_100_000, 70_000, 100_100]
+        );
+        assert_eq!(
+            [0, 1, 1_000_500, 2_000_000].map(|bytes| sizes.index_before(1_110, bytes)),
+            [1_110, 1_109, 1_095, 0]
+        );
     }
 
     #[test]

@@ -20,9 +20,11 @@ pub(crate) struct Turn {
 impl Turn {
     /// The share of a limit from which a snapshot is due now.
     fn due_percent(self) -> u64 {
-        let is_mine = (self.now_ms / limits::SNAPSHOT_TURN_MS).checked_rem(self.members) == Some(self.rank);
+        let is_mine =
+            (self.now_ms / limits::SNAPSHOT_TURN_MS).checked_rem(self.members) == Some(self.rank);
         if is_mine && self.now_ms % limits::SNAPSHOT_TURN_MS < limits::SNAPSHOT_TURN_START_MS {
-            limits::SNAPSHOT_EARLY_PERCENT.saturating_sub(self.rank * limits::SNAPSHOT_EARLY_PERCENT_STEP)
+            limits::SNAPSHOT_EARLY_PERCENT
+                .saturating_sub(self.rank * limits::SNAPSHOT_EARLY_PERCENT_STEP)
         } else {
             100
         }
@@ -59,22 +61,33 @@ impl Policy {
     }
 
     pub(crate) fn is_snapshot_due(&self, sizes: &LogSizes, ends: LogEnds, turn: Turn) -> bool {
-        let reaches = |used: u64, limit: u64| used > 0 && used >= limit.saturating_mul(turn.due_percent()).div_ceil(100);
+        let reaches = |used: u64, limit: u64| {
+            used > 0 && used >= limit.saturating_mul(turn.due_percent()).div_ceil(100)
+        };
         reaches(ends.applied.saturating_sub(ends.snapshot), self.snapshot_after_entries)
             || reaches(sizes.bytes(ends.snapshot..ends.applied), self.budget.snapshot_after_bytes)
     }
 
     /// The oldest entry that may be kept for a node that is catching up.
     pub(crate) fn catch_up_floor(&self, sizes: &LogSizes, ends: LogEnds) -> u64 {
-        sizes.index_before(ends.snapshot, self.budget.catch_up_bytes).min(self.kept_from(sizes, ends))
+        sizes
+            .index_before(ends.snapshot, self.budget.catch_up_bytes)
+            .min(self.kept_from(sizes, ends))
     }
 
     /// The last entry to purge now, if any. Nodes that are catching up need those from `needed` on.
-    pub(crate) fn purge_through(&self, sizes: &LogSizes, ends: LogEnds, needed: Option<u64>) -> Option<u64> {
+    pub(crate) fn purge_through(
+        &self,
+        sizes: &LogSizes,
+        ends: LogEnds,
+        needed: Option<u64>,
+    ) -> Option<u64> {
         let kept_from = self.kept_from(sizes, ends);
         let end = match needed.filter(|needed| *needed < kept_from) {
             // Each purge starts a compaction, so follow such a node only in large steps.
-            Some(needed) if sizes.bytes(ends.purged..needed) < self.budget.snapshot_after_bytes => return None,
+            Some(needed) if sizes.bytes(ends.purged..needed) < self.budget.snapshot_after_bytes => {
+                return None;
+            }
             Some(needed) => needed,
             None => kept_from,
         };
@@ -82,7 +95,9 @@ impl Policy {
     }
 
     fn kept_from(&self, sizes: &LogSizes, ends: LogEnds) -> u64 {
-        sizes.index_before(ends.snapshot, self.budget.kept_bytes).max(ends.snapshot.saturating_sub(self.kept_entries))
+        sizes
+            .index_before(ends.snapshot, self.budget.kept_bytes)
+            .max(ends.snapshot.saturating_sub(self.kept_entries))
     }
 }
 
@@ -93,25 +108,39 @@ mod tests {
     /// Ten minutes with the defaults. An entry stands for 100 ms of 60,000 orders a second.
     #[test]
     fn under_full_load_members_take_turns_and_keep_thirty_seconds_of_log() {
-        let policy = Policy { snapshot_after_entries: 500_000, kept_entries: 500_000, budget: LogBudget::default() };
+        let policy = Policy {
+            snapshot_after_entries: 500_000,
+            kept_entries: 500_000,
+            budget: LogBudget::default(),
+        };
         for members in [3, 5] {
             let mut sizes = LogSizes::starting_at(0);
-            let mut nodes: Vec<_> = (0..members).map(|_| LogEnds { purged: 0, snapshot: 0, applied: 0 }).collect();
+            let mut nodes: Vec<_> =
+                (0..members).map(|_| LogEnds { purged: 0, snapshot: 0, applied: 0 }).collect();
             let mut taken_at_ms = Vec::new();
             for applied in 1..6_000 {
                 sizes.append(6_000 * 120);
                 for (rank, ends) in (0..).zip(&mut nodes) {
                     ends.applied = applied;
-                    if policy.is_snapshot_due(&sizes, *ends, Turn { rank, members, now_ms: applied * 100 }) {
+                    if policy.is_snapshot_due(
+                        &sizes,
+                        *ends,
+                        Turn { rank, members, now_ms: applied * 100 },
+                    ) {
                         ends.snapshot = applied;
                         taken_at_ms.push(applied * 100);
                     }
-                    ends.purged = policy.purge_through(&sizes, *ends, None).map_or(ends.purged, |last| last + 1);
+                    ends.purged = policy
+                        .purge_through(&sizes, *ends, None)
+                        .map_or(ends.purged, |last| last + 1);
                     assert!(ends.purged <= applied.saturating_sub(300));
                     assert!(sizes.bytes(ends.purged..applied) <= 513 << 20);
                 }
             }
-            assert!(taken_at_ms.windows(2).all(|pair| pair[1] - pair[0] >= 1_500), "{taken_at_ms:?}");
+            assert!(
+                taken_at_ms.windows(2).all(|pair| pair[1] - pair[0] >= 1_500),
+                "{taken_at_ms:?}"
+            );
         }
     }
 
@@ -119,7 +148,8 @@ mod tests {
     fn purge_keeps_the_lower_limit_and_follows_a_catch_up_in_large_steps() {
         let mut sizes = LogSizes::starting_at(1_000);
         sizes.prepend(0, 10);
-        let budget = LogBudget { snapshot_after_bytes: 2_000, kept_bytes: 1_000, catch_up_bytes: 5_000 };
+        let budget =
+            LogBudget { snapshot_after_bytes: 2_000, kept_bytes: 1_000, catch_up_bytes: 5_000 };
         let ends = LogEnds { purged: 100, snapshot: 900, applied: 1_000 };
         for (kept_entries, needed, through) in [
             (500, None, Some(799)),
@@ -129,7 +159,11 @@ mod tests {
             (500, Some(300), Some(299)),
         ] {
             let policy = Policy { snapshot_after_entries: 500, kept_entries, budget };
-            assert_eq!(policy.purge_through(&sizes, ends, needed), through, "{kept_entries} {needed:?}");
+            assert_eq!(
+                policy.purge_through(&sizes, ends, needed),
+                through,
+                "{kept_entries} {needed:?}"
+            );
             assert_eq!(policy.catch_up_floor(&sizes, ends), 400);
         }
     }

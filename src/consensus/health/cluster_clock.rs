@@ -60,7 +60,10 @@ impl<RT: AsyncRuntime> ClusterClock<RT> {
     }
 
     /// Starts reading the voter set from `metrics`.
-    pub(crate) fn track_membership(&self, metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>) {
+    pub(crate) fn track_membership(
+        &self,
+        metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>,
+    ) {
         let is_first = self.metrics.set(metrics).is_ok();
         debug_assert!(is_first, "a node has only one Raft instance");
     }
@@ -90,7 +93,11 @@ impl<RT: AsyncRuntime> ClusterClock<RT> {
     pub(crate) fn offsets_ms(&self) -> BTreeMap<u64, i64> {
         let LedgerTime(now) = self.now();
         let signed = |clock: u64| i64::try_from(clock).unwrap_or(i64::MAX);
-        self.clocks().0.into_iter().map(|(node, clock)| (node, signed(clock) - signed(now))).collect()
+        self.clocks()
+            .0
+            .into_iter()
+            .map(|(node, clock)| (node, signed(clock) - signed(now)))
+            .collect()
     }
 
     /// Returns the clocks of this node and of the voters with a sample, and the number of voters.
@@ -136,12 +143,20 @@ mod tests {
             assert_eq!(quorum_time(vec![wrong, RIGHT, RIGHT], 3), RIGHT);
         }
         assert_eq!(quorum_time(vec![AHEAD, RIGHT], 3), RIGHT, "the third is unreachable");
-        assert_eq!(quorum_time(vec![AHEAD], 3), AHEAD, "no peer is reachable, so this node cannot be a working leader");
+        assert_eq!(
+            quorum_time(vec![AHEAD], 3),
+            AHEAD,
+            "no peer is reachable, so this node cannot be a working leader"
+        );
     }
 
     #[test]
     fn two_fast_clocks_of_five_are_ignored_in_any_quorum() {
-        for heard in [vec![AHEAD, AHEAD, RIGHT], vec![AHEAD, AHEAD, RIGHT, RIGHT], vec![AHEAD, AHEAD, RIGHT, RIGHT, RIGHT]] {
+        for heard in [
+            vec![AHEAD, AHEAD, RIGHT],
+            vec![AHEAD, AHEAD, RIGHT, RIGHT],
+            vec![AHEAD, AHEAD, RIGHT, RIGHT, RIGHT],
+        ] {
             assert_eq!(quorum_time(heard, 5), RIGHT);
         }
         assert_eq!(quorum_time(vec![AHEAD, BEHIND, RIGHT, RIGHT, RIGHT], 5), RIGHT);
@@ -161,7 +176,8 @@ mod tests {
     #[test]
     fn sample_is_extrapolated_until_it_is_too_old() {
         SimRuntime::with_seed(0).block_on(async {
-            let sample = ClockSample::<SimRuntime> { clock_ms: RIGHT, at: TypeConfig::<SimRuntime>::now() };
+            let sample =
+                ClockSample::<SimRuntime> { clock_ms: RIGHT, at: TypeConfig::<SimRuntime>::now() };
             TypeConfig::<SimRuntime>::sleep(Duration::from_secs(90)).await;
             assert_eq!(sample.clock_ms(), Some(RIGHT + 90_000));
             TypeConfig::<SimRuntime>::sleep(limits::PEER_CLOCK_AGE_MAX).await;

@@ -37,14 +37,25 @@ impl Confirmations {
     }
 
     pub(crate) fn record(&self, peer: u64, sent: SentAt) {
-        self.accepted.lock().entry(peer).and_modify(|latest| *latest = sent.max(*latest)).or_insert(sent);
+        self.accepted
+            .lock()
+            .entry(peer)
+            .and_modify(|latest| *latest = sent.max(*latest))
+            .or_insert(sent);
     }
 
     /// Whether a majority of each voter set has accepted `leader` in `term` since `round` began.
-    pub(crate) fn has_quorum(&self, leader: u64, term: u64, round: u64, voter_sets: &[BTreeSet<u64>]) -> bool {
+    pub(crate) fn has_quorum(
+        &self,
+        leader: u64,
+        term: u64,
+        round: u64,
+        voter_sets: &[BTreeSet<u64>],
+    ) -> bool {
         let accepted = self.accepted.lock();
         let confirms = |voter: &&u64| {
-            **voter == leader || accepted.get(voter).is_some_and(|sent| sent.term == term && sent.round >= round)
+            **voter == leader
+                || accepted.get(voter).is_some_and(|sent| sent.term == term && sent.round >= round)
         };
         voter_sets.iter().all(|voters| 2 * voters.iter().filter(confirms).count() > voters.len())
     }

@@ -54,8 +54,9 @@ impl LowDiskState {
     /// from an earlier term is ignored. Returns true if the decision changed.
     pub(crate) fn record_decision(&self, term: u64, refuses: bool) -> bool {
         let decision = (term << 1) | u64::from(refuses);
-        let before =
-            self.decision.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |old| (term >= (old >> 1)).then_some(decision));
+        let before = self.decision.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |old| {
+            (term >= (old >> 1)).then_some(decision)
+        });
         before.is_ok_and(|before| before & 1 != decision & 1)
     }
 
@@ -92,7 +93,8 @@ pub(crate) fn decide(me: u64, voters: &[Voter], may_hand_over: bool) -> LowDiskA
     if !voters.iter().any(|voter| voter.is_low) {
         return LowDiskAction::AcceptOrders;
     }
-    let with_space: Vec<&Voter> = voters.iter().filter(|voter| voter.is_reachable && !voter.is_low).collect();
+    let with_space: Vec<&Voter> =
+        voters.iter().filter(|voter| voter.is_reachable && !voter.is_low).collect();
     // Fewer than a majority have space.
     if with_space.len() <= voters.len() / 2 {
         return LowDiskAction::RejectOrders;
@@ -139,17 +141,34 @@ mod tests {
         ] {
             assert_eq!(decide(ME, &voters(low), true), expected, "{low:?}");
         }
-        assert_eq!(decide(ME, &voters([true]), true), LowDiskAction::RejectOrders, "a single node has no transfer target");
-        assert_eq!(decide(ME, &voters([false, true, true, false, false]), true), LowDiskAction::AcceptOrders);
-        assert_eq!(decide(ME, &voters([false, true]), true), LowDiskAction::RejectOrders, "a majority of two is both");
+        assert_eq!(
+            decide(ME, &voters([true]), true),
+            LowDiskAction::RejectOrders,
+            "a single node has no transfer target"
+        );
+        assert_eq!(
+            decide(ME, &voters([false, true, true, false, false]), true),
+            LowDiskAction::AcceptOrders
+        );
+        assert_eq!(
+            decide(ME, &voters([false, true]), true),
+            LowDiskAction::RejectOrders,
+            "a majority of two is both"
+        );
     }
 
     #[test]
     fn low_leader_transfers_to_the_least_lagging_voter_with_space() {
         let behind = Voter { lag: BEHIND, ..voter(2, false) };
-        assert_eq!(decide(ME, &[voter(ME, true), behind, voter(3, false)], true), LowDiskAction::TransferLeadershipTo(3));
+        assert_eq!(
+            decide(ME, &[voter(ME, true), behind, voter(3, false)], true),
+            LowDiskAction::TransferLeadershipTo(3)
+        );
         let slow = Voter { lag: 5, ..voter(2, false) };
-        assert_eq!(decide(ME, &[voter(ME, true), slow, voter(3, false)], true), LowDiskAction::TransferLeadershipTo(3));
+        assert_eq!(
+            decide(ME, &[voter(ME, true), slow, voter(3, false)], true),
+            LowDiskAction::TransferLeadershipTo(3)
+        );
         let both_behind = [voter(ME, true), behind, Voter { node_id: 3, ..behind }];
         assert_eq!(decide(ME, &both_behind, true), LowDiskAction::RejectOrders);
         assert_eq!(
@@ -162,8 +181,14 @@ mod tests {
     #[test]
     fn unreachable_voter_matters_only_when_another_is_low() {
         let silent = Voter { is_reachable: false, ..voter(2, false) };
-        assert_eq!(decide(ME, &[voter(ME, false), silent, voter(3, true)], true), LowDiskAction::RejectOrders);
-        assert_eq!(decide(ME, &[voter(ME, false), silent, voter(3, false)], true), LowDiskAction::AcceptOrders);
+        assert_eq!(
+            decide(ME, &[voter(ME, false), silent, voter(3, true)], true),
+            LowDiskAction::RejectOrders
+        );
+        assert_eq!(
+            decide(ME, &[voter(ME, false), silent, voter(3, false)], true),
+            LowDiskAction::AcceptOrders
+        );
     }
 
     #[test]

@@ -61,11 +61,18 @@ impl DivergenceState {
         self.has_compared() && !self.is_undecided() && self.diverged_at(me).is_none()
     }
 
-    pub(crate) fn record_round(&self, log_index: u64, membership: &Membership, held: &BTreeMap<u64, StateDigest>, leads: bool) {
+    pub(crate) fn record_round(
+        &self,
+        log_index: u64,
+        membership: &Membership,
+        held: &BTreeMap<u64, StateDigest>,
+        leads: bool,
+    ) {
         let mut found = self.lock();
         let before = found.clone();
         found.record_round(log_index, &membership.voter_ids().collect(), held);
-        found.has_compared |= leads || membership.voter_ids().filter(|voter| held.contains_key(voter)).count() > 1;
+        found.has_compared |=
+            leads || membership.voter_ids().filter(|voter| held.contains_key(voter)).count() > 1;
         // A removed member will never respond again, so forget it.
         found.diverged.retain(|node_id, _| membership.get_node(node_id).is_some());
         log_changes(&before, &found);
@@ -75,8 +82,15 @@ impl DivergenceState {
 impl Findings {
     /// Records the members' digests at one log index. A member that did not respond keeps its
     /// previous state.
-    fn record_round(&mut self, log_index: u64, voters: &BTreeSet<u64>, held: &BTreeMap<u64, StateDigest>) {
-        let holders = |digest: &StateDigest| voters.iter().filter(|voter| held.get(voter) == Some(digest)).count();
+    fn record_round(
+        &mut self,
+        log_index: u64,
+        voters: &BTreeSet<u64>,
+        held: &BTreeMap<u64, StateDigest>,
+    ) {
+        let holders = |digest: &StateDigest| {
+            voters.iter().filter(|voter| held.get(voter) == Some(digest)).count()
+        };
         // Look for a digest shared by a majority of the voters.
         if let Some(right) = held.values().find(|digest| holders(digest) > voters.len() / 2) {
             self.is_undecided = false;
@@ -89,7 +103,10 @@ impl Findings {
             }
             return;
         }
-        let mut others = held.iter().filter(|(node_id, _)| !self.diverged.contains_key(node_id)).map(|(_, digest)| digest);
+        let mut others = held
+            .iter()
+            .filter(|(node_id, _)| !self.diverged.contains_key(node_id))
+            .map(|(_, digest)| digest);
         let first = others.next();
         self.is_undecided |= others.any(|digest| Some(digest) != first);
     }
@@ -97,7 +114,9 @@ impl Findings {
 
 /// Logs one line for each change.
 fn log_changes(before: &Findings, now: &Findings) {
-    for (member, log_index) in now.diverged.iter().filter(|(member, _)| !before.diverged.contains_key(member)) {
+    for (member, log_index) in
+        now.diverged.iter().filter(|(member, _)| !before.diverged.contains_key(member))
+    {
         tracing::error!(
             event = "ledger_differs",
             member,
@@ -106,10 +125,17 @@ fn log_changes(before: &Findings, now: &Findings) {
         );
     }
     for member in before.diverged.keys().filter(|member| !now.diverged.contains_key(member)) {
-        tracing::info!(event = "ledger_agrees", member, "a diverged member agrees with the majority again, or was removed");
+        tracing::info!(
+            event = "ledger_agrees",
+            member,
+            "a diverged member agrees with the majority again, or was removed"
+        );
     }
     if now.is_undecided && !before.is_undecided {
-        tracing::error!(event = "ledgers_disagree", "the members' ledgers differ and no majority agrees");
+        tracing::error!(
+            event = "ledgers_disagree",
+            "the members' ledgers differ and no majority agrees"
+        );
     }
 }
 

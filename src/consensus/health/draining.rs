@@ -18,7 +18,9 @@ pub(crate) struct DrainState {
 
 impl DrainState {
     pub(crate) fn is_local_draining(&self) -> bool {
-        [&self.is_drained, &self.is_drained_by_drill, &self.is_stopping].iter().any(|flag| flag.load(Ordering::Relaxed))
+        [&self.is_drained, &self.is_drained_by_drill, &self.is_stopping]
+            .iter()
+            .any(|flag| flag.load(Ordering::Relaxed))
     }
 
     pub(crate) fn record_peer(&self, peer: u64, is_draining: bool) {

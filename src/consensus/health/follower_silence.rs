@@ -45,7 +45,10 @@ impl<RT: AsyncRuntime> Default for FollowerSilence<RT> {
 
 impl<RT: AsyncRuntime> FollowerSilence<RT> {
     /// Starts reading the voter set from `metrics`.
-    pub(crate) fn track_membership(&self, metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>) {
+    pub(crate) fn track_membership(
+        &self,
+        metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>,
+    ) {
         let is_first = self.metrics.set(metrics).is_ok();
         debug_assert!(is_first, "a node has only one Raft instance");
     }
@@ -75,7 +78,10 @@ impl<RT: AsyncRuntime> FollowerSilence<RT> {
         let Some(metrics) = self.metrics.get() else { return Duration::ZERO };
         let membership = metrics.borrow_watched().membership_config.clone();
         let majorities = membership.membership().get_joint_config().iter();
-        majorities.map(|voters| quorum_silence(voters.iter().map(&silence).collect())).max().unwrap_or_default()
+        majorities
+            .map(|voters| quorum_silence(voters.iter().map(&silence).collect()))
+            .max()
+            .unwrap_or_default()
     }
 }
 
@@ -115,13 +121,20 @@ mod tests {
         SimRuntime::with_seed(0).block_on(async {
             let unanswered = FollowerSilence::<SimRuntime>::default();
             for silence in [0, 1, 2] {
-                assert_eq!((unanswered.record_send(2, 5), unanswered.record_send(3, 5)), (silence * HEARTBEAT, Duration::ZERO));
+                assert_eq!(
+                    (unanswered.record_send(2, 5), unanswered.record_send(3, 5)),
+                    (silence * HEARTBEAT, Duration::ZERO)
+                );
                 unanswered.record_response(3);
                 SimRuntime::sleep(HEARTBEAT).await;
             }
             unanswered.record_response(2);
             SimRuntime::sleep(HEARTBEAT).await;
-            assert_eq!(unanswered.record_send(2, 5), Duration::ZERO, "nothing was sent since its response");
+            assert_eq!(
+                unanswered.record_send(2, 5),
+                Duration::ZERO,
+                "nothing was sent since its response"
+            );
         });
     }
 

@@ -69,7 +69,9 @@ impl<RT: AsyncRuntime> IsolationDetector<RT> {
         let has_contact = leads || self.leader_contact.is_within(self.half_timeout);
         if has_contact {
             let may_flap = |outage: &Outage<RT>| {
-                !leads && outage.term == term && (self.reached_isolation(outage) || self.is_recent(outage))
+                !leads
+                    && outage.term == term
+                    && (self.reached_isolation(outage) || self.is_recent(outage))
             };
             self.outage().take_if(|outage| !may_flap(outage));
         }
@@ -90,7 +92,9 @@ impl<RT: AsyncRuntime> IsolationDetector<RT> {
     }
 
     pub(crate) fn is_held_down(&self) -> bool {
-        self.outage().as_ref().is_some_and(|outage| self.reached_isolation(outage) && self.is_recent(outage))
+        self.outage()
+            .as_ref()
+            .is_some_and(|outage| self.reached_isolation(outage) && self.is_recent(outage))
     }
 
     pub(crate) fn is_isolated(&self) -> bool {
@@ -101,9 +105,13 @@ impl<RT: AsyncRuntime> IsolationDetector<RT> {
         let term = self.metrics.borrow_watched().current_term;
         let mut outage = self.outage();
         // If no request saw the outage for a whole request deadline, this may be a separate one.
-        let is_same_outage =
-            |outage: &&Outage<RT>| outage.last.elapsed() <= limits::CALL_DEADLINE_DEFAULT || self.is_recent(outage);
-        let (since, term) = outage.as_ref().filter(is_same_outage).map_or((now, term), |outage| (outage.since, outage.term));
+        let is_same_outage = |outage: &&Outage<RT>| {
+            outage.last.elapsed() <= limits::CALL_DEADLINE_DEFAULT || self.is_recent(outage)
+        };
+        let (since, term) = outage
+            .as_ref()
+            .filter(is_same_outage)
+            .map_or((now, term), |outage| (outage.since, outage.term));
         *outage = Some(Outage { since, last: now, term });
         since.elapsed() > self.half_timeout
     }

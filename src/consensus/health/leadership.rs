@@ -23,7 +23,9 @@ impl<RT: AsyncRuntime> Clone for Leadership<RT> {
 }
 
 impl<RT: AsyncRuntime> Leadership<RT> {
-    pub(crate) fn new(metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>) -> Self {
+    pub(crate) fn new(
+        metrics: WatchReceiverOf<TypeConfig<RT>, RaftServerMetrics<TypeConfig<RT>>>,
+    ) -> Self {
         Self { metrics }
     }
 
@@ -83,7 +85,10 @@ impl<RT: AsyncRuntime> Leadership<RT> {
 }
 
 /// Whether this node is the leader and a quorum has responded within `within`.
-pub(crate) fn has_quorum_contact<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfig<RT>>, within: Duration) -> bool {
+pub(crate) fn has_quorum_contact<RT: AsyncRuntime>(
+    metrics: &RaftMetrics<TypeConfig<RT>>,
+    within: Duration,
+) -> bool {
     if metrics.state != ServerState::Leader {
         return false;
     }
@@ -93,7 +98,11 @@ pub(crate) fn has_quorum_contact<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeCon
 }
 
 /// On the leader: whether the member has acknowledged a heartbeat within `within`.
-pub(crate) fn has_recent_ack<RT: AsyncRuntime>(metrics: &RaftMetrics<TypeConfig<RT>>, node_id: u64, within: Duration) -> bool {
+pub(crate) fn has_recent_ack<RT: AsyncRuntime>(
+    metrics: &RaftMetrics<TypeConfig<RT>>,
+    node_id: u64,
+    within: Duration,
+) -> bool {
     last_ack(metrics, node_id).is_some_and(|last| last.elapsed() <= within)
 }
 
@@ -107,7 +116,9 @@ pub(crate) fn last_ack<RT: AsyncRuntime>(
 
 /// The last time this node accepted an append from a leader (openraft does not expose it), and how
 /// long that leader had then been without a response from this node or from a quorum.
-pub(crate) struct LeaderContact<RT: AsyncRuntime>(Mutex<Option<(InstantOf<TypeConfig<RT>>, Duration)>>);
+pub(crate) struct LeaderContact<RT: AsyncRuntime>(
+    Mutex<Option<(InstantOf<TypeConfig<RT>>, Duration)>>,
+);
 
 impl<RT: AsyncRuntime> Default for LeaderContact<RT> {
     fn default() -> Self {

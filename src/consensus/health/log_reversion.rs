@@ -51,7 +51,8 @@ mod tests {
     fn reversion_needs_a_missing_entry_acknowledged_in_this_term() {
         let known = MatchIndexes::default();
         known.record_heartbeat(2, 5, Some(40));
-        let has_gone_back = |peer, term, conflict| reversion_error(conflict, known.get(peer, term)).is_some();
+        let has_gone_back =
+            |peer, term, conflict| reversion_error(conflict, known.get(peer, term)).is_some();
         assert!(has_gone_back(2, 5, 40) && has_gone_back(2, 5, 0));
         assert!(!has_gone_back(2, 5, 41) && !has_gone_back(2, 6, 40) && !has_gone_back(3, 5, 0));
     }

@@ -13,7 +13,9 @@ use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::types::TypeConfig;
 use crate::domain::caller::ShortText;
 use crate::domain::{Caller, FeatureLevel};
-use crate::proto::raft::{NotLeader, Overloaded, ProposeRequest, ProposeResponse, Proposed, propose_response};
+use crate::proto::raft::{
+    NotLeader, Overloaded, ProposeRequest, ProposeResponse, Proposed, propose_response,
+};
 use crate::proto::storage::ClusterCommand as StoredCommand;
 use crate::storage::access::AccessChange;
 use crate::storage::cluster::ClusterRefusal;
@@ -43,9 +45,14 @@ where
         within: Duration,
     ) -> Result<(), MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
-        self.inner.reads.catch_up(deadline).await.map_err(|error| self.member_error_from_read(&error))?;
+        self.inner
+            .reads
+            .catch_up(deadline)
+            .await
+            .map_err(|error| self.member_error_from_read(&error))?;
         self.level().require(change.level())?;
-        self.propose_cluster_command(ClusterCommand::ChangeAccess { change, caller }, deadline).await?;
+        self.propose_cluster_command(ClusterCommand::ChangeAccess { change, caller }, deadline)
+            .await?;
         let applied = self.inner.ledger.meta().cluster.access;
         applied.check_applied(change).map_err(|refusal| ClusterRefusal::Access(refusal).into())
     }
@@ -53,28 +60,43 @@ where
     /// On any node: commits a command that only [records a fact](ClusterCommand::is_record). A
     /// follower forwards it. Needs feature level 2. [`MemberError::InProgress`] means that the
     /// leader holds its proposals.
-    pub(crate) async fn record(&self, command: ClusterCommand, within: Duration) -> Result<(), MemberError> {
+    pub(crate) async fn record(
+        &self,
+        command: ClusterCommand,
+        within: Duration,
+    ) -> Result<(), MemberError> {
         self.level().require(FeatureLevel::TWO)?;
         if self.inner.stopped.load(Ordering::Acquire) {
             return Err(MemberError::Stopped("consensus has stopped".to_owned()));
         }
         let leadership = self.leadership();
         let no_leader = MemberError::NotLeader { leader: None };
-        let Some(leader) = leadership.leader().filter(|_| self.hears_leader()) else { return Err(no_leader) };
+        let Some(leader) = leadership.leader().filter(|_| self.hears_leader()) else {
+            return Err(no_leader);
+        };
         if leadership.is_me(leader) {
             return self.propose_record(command, within).await;
         }
         let Some(member) = leadership.member(leader) else { return Err(no_leader) };
-        let request = ProposeRequest { commands: Vec::new(), record: Some(cluster_command_to_proto(&command)) };
+        let request = ProposeRequest {
+            commands: Vec::new(),
+            record: Some(cluster_command_to_proto(&command)),
+        };
         match self.inner.links.get(leader, &member).propose(request, within).await {
             Ok(ProposeResponse { result: Some(propose_response::Result::Proposed(_)) }) => Ok(()),
-            Ok(ProposeResponse { result: Some(propose_response::Result::Overloaded(_)) }) => Err(held()),
+            Ok(ProposeResponse { result: Some(propose_response::Result::Overloaded(_)) }) => {
+                Err(held())
+            }
             Ok(_) | Err(_) => Err(no_leader),
         }
     }
 
     /// A held leader must not extend its history.
-    async fn propose_record(&self, command: ClusterCommand, within: Duration) -> Result<(), MemberError> {
+    async fn propose_record(
+        &self,
+        command: ClusterCommand,
+        within: Duration,
+    ) -> Result<(), MemberError> {
         if self.holds_proposals() {
             return Err(held());
         }
@@ -82,9 +104,14 @@ where
     }
 
     /// Proposes what a follower's [`Self::record`] has forwarded.
-    pub(super) async fn on_record(&self, command: StoredCommand, within: Duration) -> Result<ProposeResponse, PeerError> {
+    pub(super) async fn on_record(
+        &self,
+        command: StoredCommand,
+        within: Duration,
+    ) -> Result<ProposeResponse, PeerError> {
         let command = cluster_command_from_proto(command).ok().filter(ClusterCommand::is_record);
-        let command = command.ok_or_else(|| PeerError::Refused("the forwarded command is no record".to_owned()))?;
+        let command = command
+            .ok_or_else(|| PeerError::Refused("the forwarded command is no record".to_owned()))?;
         let result = match self.propose_record(command, within).await {
             Err(MemberError::InProgress(_)) => propose_response::Result::Overloaded(Overloaded {}),
             Ok(()) => propose_response::Result::Proposed(Proposed::default()),
@@ -104,9 +131,20 @@ where
     ///
     /// # Panics
     /// `request` is not a [`ShortText`].
-    pub async fn record_request(&self, request: &str, caller: Option<Caller>, within: Duration) -> Result<(), MemberError> {
-        let Some(caller) = caller.filter(|_| self.level() >= FeatureLevel::ONE) else { return Ok(()) };
+    pub async fn record_request(
+        &self,
+        request: &str,
+        caller: Option<Caller>,
+        within: Duration,
+    ) -> Result<(), MemberError> {
+        let Some(caller) = caller.filter(|_| self.level() >= FeatureLevel::ONE) else {
+            return Ok(());
+        };
         let request = ShortText::new(request).expect("a request is a few words and node ids");
-        self.propose_cluster_command(ClusterCommand::RecordRequest { request, caller }, TypeConfig::<RT>::now() + within).await
+        self.propose_cluster_command(
+            ClusterCommand::RecordRequest { request, caller },
+            TypeConfig::<RT>::now() + within,
+        )
+        .await
     }
 }

@@ -45,7 +45,11 @@ where
     ///
     /// # Errors
     /// See [`MemberError`].
-    pub async fn set_address(&self, mut to: MemberNode, within: Duration) -> Result<(MemberNode, bool), MemberError> {
+    pub async fn set_address(
+        &self,
+        mut to: MemberNode,
+        within: Duration,
+    ) -> Result<(MemberNode, bool), MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
         let node_id = to.node_id;
         if self.runs_at(node_id, &to.peer_address).await {
@@ -64,7 +68,14 @@ where
         }
         self.propose_addresses(plan, deadline).await?;
         let was_done = new == old;
-        Ok((MemberNode { node_id, peer_address: new.peer_address, client_address: new.client_address }, was_done))
+        Ok((
+            MemberNode {
+                node_id,
+                peer_address: new.peer_address,
+                client_address: new.client_address,
+            },
+            was_done,
+        ))
     }
 
     /// On the leader: commits the addresses that were set offline, at which the members already
@@ -72,7 +83,11 @@ where
     ///
     /// # Errors
     /// See [`MemberError`].
-    pub async fn record_addresses(&self, nodes: &[MemberNode], within: Duration) -> Result<(), MemberError> {
+    pub async fn record_addresses(
+        &self,
+        nodes: &[MemberNode],
+        within: Duration,
+    ) -> Result<(), MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
         self.propose_addresses(self.plan_addresses(nodes, deadline).await?, deadline).await
     }
@@ -80,22 +95,37 @@ where
     /// Whether the member is running, and `address` is another spelling of its peer address. It
     /// keeps the spelling of its configuration, without which it would not start again.
     async fn runs_at(&self, node_id: u64, address: &str) -> bool {
-        let is_respelt = |member: Member| member.peer_address != address && endpoint::is_same(&member.peer_address, address);
+        let is_respelt = |member: Member| {
+            member.peer_address != address && endpoint::is_same(&member.peer_address, address)
+        };
         self.leadership().member(node_id).is_some_and(is_respelt)
-            && self.survey_levels().await.members.iter().any(|asked| asked.node_id == node_id && asked.levels.is_some())
+            && self
+                .survey_levels()
+                .await
+                .members
+                .iter()
+                .any(|asked| asked.node_id == node_id && asked.levels.is_some())
     }
 
     /// Checks that the other voters are a quorum, and that the member has stopped. It asks them
     /// all, because heartbeats would count a node that died a moment ago.
-    async fn check_stopped_and_spare(&self, node_id: u64, member: &Member) -> Result<(), MemberError> {
+    async fn check_stopped_and_spare(
+        &self,
+        node_id: u64,
+        member: &Member,
+    ) -> Result<(), MemberError> {
         let members = self.survey_levels().await.members;
         let voters = members.iter().filter(|asked| asked.voter);
-        let others = voters.clone().filter(|asked| asked.levels.is_some() && asked.node_id != node_id);
-        let left =
-            Quorum { voters: voters.map(|voter| voter.node_id).collect(), heard: others.map(|voter| voter.node_id).collect() };
+        let others =
+            voters.clone().filter(|asked| asked.levels.is_some() && asked.node_id != node_id);
+        let left = Quorum {
+            voters: voters.map(|voter| voter.node_id).collect(),
+            heard: others.map(|voter| voter.node_id).collect(),
+        };
         if !left.holds() {
             return Err(MemberError::QuorumAtRisk(format!(
-                "moving node {node_id} leaves {left} (`stampede member set-address --offline` needs no quorum)"
+                "moving node {node_id} leaves {left} (`stampede member set-address --offline` \
+                 needs no quorum)"
             )));
         }
         if members.iter().any(|asked| asked.node_id == node_id && asked.levels.is_some()) {
@@ -113,18 +143,28 @@ where
         let (facts, at) = self.wait_for_committed_membership(deadline).await?;
         if facts.is_joint() {
             // `SetNodes` would complete the unfinished change as a side effect.
-            return Err(MemberError::InProgress("it was left unfinished: `stampede member list` shows it".to_owned()));
+            return Err(MemberError::InProgress(
+                "it was left unfinished: `stampede member list` shows it".to_owned(),
+            ));
         }
         let before = self.inner.ledger.meta().members().to_vec();
-        let moved = with_addresses(&before, changes)?.into_iter().filter(|node| !before.contains(node));
-        let entry = |MemberNode { node_id, peer_address, client_address }| (node_id, Member { peer_address, client_address });
+        let moved =
+            with_addresses(&before, changes)?.into_iter().filter(|node| !before.contains(node));
+        let entry = |MemberNode { node_id, peer_address, client_address }| {
+            (node_id, Member { peer_address, client_address })
+        };
         Ok(AddressPlan { changing, at, moved: moved.map(entry).collect() })
     }
 
-    async fn propose_addresses(&self, plan: AddressPlan, deadline: InstantOf<TypeConfig<RT>>) -> Result<(), MemberError> {
+    async fn propose_addresses(
+        &self,
+        plan: AddressPlan,
+        deadline: InstantOf<TypeConfig<RT>>,
+    ) -> Result<(), MemberError> {
         if plan.moved.is_empty() {
             return Ok(());
         }
-        self.propose_members(plan.changing, ChangeMembers::SetNodes(plan.moved), plan.at, deadline).await
+        self.propose_members(plan.changing, ChangeMembers::SetNodes(plan.moved), plan.at, deadline)
+            .await
     }
 }

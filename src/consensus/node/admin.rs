@@ -10,7 +10,9 @@ use openraft::type_config::alias::InstantOf;
 use openraft::{AsyncRuntime, ServerState};
 
 use super::Node;
-use crate::consensus::api::{ExportError, InitError, MemberStatus, NodeStatus, SnapshotError, TransferError};
+use crate::consensus::api::{
+    ExportError, InitError, MemberStatus, NodeStatus, SnapshotError, TransferError,
+};
 use crate::consensus::health::leadership::{Leadership, last_ack};
 use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::raft::state_machine::committed_entry;
@@ -42,14 +44,19 @@ where
         let mut voters = BTreeMap::new();
         for member in members {
             let node_id = member.node_id;
-            let member = Member { peer_address: member.peer_address, client_address: member.client_address };
+            let member =
+                Member { peer_address: member.peer_address, client_address: member.client_address };
             if node_id == 0 || voters.insert(node_id, member).is_some() {
-                return Err(InitError::Members(format!("node id {node_id} is invalid or listed twice")));
+                return Err(InitError::Members(format!(
+                    "node id {node_id} is invalid or listed twice"
+                )));
             }
         }
         self.inner.raft.initialize(voters).await.map_err(|error| match error {
             RaftError::APIError(InitializeError::NotAllowed(_)) => InitError::AlreadyInitialized,
-            RaftError::APIError(error @ InitializeError::NotInMembers(_)) => InitError::Members(error.to_string()),
+            RaftError::APIError(error @ InitializeError::NotInMembers(_)) => {
+                InitError::Members(error.to_string())
+            }
             RaftError::Fatal(fatal) => InitError::Stopped(fatal.to_string()),
         })
     }
@@ -63,16 +70,24 @@ where
     ///
     /// # Errors
     /// See [`TransferError`].
-    pub async fn transfer_leader(&self, to: Option<u64>, within: Duration) -> Result<u64, TransferError> {
+    pub async fn transfer_leader(
+        &self,
+        to: Option<u64>,
+        within: Duration,
+    ) -> Result<u64, TransferError> {
         let me = self.inner.settings.node_id;
         let deadline = TypeConfig::<RT>::now() + within;
         let leadership = self.leadership();
-        let Some(term) = leadership.my_term() else { return Err(TransferError::NotLeader { leader: leadership.leader() }) };
+        let Some(term) = leadership.my_term() else {
+            return Err(TransferError::NotLeader { leader: leadership.leader() });
+        };
         if to == Some(me) {
             return Ok(me);
         }
         let target = self.wait_for_caught_up_voter(to, deadline).await?;
-        let stopped = |fatal: openraft::errors::Fatal<TypeConfig<RT>>| TransferError::Stopped(fatal.to_string());
+        let stopped = |fatal: openraft::errors::Fatal<TypeConfig<RT>>| {
+            TransferError::Stopped(fatal.to_string())
+        };
         self.inner.raft.trigger().transfer_leader(target).await.map_err(stopped)?;
         tracing::info!(event = "hand_over_begun", term, to = target, "leadership transfer started");
         // From here on this node rejects writes and sends no heartbeats, and openraft cannot undo
@@ -85,7 +100,8 @@ where
                 Some((leader, _)) if leader != me => return Ok(leader),
                 Some((_, new_term)) if new_term > term => return Err(TransferError::Deadline),
                 current => {
-                    let changed = leadership.wait_for_other_leader(current.map(|(leader, _)| leader));
+                    let changed =
+                        leadership.wait_for_other_leader(current.map(|(leader, _)| leader));
                     let until = deadline.min(TypeConfig::<RT>::now() + limits::RAFT_POLL_INTERVAL);
                     if let Ok(false) = TypeConfig::<RT>::timeout_at(until, changed).await {
                         return Err(TransferError::Stopped("consensus has stopped".into()));
@@ -115,7 +131,9 @@ where
             {
                 return Err(TransferError::NotEligible(to));
             }
-            if let Some(to) = self.pick_transfer_target(&status, |member| to.is_none_or(|to| member.node_id == to)) {
+            if let Some(to) = self
+                .pick_transfer_target(&status, |member| to.is_none_or(|to| member.node_id == to))
+            {
                 return Ok(to);
             }
             if TypeConfig::<RT>::now() >= deadline {
@@ -128,17 +146,29 @@ where
     /// On the leader: picks the best transfer target among the other voters that satisfy
     /// `is_wanted`, are reachable and are nearly caught up. Lag alone is not enough: in an idle
     /// cluster a dead node has none.
-    pub(crate) fn pick_transfer_target(&self, status: &NodeStatus, is_wanted: impl Fn(&MemberStatus) -> bool) -> Option<u64> {
+    pub(crate) fn pick_transfer_target(
+        &self,
+        status: &NodeStatus,
+        is_wanted: impl Fn(&MemberStatus) -> bool,
+    ) -> Option<u64> {
         let last = status.last_log_index.unwrap_or(0);
         let can_lead = |member: &&MemberStatus| {
-            let is_near =
-                member.matched.is_some_and(|matched| last.saturating_sub(matched) <= limits::TRANSFER_LAG_ENTRIES_MAX);
-            member.voter && member.node_id != status.node_id && member.heard == Some(true) && is_near
+            let is_near = member.matched.is_some_and(|matched| {
+                last.saturating_sub(matched) <= limits::TRANSFER_LAG_ENTRIES_MAX
+            });
+            member.voter
+                && member.node_id != status.node_id
+                && member.heard == Some(true)
+                && is_near
         };
-        let answered = |member: &MemberStatus| last_ack(&self.inner.raft.metrics().borrow_watched(), member.node_id);
+        let answered = |member: &MemberStatus| {
+            last_ack(&self.inner.raft.metrics().borrow_watched(), member.node_id)
+        };
         let wanted = status.members.iter().filter(can_lead).filter(|member| is_wanted(member));
         wanted
-            .max_by_key(|member| (self.would_keep_leadership(member), member.matched, answered(member)))
+            .max_by_key(|member| {
+                (self.would_keep_leadership(member), member.matched, answered(member))
+            })
             .map(|member| member.node_id)
     }
 
@@ -155,7 +185,9 @@ where
     /// See [`SnapshotError`].
     pub async fn trigger_snapshot(&self, within: Duration) -> Result<u64, SnapshotError> {
         let deadline = TypeConfig::<RT>::now() + within;
-        let Some(applied) = self.inner.ledger.meta().applied else { return Err(SnapshotError::NothingApplied) };
+        let Some(applied) = self.inner.ledger.meta().applied else {
+            return Err(SnapshotError::NothingApplied);
+        };
         loop {
             if let Some(snapshot) = self.status().snapshot
                 && snapshot.index >= applied.index
@@ -163,7 +195,12 @@ where
                 return Ok(snapshot.index);
             }
             // Trigger repeatedly: openraft ignores the trigger while it builds another snapshot.
-            self.inner.raft.trigger().snapshot().await.map_err(|fatal| SnapshotError::Stopped(fatal.to_string()))?;
+            self.inner
+                .raft
+                .trigger()
+                .snapshot()
+                .await
+                .map_err(|fatal| SnapshotError::Stopped(fatal.to_string()))?;
             let mut changes = self.status_changes();
             let until = deadline.min(TypeConfig::<RT>::now() + limits::SNAPSHOT_TRIGGER_INTERVAL);
             while let Ok(true) = TypeConfig::<RT>::timeout_at(until, changes.changed()).await {
@@ -185,7 +222,11 @@ where
     ///
     /// # Errors
     /// The log was purged past `from_index`, or cannot be read.
-    pub async fn export_log(&self, from_index: u64, max: usize) -> Result<Vec<CommittedEntry>, ExportError> {
+    pub async fn export_log(
+        &self,
+        from_index: u64,
+        max: usize,
+    ) -> Result<Vec<CommittedEntry>, ExportError> {
         let applied_end = self.inner.ledger.meta().applied.map_or(0, |applied| applied.index + 1);
         let end = applied_end.min(from_index.saturating_add(max as u64));
         let mut exported = Vec::new();
@@ -195,7 +236,8 @@ where
             if next < first_index {
                 return Err(ExportError::Purged { first_index });
             }
-            let entries = match self.inner.log.read_some(next..end, limits::APPEND_BYTES_MAX).await {
+            let entries = match self.inner.log.read_some(next..end, limits::APPEND_BYTES_MAX).await
+            {
                 Ok(entries) => entries,
                 // The entries were purged during the read.
                 Err(_) if next < self.inner.log.first_index() => continue,

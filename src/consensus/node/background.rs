@@ -29,19 +29,53 @@ where
 {
     /// Spawns the background tasks, which run until the node stops.
     pub(super) fn spawn_background_tasks(&self) {
-        let Inner { settings, raft, log, ledger, metrics, proposer, reads, time, low_disks, isolation, .. } = &*self.inner;
+        let Inner {
+            settings,
+            raft,
+            log,
+            ledger,
+            metrics,
+            proposer,
+            reads,
+            time,
+            low_disks,
+            isolation,
+            ..
+        } = &*self.inner;
         let stopped = || self.inner.stopped.clone();
-        drop(TypeConfig::<RT>::spawn(expiry::run(ledger.clone(), proposer.clone(), time.clone(), stopped())));
+        drop(TypeConfig::<RT>::spawn(expiry::run(
+            ledger.clone(),
+            proposer.clone(),
+            time.clone(),
+            stopped(),
+        )));
         drop(TypeConfig::<RT>::spawn(save_committed::<RT, L>(log.clone(), stopped())));
         drop(TypeConfig::<RT>::spawn(compaction::run(self.inner.clone())));
         if !Bug::LeadWithStalledDisk.is_active() {
-            let disk_watch = disk_stall::run(raft.clone(), log.clone(), ledger.clone(), metrics.clone(), stopped());
+            let disk_watch = disk_stall::run(
+                raft.clone(),
+                log.clone(),
+                ledger.clone(),
+                metrics.clone(),
+                stopped(),
+            );
             drop(TypeConfig::<RT>::spawn(disk_watch));
         }
         let heard_within = settings.member_heard_within();
-        let floor_watch = disk_floor::run(raft.clone(), low_disks.clone(), metrics.clone(), heard_within, stopped());
+        let floor_watch = disk_floor::run(
+            raft.clone(),
+            low_disks.clone(),
+            metrics.clone(),
+            heard_within,
+            stopped(),
+        );
         drop(TypeConfig::<RT>::spawn(floor_watch));
-        drop(TypeConfig::<RT>::spawn(abort_when_isolated(isolation.clone(), proposer.clone(), reads.clone(), stopped())));
+        drop(TypeConfig::<RT>::spawn(abort_when_isolated(
+            isolation.clone(),
+            proposer.clone(),
+            reads.clone(),
+            stopped(),
+        )));
         drop(TypeConfig::<RT>::spawn(self.clone().transfer_leadership_while_drained()));
         drop(TypeConfig::<RT>::spawn(repair::watch_peers(self.clone())));
         drop(TypeConfig::<RT>::spawn(repair::record_progress(self.clone())));

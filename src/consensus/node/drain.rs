@@ -39,7 +39,11 @@ where
         let has_changed = is_drained.swap(drained, Ordering::Relaxed) != drained;
         // The operator's decision replaces a drill's.
         if is_drained_by_drill.swap(false, Ordering::Relaxed) || has_changed {
-            tracing::info!(event = "drain_set", drained, "an operator changed this node's drain state");
+            tracing::info!(
+                event = "drain_set",
+                drained,
+                "an operator changed this node's drain state"
+            );
         }
     }
 
@@ -68,7 +72,11 @@ where
         }
         for member in status.members.iter().filter(|member| member.voter) {
             let id = member.node_id;
-            let is_draining = if id == status.node_id { draining.is_local_draining() } else { draining.is_peer_draining(id) };
+            let is_draining = if id == status.node_id {
+                draining.is_local_draining()
+            } else {
+                draining.is_peer_draining(id)
+            };
             if is_draining {
                 return Err(format!("node {id} is draining"));
             }
@@ -76,7 +84,8 @@ where
                 return Err(format!("node {id} does not respond"));
             }
         }
-        let successor = self.pick_transfer_target(&status, |member| self.would_keep_leadership(member));
+        let successor =
+            self.pick_transfer_target(&status, |member| self.would_keep_leadership(member));
         successor.map(drop).ok_or_else(|| "no other voter can take over".to_owned())
     }
 
@@ -95,15 +104,33 @@ where
             let now = TypeConfig::<RT>::now();
             let end = drill_drain_end.unwrap_or(now + limits::DRILL_DRAIN_MAX);
             if now >= end && is_drained_by_drill.swap(false, Ordering::Relaxed) {
-                tracing::info!(event = "drain_set", drained = false, "a drill's drain of this node expired");
+                tracing::info!(
+                    event = "drain_set",
+                    drained = false,
+                    "a drill's drain of this node expired"
+                );
             }
             drill_drain_end = is_drained_by_drill.load(Ordering::Relaxed).then_some(end);
             if (is_drained.load(Ordering::Relaxed) || drill_drain_end.is_some())
-                && let Some(to) = self.pick_transfer_target(&self.status(), |member| self.would_keep_leadership(member))
+                && let Some(to) = self.pick_transfer_target(&self.status(), |member| {
+                    self.would_keep_leadership(member)
+                })
             {
-                match self.transfer_leader(Some(to), self.inner.settings.scaled(limits::TRANSFER_ATTEMPT_TIMEOUT)).await {
-                    Ok(leader) => tracing::info!(event = "leadership_handed_over", leader, "leadership transferred"),
-                    Err(error) => tracing::warn!(event = "hand_over_failed", %error, "leadership transfer failed"),
+                match self
+                    .transfer_leader(
+                        Some(to),
+                        self.inner.settings.scaled(limits::TRANSFER_ATTEMPT_TIMEOUT),
+                    )
+                    .await
+                {
+                    Ok(leader) => tracing::info!(
+                        event = "leadership_handed_over",
+                        leader,
+                        "leadership transferred"
+                    ),
+                    Err(error) => {
+                        tracing::warn!(event = "hand_over_failed", %error, "leadership transfer failed")
+                    }
                 }
             }
             TypeConfig::<RT>::sleep(limits::DRAIN_POLL_INTERVAL).await;

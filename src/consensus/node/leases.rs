@@ -35,8 +35,13 @@ where
     }
 
     /// Proposes `change` if this node leads. It is never forwarded.
-    pub(crate) async fn set_leases(&self, change: LeaseChange, within: Duration) -> Result<Submitted, SubmitError> {
-        self.submit_from(Origin::Peer, vec![RecoveryCommand::SetLeases(change).into()], within).await
+    pub(crate) async fn set_leases(
+        &self,
+        change: LeaseChange,
+        within: Duration,
+    ) -> Result<Submitted, SubmitError> {
+        self.submit_from(Origin::Peer, vec![RecoveryCommand::SetLeases(change).into()], within)
+            .await
     }
 
     /// Returns the commands that this leader saw refused for lack of a lease since the last call.

@@ -52,19 +52,29 @@ where
     ///
     /// # Errors
     /// [`SubmitError::LevelTooLow`], or a retry if this node cannot learn the current level.
-    pub async fn require_level(&self, needed: FeatureLevel, within: Duration) -> Result<(), SubmitError> {
+    pub async fn require_level(
+        &self,
+        needed: FeatureLevel,
+        within: Duration,
+    ) -> Result<(), SubmitError> {
         if needed == FeatureLevel::BASE || self.level() >= needed {
             return Ok(());
         }
         // This node may not have applied a rise that was already acknowledged.
-        self.inner.reads.catch_up(TypeConfig::<RT>::now() + within).await.map_err(|error| match error {
-            ReadError::Retry { leader, reason } => SubmitError::Retry { leader, reason },
-            ReadError::Stopped(reason) => SubmitError::Stopped(reason),
+        self.inner.reads.catch_up(TypeConfig::<RT>::now() + within).await.map_err(|error| {
+            match error {
+                ReadError::Retry { leader, reason } => SubmitError::Retry { leader, reason },
+                ReadError::Stopped(reason) => SubmitError::Stopped(reason),
+            }
         })?;
         Ok(self.level().require(needed)?)
     }
 
-    pub(super) async fn require_level_of(&self, commands: &[Command], within: Duration) -> Result<(), SubmitError> {
+    pub(super) async fn require_level_of(
+        &self,
+        commands: &[Command],
+        within: Duration,
+    ) -> Result<(), SubmitError> {
         let needed = commands.iter().map(Command::level).max().unwrap_or_default();
         self.require_level(needed, within).await
     }
@@ -79,7 +89,10 @@ where
     ///
     /// # Errors
     /// See [`MemberError`].
-    pub async fn finalize_upgrade(&self, within: Duration) -> Result<(FeatureLevel, FeatureLevel), MemberError> {
+    pub async fn finalize_upgrade(
+        &self,
+        within: Duration,
+    ) -> Result<(FeatureLevel, FeatureLevel), MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
         if self.leadership().my_term().is_none() {
             // The leader may run a program that has no such call, so name it here.
@@ -95,7 +108,9 @@ where
     /// # Errors
     /// The last obstacle, if it outlasted `within` or another node became the leader.
     pub async fn raise_initial_level(&self, within: Duration) -> Result<(), MemberError> {
-        if self.level() > FeatureLevel::BASE || self.inner.ledger.supported_level() == FeatureLevel::BASE {
+        if self.level() > FeatureLevel::BASE
+            || self.inner.ledger.supported_level() == FeatureLevel::BASE
+        {
             // A restored cluster keeps the level of its history until an operator finalizes.
             return Ok(());
         }
@@ -103,7 +118,9 @@ where
         loop {
             match self.raise_level(LevelSurvey::lowest_supported, deadline).await {
                 Ok(_) => return Ok(()),
-                Err(error @ (MemberError::NotLeader { leader: Some(_) } | MemberError::Stopped(_))) => return Err(error),
+                Err(
+                    error @ (MemberError::NotLeader { leader: Some(_) } | MemberError::Stopped(_)),
+                ) => return Err(error),
                 Err(error) if TypeConfig::<RT>::now() >= deadline => return Err(error),
                 Err(_) => TypeConfig::<RT>::sleep(limits::RAFT_POLL_INTERVAL).await,
             }
@@ -125,7 +142,9 @@ where
         survey.check(target)?;
         let node = self.clone();
         let (done, is_done) = oneshot::channel();
-        drop(TypeConfig::<RT>::spawn(async move { drop(done.send(node.pledge_and_propose(target, changing).await)) }));
+        drop(TypeConfig::<RT>::spawn(async move {
+            drop(done.send(node.pledge_and_propose(target, changing).await))
+        }));
         match TypeConfig::<RT>::timeout_at(deadline, is_done).await {
             Ok(Ok(raised)) => raised.map(|()| (before, target)),
             Ok(Err(_)) => Err(MemberError::Stopped("consensus has stopped".to_owned())),
@@ -135,15 +154,31 @@ where
 
     /// Holds `changing` until the entry is applied or the term ends, so that a joining node is
     /// never checked against a level that is about to rise.
-    async fn pledge_and_propose(&self, level: FeatureLevel, changing: ChangeGuard) -> Result<(), MemberError> {
-        if let Some(nodes) = self.ask_members(level, limits::LEVEL_PLEDGE_TIMEOUT).await.not_pledged(level) {
-            return Err(MemberError::FinalizeIncomplete(format!("{nodes} did not confirm feature level {level}")));
+    async fn pledge_and_propose(
+        &self,
+        level: FeatureLevel,
+        changing: ChangeGuard,
+    ) -> Result<(), MemberError> {
+        if let Some(nodes) =
+            self.ask_members(level, limits::LEVEL_PLEDGE_TIMEOUT).await.not_pledged(level)
+        {
+            return Err(MemberError::FinalizeIncomplete(format!(
+                "{nodes} did not confirm feature level {level}"
+            )));
         }
-        self.write_cluster_command(changing.term, ClusterCommand::RaiseLevel { level }).await.map_err(|error| match error {
-            MemberError::NotLeader { .. } => MemberError::FinalizeIncomplete("the leader changed".to_owned()),
-            error => error,
-        })?;
-        tracing::info!(event = "level_raised", feature_level = level.0, "the cluster's feature level was raised");
+        self.write_cluster_command(changing.term, ClusterCommand::RaiseLevel { level })
+            .await
+            .map_err(|error| match error {
+                MemberError::NotLeader { .. } => {
+                    MemberError::FinalizeIncomplete("the leader changed".to_owned())
+                }
+                error => error,
+            })?;
+        tracing::info!(
+            event = "level_raised",
+            feature_level = level.0,
+            "the cluster's feature level was raised"
+        );
         Ok(())
     }
 
@@ -157,23 +192,42 @@ where
         let member = self.leadership().member(node_id).ok_or(MemberError::Unknown(node_id))?;
         match self.ask(node_id, &member, level, limits::LEVEL_PLEDGE_TIMEOUT).await {
             Some(levels) if levels.pledged >= level => Ok(()),
-            Some(levels) => Err(MemberError::outdated(&format!("node {node_id}"), levels.supported, level)),
+            Some(levels) => {
+                Err(MemberError::outdated(&format!("node {node_id}"), levels.supported, level))
+            }
             None => Err(MemberError::Silent(node_id)),
         }
     }
 
     /// Asks every member of the applied membership to pledge `pledge` and report its levels.
     async fn ask_members(&self, pledge: FeatureLevel, within: Duration) -> LevelSurvey {
-        let membership = self.inner.ledger.meta().membership.and_then(|applied| applied.membership).unwrap_or_default();
+        let membership = self
+            .inner
+            .ledger
+            .meta()
+            .membership
+            .and_then(|applied| applied.membership)
+            .unwrap_or_default();
         let voter_sets = &membership.voter_sets;
         let ask = |MemberNode { node_id, peer_address, client_address }| async move {
-            let levels = self.ask(node_id, &Member { peer_address, client_address }, pledge, within).await;
-            MemberLevels { node_id, voter: voter_sets.iter().any(|set| set.node_ids.contains(&node_id)), levels }
+            let levels =
+                self.ask(node_id, &Member { peer_address, client_address }, pledge, within).await;
+            MemberLevels {
+                node_id,
+                voter: voter_sets.iter().any(|set| set.node_ids.contains(&node_id)),
+                levels,
+            }
         };
         LevelSurvey { members: join_all(membership.nodes.into_iter().map(ask)).await }
     }
 
-    async fn ask(&self, node_id: u64, member: &Member, pledge: FeatureLevel, within: Duration) -> Option<NodeLevels> {
+    async fn ask(
+        &self,
+        node_id: u64,
+        member: &Member,
+        pledge: FeatureLevel,
+        within: Duration,
+    ) -> Option<NodeLevels> {
         let request = LevelRequest { pledge: pledge.0 };
         let response = if node_id == self.inner.settings.node_id {
             TypeConfig::<RT>::timeout(within, self.on_level(request)).await.ok()?.ok()
@@ -194,7 +248,11 @@ where
         if pledge <= supported {
             self.pledge(pledge).await?;
         }
-        Ok(LevelResponse { supported: supported.0, pledged: ledger.pledged_level().0, applied: self.level().0 })
+        Ok(LevelResponse {
+            supported: supported.0,
+            pledged: ledger.pledged_level().0,
+            applied: self.level().0,
+        })
     }
 
     /// Prepares this node to store data of `level`. It stops if it cannot, because it could never

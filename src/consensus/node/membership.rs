@@ -77,7 +77,10 @@ where
             let (facts, at) = self.wait_for_committed_membership(deadline).await?;
             match facts.plan(change) {
                 Ok(plan) => break (plan, facts, at),
-                Err(error) if error.may_be_transient_after_election() && TypeConfig::<RT>::now() < contact_deadline => {
+                Err(error)
+                    if error.may_be_transient_after_election()
+                        && TypeConfig::<RT>::now() < contact_deadline =>
+                {
                     TypeConfig::<RT>::sleep(limits::RAFT_POLL_INTERVAL).await;
                 }
                 Err(error) => return Err(error),
@@ -89,10 +92,19 @@ where
         if !plan.after.voters.contains(&self.inner.settings.node_id) {
             return Err(self.transfer_to_remaining_voter(&plan, deadline).await);
         }
-        if let Some(learner) = change.promotes().filter(|node_id| !plan.is_begun && !plan.before.voters.contains(node_id)) {
+        if let Some(learner) = change
+            .promotes()
+            .filter(|node_id| !plan.is_begun && !plan.before.voters.contains(node_id))
+        {
             self.pledge_learner(learner).await?;
         }
-        self.propose_members(self.begin_change()?, raft_changes(change, &plan, &facts), at, deadline).await?;
+        self.propose_members(
+            self.begin_change()?,
+            raft_changes(change, &plan, &facts),
+            at,
+            deadline,
+        )
+        .await?;
         Ok(plan)
     }
 
@@ -108,7 +120,11 @@ where
         within: Duration,
     ) -> Result<Token, MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
-        self.propose_cluster_command(ClusterCommand::IssueToken { token, secret, valid_for_ms }, deadline).await?;
+        self.propose_cluster_command(
+            ClusterCommand::IssueToken { token, secret, valid_for_ms },
+            deadline,
+        )
+        .await?;
         match self.inner.ledger.meta().cluster.tokens.get(&token) {
             Some(issued) if issued.secret == secret => Ok(*issued),
             Some(_) => Err(ClusterRefusal::TokenUsed.into()),
@@ -148,57 +164,82 @@ where
     ) -> Result<u64, MemberError> {
         let deadline = TypeConfig::<RT>::now() + within;
         // Apply everything that earlier leaders acknowledged before reading the tokens.
-        self.inner.reads.catch_up(deadline).await.map_err(|error| self.member_error_from_read(&error))?;
+        self.inner
+            .reads
+            .catch_up(deadline)
+            .await
+            .map_err(|error| self.member_error_from_read(&error))?;
         let known = self.inner.ledger.meta().cluster.tokens.get(&token).copied();
         // blake3 compares in constant time. An unknown token and a wrong secret get the same error,
         // so that the caller learns nothing about either.
-        let is_genuine = |token: &Token| blake3::Hash::from_bytes(token.secret) == blake3::hash(secret);
+        let is_genuine =
+            |token: &Token| blake3::Hash::from_bytes(token.secret) == blake3::hash(secret);
         known.filter(is_genuine).ok_or(ClusterRefusal::TokenUnknown)?;
         let check_level = || match self.level() {
-            level if level > supported => Err(MemberError::outdated("the joining node", supported, level)),
+            level if level > supported => {
+                Err(MemberError::outdated("the joining node", supported, level))
+            }
             _ => Ok(()),
         };
         // Check before an id is assigned, so that the token stays usable.
         check_level()?;
         let (facts, _) = self.wait_for_committed_membership(deadline).await?;
-        let learners = facts.members.len() - facts.voter_sets.iter().flatten().collect::<std::collections::BTreeSet<_>>().len();
+        let learners = facts.members.len()
+            - facts.voter_sets.iter().flatten().collect::<std::collections::BTreeSet<_>>().len();
         if learners >= limits::LEARNERS_MAX && known.is_some_and(|token| token.admitted.is_none()) {
-            let message =
-                format!("there are {learners} learners and the limit is {}: promote or remove one", limits::LEARNERS_MAX);
+            let message = format!(
+                "there are {learners} learners and the limit is {}: promote or remove one",
+                limits::LEARNERS_MAX
+            );
             return Err(MemberError::Full(message));
         }
         if known.is_some_and(|token| token.admitted.is_none()) {
-            self.propose_cluster_command(ClusterCommand::AdmitNode { token, joiner }, deadline).await?;
+            self.propose_cluster_command(ClusterCommand::AdmitNode { token, joiner }, deadline)
+                .await?;
         }
         let (facts, at) = self.wait_for_committed_membership(deadline).await?;
         // Removing a node revokes its token, so read the token only once this membership is
         // applied.
         self.wait_until_applied(at, deadline).await?;
-        let node_id = match self.inner.ledger.meta().cluster.tokens.get(&token).map(|token| token.admitted) {
-            Some(Some(admitted)) if admitted.joiner == joiner => admitted.node_id,
-            Some(Some(_)) => return Err(ClusterRefusal::TokenUsed.into()),
-            Some(None) => return Err(ClusterRefusal::TokenExpired.into()),
-            None => return Err(ClusterRefusal::TokenUnknown.into()),
-        };
+        let node_id =
+            match self.inner.ledger.meta().cluster.tokens.get(&token).map(|token| token.admitted) {
+                Some(Some(admitted)) if admitted.joiner == joiner => admitted.node_id,
+                Some(Some(_)) => return Err(ClusterRefusal::TokenUsed.into()),
+                Some(None) => return Err(ClusterRefusal::TokenExpired.into()),
+                None => return Err(ClusterRefusal::TokenUnknown.into()),
+            };
         if facts.members.contains(&node_id) {
             let is_at = |member: &crate::consensus::api::MemberStatus| {
-                member.peer_address == addresses.peer_address && member.client_address == addresses.client_address
+                member.peer_address == addresses.peer_address
+                    && member.client_address == addresses.client_address
             };
             // Otherwise a copy of the joiner's data directory would get the same id at another
             // address.
-            let is_the_same = self.status().members.iter().any(|member| member.node_id == node_id && is_at(member));
+            let is_the_same = self
+                .status()
+                .members
+                .iter()
+                .any(|member| member.node_id == node_id && is_at(member));
             return if is_the_same { Ok(node_id) } else { Err(ClusterRefusal::TokenUsed.into()) };
         }
         if facts.is_joint() {
             // Adding a node would complete the unfinished change as a side effect.
-            return Err(MemberError::InProgress("it was left unfinished: `stampede member list` shows it".to_owned()));
+            return Err(MemberError::InProgress(
+                "it was left unfinished: `stampede member list` shows it".to_owned(),
+            ));
         }
         let MemberNode { peer_address, client_address, .. } = addresses;
         let member = Member { peer_address, client_address };
         let changing = self.begin_change_when_current(deadline).await?;
         // The level may have risen since the first check. It cannot while the guard is held.
         check_level()?;
-        self.propose_members(changing, ChangeMembers::AddNodes([(node_id, member)].into()), at, deadline).await?;
+        self.propose_members(
+            changing,
+            ChangeMembers::AddNodes([(node_id, member)].into()),
+            at,
+            deadline,
+        )
+        .await?;
         Ok(node_id)
     }
 
@@ -219,7 +260,8 @@ where
         let term = self.term_as_leader()?;
         let flag = &self.inner.changing_members;
         if flag.swap(true, Ordering::AcqRel) {
-            let message = "another request is changing the members or the feature level; retry when it has finished";
+            let message = "another request is changing the members or the feature level; retry \
+                           when it has finished";
             return Err(MemberError::InProgress(message.to_owned()));
         }
         Ok(ChangeGuard { flag: flag.clone(), term })
@@ -232,12 +274,22 @@ where
         deadline: InstantOf<TypeConfig<RT>>,
     ) -> Result<ChangeGuard, MemberError> {
         let changing = self.begin_change()?;
-        self.inner.reads.catch_up(deadline).await.map_err(|error| self.member_error_from_read(&error))?;
+        self.inner
+            .reads
+            .catch_up(deadline)
+            .await
+            .map_err(|error| self.member_error_from_read(&error))?;
         Ok(changing)
     }
 
-    async fn wait_until_applied(&self, at: Option<LogId>, deadline: InstantOf<TypeConfig<RT>>) -> Result<(), MemberError> {
-        let is_applied = || self.inner.ledger.meta().applied.map(|applied| applied.index) >= at.map(|at| at.index);
+    async fn wait_until_applied(
+        &self,
+        at: Option<LogId>,
+        deadline: InstantOf<TypeConfig<RT>>,
+    ) -> Result<(), MemberError> {
+        let is_applied = || {
+            self.inner.ledger.meta().applied.map(|applied| applied.index) >= at.map(|at| at.index)
+        };
         while !is_applied() {
             if TypeConfig::<RT>::now() >= deadline {
                 return Err(MemberError::Deadline);
@@ -262,7 +314,9 @@ where
                 return Ok(settled);
             }
             if TypeConfig::<RT>::now() >= deadline {
-                return Err(MemberError::InProgress("the previous change is not committed yet".to_owned()));
+                return Err(MemberError::InProgress(
+                    "the previous change is not committed yet".to_owned(),
+                ));
             }
             TypeConfig::<RT>::sleep(limits::RAFT_POLL_INTERVAL).await;
         }
@@ -291,17 +345,17 @@ where
         let membership = metrics.membership_config.membership();
         let members = membership.nodes().map(|(node_id, _)| *node_id).collect();
         let answered = metrics.heartbeat.iter().flatten();
-        let heard = answered.filter(|(_, last)| last.is_some_and(|last| last.elapsed() <= heard_within));
+        let heard =
+            answered.filter(|(_, last)| last.is_some_and(|last| last.elapsed() <= heard_within));
         let next = metrics.last_log_index.map_or(0, |last| last + 1);
         let matched = metrics.replication.iter().flatten();
-        let lag = matched
-            .map(|(node_id, matched)| (*node_id, next.saturating_sub(matched.as_ref().map_or(0, |matched| matched.index + 1))));
+        let lag = matched.map(|(node_id, matched)| {
+            (*node_id, next.saturating_sub(matched.as_ref().map_or(0, |matched| matched.index + 1)))
+        });
         let purged = metrics.purged.as_ref().map(|purged| purged.index);
-        let behind_purge = metrics
-            .replication
-            .iter()
-            .flatten()
-            .filter(|(node_id, matched)| **node_id != me && matched.as_ref().map(|matched| matched.index) < purged);
+        let behind_purge = metrics.replication.iter().flatten().filter(|(node_id, matched)| {
+            **node_id != me && matched.as_ref().map(|matched| matched.index) < purged
+        });
         let facts = MembershipView {
             voter_sets: membership.get_joint_config().clone(),
             members,
@@ -315,13 +369,21 @@ where
         Ok(Some((facts, at)))
     }
 
-    async fn transfer_to_remaining_voter(&self, plan: &MemberPlan, deadline: InstantOf<TypeConfig<RT>>) -> MemberError {
+    async fn transfer_to_remaining_voter(
+        &self,
+        plan: &MemberPlan,
+        deadline: InstantOf<TypeConfig<RT>>,
+    ) -> MemberError {
         let me = self.inner.settings.node_id;
         let status = self.status();
-        let stays = |node_id: u64| plan.after.heard.contains(&node_id) && plan.before.voters.contains(&node_id);
-        let candidates = status.members.iter().filter(|member| member.node_id != me && stays(member.node_id));
-        let Some(to) =
-            candidates.max_by_key(|member| (self.would_keep_leadership(member), member.matched)).map(|member| member.node_id)
+        let stays = |node_id: u64| {
+            plan.after.heard.contains(&node_id) && plan.before.voters.contains(&node_id)
+        };
+        let candidates =
+            status.members.iter().filter(|member| member.node_id != me && stays(member.node_id));
+        let Some(to) = candidates
+            .max_by_key(|member| (self.would_keep_leadership(member), member.matched))
+            .map(|member| member.node_id)
         else {
             return MemberError::QuorumAtRisk(format!(
                 "{} leaves no current voter that could take over leadership: {}",
@@ -329,9 +391,17 @@ where
             ));
         };
         let within = deadline.saturating_duration_since(TypeConfig::<RT>::now());
-        match self.transfer_leader(Some(to), within.min(self.inner.settings.scaled(limits::TRANSFER_ATTEMPT_TIMEOUT))).await {
+        match self
+            .transfer_leader(
+                Some(to),
+                within.min(self.inner.settings.scaled(limits::TRANSFER_ATTEMPT_TIMEOUT)),
+            )
+            .await
+        {
             Ok(leader) => MemberError::NotLeader { leader: Some(leader) },
-            Err(crate::consensus::api::TransferError::Stopped(reason)) => MemberError::Stopped(reason),
+            Err(crate::consensus::api::TransferError::Stopped(reason)) => {
+                MemberError::Stopped(reason)
+            }
             // The membership is unchanged, but the leader may have changed.
             Err(_) => MemberError::NotLeader { leader: None },
         }
@@ -352,12 +422,15 @@ where
         drop(TypeConfig::<RT>::spawn(async move {
             let only_if = [
                 Precondition::LastMembershipLogId { last_membership_log_id: at },
-                Precondition::CommittedLeaderId { committed_leader_id: CommittedLeaderId::new(changing.term) },
+                Precondition::CommittedLeaderId {
+                    committed_leader_id: CommittedLeaderId::new(changing.term),
+                },
             ];
             // `false`: a removed voter is not retained as a learner.
             let changed = raft.change_membership_if(changes, false, only_if).await;
             drop(changing);
-            let _ = done.send(changed.map(drop).map_err(|error| member_error_from_raft::<RT>(&error)));
+            let _ =
+                done.send(changed.map(drop).map_err(|error| member_error_from_raft::<RT>(&error)));
         }));
         match TypeConfig::<RT>::timeout_at(deadline, is_done).await {
             Ok(Ok(changed)) => changed,
@@ -378,15 +451,26 @@ where
 
     /// Proposes a cluster command only if this node is still the leader of `term`. Waits until the
     /// command is applied here, or that leadership ends.
-    pub(super) async fn write_cluster_command(&self, term: u64, command: ClusterCommand) -> Result<(), MemberError> {
+    pub(super) async fn write_cluster_command(
+        &self,
+        term: u64,
+        command: ClusterCommand,
+    ) -> Result<(), MemberError> {
         let batch = Batch::of(CommandBatch::of_cluster(self.inner.time.now(), command));
         let (responder, outcome) = OneshotResponder::new_pair();
-        let write = self.inner.raft.write(batch).responder(responder).with_leader(CommittedLeaderId::new(term));
+        let write = self
+            .inner
+            .raft
+            .write(batch)
+            .responder(responder)
+            .with_leader(CommittedLeaderId::new(term));
         write.await.map_err(|fatal| MemberError::Stopped(fatal.to_string()))?;
         let lost = self.leadership().wait_until_lost(self.inner.settings.node_id, term);
         match TypeConfig::<RT>::select2(outcome, lost).await {
             Select2::First(Ok(Ok(_))) => Ok(()),
-            Select2::First(Ok(Err(ClientWriteError::ForwardToLeader(_)))) => Err(MemberError::NotLeader { leader: None }),
+            Select2::First(Ok(Err(ClientWriteError::ForwardToLeader(_)))) => {
+                Err(MemberError::NotLeader { leader: None })
+            }
             Select2::First(Ok(Err(_))) | Select2::Second(()) => Err(MemberError::LeaderChanged),
             Select2::First(Err(_)) => Err(MemberError::Stopped("consensus has stopped".to_owned())),
         }
@@ -422,9 +506,9 @@ fn member_error_from_raft<RT: AsyncRuntime>(
 ) -> MemberError {
     match error {
         RaftError::Fatal(fatal) => MemberError::Stopped(fatal.to_string()),
-        RaftError::APIError(ClientWriteError::ChangeMembershipError(ChangeMembershipError::InProgress(progress))) => {
-            MemberError::InProgress(progress.to_string())
-        }
+        RaftError::APIError(ClientWriteError::ChangeMembershipError(
+            ChangeMembershipError::InProgress(progress),
+        )) => MemberError::InProgress(progress.to_string()),
         // Another change won the race, or this node lost leadership between the two steps.
         RaftError::APIError(_) => MemberError::LeaderChanged,
     }

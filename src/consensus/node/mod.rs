@@ -29,7 +29,8 @@ use tokio::sync::Semaphore;
 
 use super::admission;
 use super::api::{
-    Clock, Consistency, LogBudget, NodeSettings, PeerError, Read, ReadError, RetryReason, StartError, SubmitError, Submitted,
+    Clock, Consistency, LogBudget, NodeSettings, PeerError, Read, ReadError, RetryReason,
+    StartError, SubmitError, Submitted,
 };
 use super::compaction::catch_up::CatchUps;
 use super::health::cluster_clock::ClusterClock;
@@ -173,7 +174,8 @@ where
         peers: P,
         clock: Clock,
     ) -> Result<Self, StartError> {
-        let (log, gate) = startup::prepare::<RT, L, S>(settings.node_id, log, &ledger, clock()).await?;
+        let (log, gate) =
+            startup::prepare::<RT, L, S>(settings.node_id, log, &ledger, clock()).await?;
         let metrics = Arc::new(Metrics::default());
         let links = Links::new(peers);
         let (mut state_machine, applied_end) =
@@ -183,22 +185,50 @@ where
         let time = Arc::new(ClusterClock::new(clock));
         let heard = Arc::new(PeerHealth::new(time.clone(), gate.clone()));
         let append_timeout = settings.scaled(limits::APPEND_TIMEOUT);
-        let network =
-            NetworkFactory { links: links.clone(), failure: log.failure().clone(), heard: heard.clone(), append_timeout };
-        let raft = Raft::new(settings.node_id, Arc::new(config), network, log.clone(), state_machine).await;
+        let network = NetworkFactory {
+            links: links.clone(),
+            failure: log.failure().clone(),
+            heard: heard.clone(),
+            append_timeout,
+        };
+        let raft =
+            Raft::new(settings.node_id, Arc::new(config), network, log.clone(), state_machine)
+                .await;
         let raft = raft.map_err(|fatal| match log.failure().get() {
             Some(error) => StartError::Storage(error),
             None => StartError::Consensus(fatal.to_string()),
         })?;
         time.track_membership(raft.server_metrics());
         heard.silence.track_membership(raft.server_metrics());
-        let target = RaftTarget::new(raft.clone(), links.clone(), time.clone(), settings.election_timeout_max, &ledger);
+        let target = RaftTarget::new(
+            raft.clone(),
+            links.clone(),
+            time.clone(),
+            settings.election_timeout_max,
+            &ledger,
+        );
         let read_permits = Arc::new(Semaphore::new(limits::READS_WAITING_MAX));
-        let proposer = Proposer::start(target, metrics.clone(), read_permits.clone(), settings.entries_in_flight_max);
+        let proposer = Proposer::start(
+            target,
+            metrics.clone(),
+            read_permits.clone(),
+            settings.entries_in_flight_max,
+        );
         let confirmations = heard.confirmations.clone();
-        let reads = ReadIndexer::new(raft.clone(), links.clone(), confirmations, metrics.clone(), applied_end, read_permits);
+        let reads = ReadIndexer::new(
+            raft.clone(),
+            links.clone(),
+            confirmations,
+            metrics.clone(),
+            applied_end,
+            read_permits,
+        );
         let leader_contact = Arc::<LeaderContact<RT>>::default();
-        let isolation = Arc::new(IsolationDetector::new(raft.metrics(), leader_contact.clone(), settings.election_timeout_max));
+        let isolation = Arc::new(IsolationDetector::new(
+            raft.metrics(),
+            leader_contact.clone(),
+            settings.election_timeout_max,
+        ));
         drop(TypeConfig::<RT>::spawn(links.clone().track_membership::<RT>(raft.server_metrics())));
         let inner = Inner {
             settings,
@@ -236,7 +266,11 @@ where
     ///
     /// # Errors
     /// See [`SubmitError`]; the variant says whether the commands may have taken effect.
-    pub async fn submit(&self, commands: Vec<Command>, within: Duration) -> Result<Submitted, SubmitError> {
+    pub async fn submit(
+        &self,
+        commands: Vec<Command>,
+        within: Duration,
+    ) -> Result<Submitted, SubmitError> {
         self.submit_from(Origin::Unary, commands, within).await
     }
 
@@ -263,7 +297,10 @@ where
     ) -> Result<Submitted, SubmitError> {
         if self.ledger_differs() {
             self.inner.metrics.submits_retry.add(1);
-            return Err(SubmitError::Retry { leader: self.other_leader(), reason: RetryReason::LedgerDiffers });
+            return Err(SubmitError::Retry {
+                leader: self.other_leader(),
+                reason: RetryReason::LedgerDiffers,
+            });
         }
         if self.inner.isolation.is_isolated() || self.inner.gate.is_closed() {
             self.inner.metrics.submits_retry.add(1);
@@ -279,8 +316,9 @@ where
         let called_at = TypeConfig::<RT>::now();
         let is_real = commands.iter().all(|command| command.in_ledger().0.is_none());
         #[cfg(feature = "planted-bugs")]
-        let refunds =
-            Bug::RefundOutsideLog.is_active().then(|| local_refund::local_refunds(&self.inner.ledger.view(), &commands));
+        let refunds = Bug::RefundOutsideLog
+            .is_active()
+            .then(|| local_refund::local_refunds(&self.inner.ledger.view(), &commands));
         let submitted = self.inner.proposer.submit(commands, within, sender).await?;
         #[cfg(feature = "planted-bugs")]
         let submitted = local_refund::override_replies(submitted, refunds.unwrap_or_default());
@@ -294,18 +332,29 @@ where
     ///
     /// # Errors
     /// See [`ReadError`].
-    pub async fn read(&self, consistency: Consistency, within: Duration) -> Result<Read<S::View>, ReadError> {
+    pub async fn read(
+        &self,
+        consistency: Consistency,
+        within: Duration,
+    ) -> Result<Read<S::View>, ReadError> {
         if self.ledger_differs() {
             self.inner.metrics.reads_retry.add(1);
-            return Err(ReadError::Retry { leader: self.other_leader(), reason: RetryReason::LedgerDiffers });
+            return Err(ReadError::Retry {
+                leader: self.other_leader(),
+                reason: RetryReason::LedgerDiffers,
+            });
         }
         let is_cut_off = || self.inner.isolation.is_isolated() || self.inner.gate.is_closed();
-        if self.inner.gate.is_rebuilding() || consistency == Consistency::Linearizable && is_cut_off() {
+        if self.inner.gate.is_rebuilding()
+            || consistency == Consistency::Linearizable && is_cut_off()
+        {
             self.inner.metrics.reads_retry.add(1);
             return Err(ReadError::Retry { leader: None, reason: RetryReason::NoLeader });
         }
         let caught_up = match consistency {
-            Consistency::Linearizable => self.inner.reads.catch_up(TypeConfig::<RT>::now() + within).await,
+            Consistency::Linearizable => {
+                self.inner.reads.catch_up(TypeConfig::<RT>::now() + within).await
+            }
             Consistency::Stale => self.wait_for_replay(within).await,
         };
         match &caught_up {
@@ -370,7 +419,9 @@ where
     #[must_use]
     pub fn refuses_new_orders(&self) -> bool {
         let refused_in = self.inner.low_disks.rejecting_term();
-        refused_in.is_some_and(|refused_in| self.leadership().current().is_some_and(|(_, term)| term == refused_in))
+        refused_in.is_some_and(|refused_in| {
+            self.leadership().current().is_some_and(|(_, term)| term == refused_in)
+        })
     }
 
     /// Whether this node's ledger differs from the majority's. It then serves no requests.

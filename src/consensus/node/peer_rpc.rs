@@ -26,9 +26,10 @@ use crate::consensus::types::{Snapshot, TypeConfig};
 use crate::domain::FeatureLevel;
 use crate::limits;
 use crate::proto::raft::{
-    AppendRequest, AppendResponse, DigestRequest, DigestResponse, NotInTime, NotLeader, Overloaded, ProposeRequest,
-    ProposeResponse, Proposed, ReadIndexRequest, ReadIndexResponse, SnapshotResponse, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse, propose_response, read_index_response,
+    AppendRequest, AppendResponse, DigestRequest, DigestResponse, NotInTime, NotLeader, Overloaded,
+    ProposeRequest, ProposeResponse, Proposed, ReadIndexRequest, ReadIndexResponse,
+    SnapshotResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
+    propose_response, read_index_response,
 };
 use crate::proto::storage::RepairCause;
 use crate::storage::codec::reply_to_proto;
@@ -72,8 +73,9 @@ where
             let node = node.clone();
             async move { node.admit_append(request, applied).await }
         });
-        let requests =
-            requests.scan((), move |(), request| std::future::ready(request.map_err(|error| *found.lock() = Some(error)).ok()));
+        let requests = requests.scan((), move |(), request| {
+            std::future::ready(request.map_err(|error| *found.lock() = Some(error)).ok())
+        });
         let heard = self.inner.leader_contact.clone();
         let time = self.inner.time.clone();
         let low_disks = self.inner.low_disks.clone();
@@ -85,7 +87,8 @@ where
         let results = self.inner.raft.stream_append(requests).map(move |result| match result {
             Ok(result) => {
                 if let Err(StreamAppendError::Conflict(lacked)) = &result
-                    && let Some(lost) = reversion_error(lacked.index, match_index.get().copied().flatten())
+                    && let Some(lost) =
+                        reversion_error(lacked.index, match_index.get().copied().flatten())
                     && !is_in_repair
                 {
                     return Err(gate.demand_repair(RepairCause::OldCopy, lost));
@@ -96,9 +99,14 @@ where
                     heard.record(Duration::from_millis(last_unanswered_ms.load(Ordering::Relaxed)));
                 }
                 let in_repair = is_in_repair && gate.phase() != Phase::Trusted;
-                let declines_to_lead = draining.is_local_draining() || in_repair || replay.is_running();
-                let response =
-                    wire::append_result_to_wire(&result, time.local_ms(), low_disks.is_local_low(), declines_to_lead);
+                let declines_to_lead =
+                    draining.is_local_draining() || in_repair || replay.is_running();
+                let response = wire::append_result_to_wire(
+                    &result,
+                    time.local_ms(),
+                    low_disks.is_local_low(),
+                    declines_to_lead,
+                );
                 Ok(AppendResponse { start: gate.run.start(), in_repair, ..response })
             }
             Err(fatal) => Err(PeerError::Stopped(fatal.to_string())),
@@ -117,7 +125,11 @@ where
     ) -> Result<AppendEntriesRequest<TypeConfig<RT>>, PeerError> {
         self.inner.gate.started().await;
         let entries = request.entries.iter().filter_map(|entry| entry.position);
-        self.check_leader(request.vote.unwrap_or_default(), applied, request.previous.into_iter().chain(entries))?;
+        self.check_leader(
+            request.vote.unwrap_or_default(),
+            applied,
+            request.previous.into_iter().chain(entries),
+        )?;
         self.inner.gate.learn_marks(&request.marks)?;
         let refuses_new_orders = request.refuses_new_orders;
         let request = wire::append_from_wire::<RT>(request)?;
@@ -146,7 +158,12 @@ where
         decide: impl FnOnce(openraft::raft::VoteRequest<TypeConfig<RT>>) -> F,
     ) -> Result<VoteResponse, PeerError>
     where
-        F: Future<Output = Result<openraft::raft::VoteResponse<TypeConfig<RT>>, RaftError<TypeConfig<RT>>>>,
+        F: Future<
+            Output = Result<
+                openraft::raft::VoteResponse<TypeConfig<RT>>,
+                RaftError<TypeConfig<RT>>,
+            >,
+        >,
     {
         let gate = &self.inner.gate;
         gate.started().await;
@@ -158,13 +175,20 @@ where
         }
         let mark = gate.mark_of(request.vote.leader_id.voted_for);
         let response = decide(request).await.map_err(stopped)?;
-        let response = wire::vote_response_to_wire(&response, self.inner.time.local_ms(), self.inner.low_disks.is_local_low());
+        let response = wire::vote_response_to_wire(
+            &response,
+            self.inner.time.local_ms(),
+            self.inner.low_disks.is_local_low(),
+        );
         Ok(VoteResponse { mark, ..response })
     }
 
     /// # Errors
     /// See [`PeerError`].
-    pub async fn on_transfer_leader(&self, request: TransferLeaderRequest) -> Result<TransferLeaderResponse, PeerError> {
+    pub async fn on_transfer_leader(
+        &self,
+        request: TransferLeaderRequest,
+    ) -> Result<TransferLeaderResponse, PeerError> {
         self.inner.gate.started().await;
         self.inner.gate.check_lead()?;
         let request = wire::transfer_from_wire::<RT>(request)?;
@@ -206,10 +230,13 @@ where
         let meta = wire::snapshot_meta(meta)?;
         // openraft would panic on a snapshot from a later term than the vote.
         if meta.last_log_id.is_some_and(|last| last.leader_id.term > vote.leader_id.term) {
-            return Err(PeerError::Refused(format!("snapshot {meta} is from a later term than its sender's vote {vote}")));
+            return Err(PeerError::Refused(format!(
+                "snapshot {meta} is from a later term than its sender's vote {vote}"
+            )));
         }
         self.pledge(level).await?;
-        let response = self.inner.raft.install_full_snapshot(vote, Snapshot { meta, snapshot }).await;
+        let response =
+            self.inner.raft.install_full_snapshot(vote, Snapshot { meta, snapshot }).await;
         let response = response.map_err(|fatal| PeerError::Stopped(fatal.to_string()))?;
         Ok(SnapshotResponse { vote: Some(wire::vote_to_wire(&response.vote)) })
     }
@@ -219,16 +246,24 @@ where
     ///
     /// # Errors
     /// See [`PeerError`].
-    pub async fn on_propose(&self, request: ProposeRequest, within: Duration) -> Result<ProposeResponse, PeerError> {
+    pub async fn on_propose(
+        &self,
+        request: ProposeRequest,
+        within: Duration,
+    ) -> Result<ProposeResponse, PeerError> {
         if let Some(record) = request.record {
             return self.on_record(record, within).await;
         }
         let commands = codec::commands_from_wire(request.commands)?;
         if commands.is_empty() || commands.len() > limits::BATCH_COMMANDS_MAX {
-            return Err(PeerError::Refused(format!("invalid number of commands in a proposal: {}", commands.len())));
+            return Err(PeerError::Refused(format!(
+                "invalid number of commands in a proposal: {}",
+                commands.len()
+            )));
         }
-        let not_leader =
-            |leader: Option<u64>| propose_response::Result::NotLeader(NotLeader { leader_id: leader.unwrap_or(0) });
+        let not_leader = |leader: Option<u64>| {
+            propose_response::Result::NotLeader(NotLeader { leader_id: leader.unwrap_or(0) })
+        };
         if self.ledger_differs() || self.inner.gate.is_closed() {
             // The replies would come from a ledger that is in doubt.
             return Ok(ProposeResponse { result: Some(not_leader(None)) });
@@ -245,10 +280,16 @@ where
             Err(SubmitError::Retry { reason: RetryReason::Overloaded, .. }) => {
                 propose_response::Result::Overloaded(Overloaded {})
             }
-            Err(SubmitError::Retry { reason: RetryReason::NotInTime, .. }) => propose_response::Result::NotInTime(NotInTime {}),
+            Err(SubmitError::Retry { reason: RetryReason::NotInTime, .. }) => {
+                propose_response::Result::NotInTime(NotInTime {})
+            }
             Err(SubmitError::Retry { leader, .. }) => not_leader(leader),
-            Err(SubmitError::LevelTooLow(error)) => return Err(PeerError::Refused(error.to_string())),
-            Err(SubmitError::Unknown { reason, .. }) => return Err(PeerError::Unknown(reason.to_string())),
+            Err(SubmitError::LevelTooLow(error)) => {
+                return Err(PeerError::Refused(error.to_string()));
+            }
+            Err(SubmitError::Unknown { reason, .. }) => {
+                return Err(PeerError::Unknown(reason.to_string()));
+            }
             Err(SubmitError::Stopped(reason)) => return Err(PeerError::Unknown(reason)),
         };
         Ok(ProposeResponse { result: Some(result) })
@@ -256,11 +297,17 @@ where
 
     /// # Errors
     /// See [`PeerError`].
-    pub async fn on_read_index(&self, _request: ReadIndexRequest, within: Duration) -> Result<ReadIndexResponse, PeerError> {
+    pub async fn on_read_index(
+        &self,
+        _request: ReadIndexRequest,
+        within: Duration,
+    ) -> Result<ReadIndexResponse, PeerError> {
         let deadline = TypeConfig::<RT>::now() + within;
         let result = match self.inner.reads.local_read_index(deadline).await {
             Ok(index) => read_index_response::Result::LogIndex(index),
-            Err(RoundError::NotLeader) => read_index_response::Result::NotLeader(NotLeader { leader_id: 0 }),
+            Err(RoundError::NotLeader) => {
+                read_index_response::Result::NotLeader(NotLeader { leader_id: 0 })
+            }
             Err(RoundError::Failed(reason)) => return Err(PeerError::Refused(reason.to_string())),
             Err(RoundError::Stopped(reason)) => return Err(PeerError::Stopped(reason)),
         };
@@ -272,16 +319,27 @@ where
     ///
     /// # Errors
     /// Never fails.
-    pub async fn on_digest(&self, request: DigestRequest, within: Duration) -> Result<DigestResponse, PeerError> {
-        let is_applied = TypeConfig::<RT>::timeout(within, self.applied(request.log_index)).await.unwrap_or(false);
+    pub async fn on_digest(
+        &self,
+        request: DigestRequest,
+        within: Duration,
+    ) -> Result<DigestResponse, PeerError> {
+        let is_applied = TypeConfig::<RT>::timeout(within, self.applied(request.log_index))
+            .await
+            .unwrap_or(false);
         let known = if is_applied { self.recent_digests(request.log_index) } else { Vec::new() };
         let held = known.first().filter(|(log_index, _)| *log_index == request.log_index);
-        Ok(DigestResponse { digest: held.map_or_else(Bytes::new, |(_, digest)| Bytes::copy_from_slice(&digest.to_bytes())) })
+        Ok(DigestResponse {
+            digest: held
+                .map_or_else(Bytes::new, |(_, digest)| Bytes::copy_from_slice(&digest.to_bytes())),
+        })
     }
 }
 
 /// The highest feature level to which the request's entries raise the cluster.
-fn raised_level<RT: AsyncRuntime>(request: &AppendEntriesRequest<TypeConfig<RT>>) -> Option<FeatureLevel> {
+fn raised_level<RT: AsyncRuntime>(
+    request: &AppendEntriesRequest<TypeConfig<RT>>,
+) -> Option<FeatureLevel> {
     let levels = request.entries.iter().filter_map(|entry| match &entry.payload {
         EntryPayload::Normal(batch) => batch.raised_level(),
         EntryPayload::Blank | EntryPayload::Membership(_) => None,

@@ -21,7 +21,10 @@ where
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
     /// Runs the replay, if there is one, and allows elections after it.
-    pub(super) fn spawn_replay(&self, replaying: impl Future<Output = io::Result<()>> + Send + 'static) {
+    pub(super) fn spawn_replay(
+        &self,
+        replaying: impl Future<Output = io::Result<()>> + Send + 'static,
+    ) {
         let node = self.clone();
         let replay = async move {
             let replayed = replaying.await;
@@ -32,8 +35,11 @@ where
             }
             node.inner.gate.started().await;
             // The start has compared only the history before the replay with the peers'.
-            let _in_time =
-                TypeConfig::<RT>::timeout(node.inner.settings.election_timeout_max, repair::inspect_all(&node)).await;
+            let _in_time = TypeConfig::<RT>::timeout(
+                node.inner.settings.election_timeout_max,
+                repair::inspect_all(&node),
+            )
+            .await;
             node.allow_elections();
         };
         if self.is_replaying() {
@@ -53,9 +59,16 @@ where
 
     /// Even a stale read must not show less than this node did before its restart.
     pub(super) async fn wait_for_replay(&self, within: Duration) -> Result<(), ReadError> {
-        if self.is_replaying() && TypeConfig::<RT>::timeout(within, self.replayed()).await.is_err() {
-            return Err(ReadError::Retry { leader: self.other_leader(), reason: RetryReason::NotInTime });
+        if self.is_replaying() && TypeConfig::<RT>::timeout(within, self.replayed()).await.is_err()
+        {
+            return Err(ReadError::Retry {
+                leader: self.other_leader(),
+                reason: RetryReason::NotInTime,
+            });
         }
-        self.replayed().await.then_some(()).ok_or_else(|| ReadError::Stopped("the replay of the log has stopped".into()))
+        self.replayed()
+            .await
+            .then_some(())
+            .ok_or_else(|| ReadError::Stopped("the replay of the log has stopped".into()))
     }
 }

@@ -44,7 +44,12 @@ where
     /// Starts the first election, and returns once this node has voted for itself.
     pub(super) async fn start_restored_cluster(&self) -> Result<(), InitError> {
         self.inner.raft.runtime_config().elect(true);
-        self.inner.raft.trigger().elect(false).await.map_err(|fatal| InitError::Stopped(fatal.to_string()))?;
+        self.inner
+            .raft
+            .trigger()
+            .elect(false)
+            .await
+            .map_err(|fatal| InitError::Stopped(fatal.to_string()))?;
         while self.restored_members().is_some() {
             if let Err(fatal) = &self.inner.raft.metrics().borrow_watched().running_state {
                 return Err(InitError::Stopped(fatal.to_string()));

@@ -26,7 +26,11 @@ pub(super) async fn prepare<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
 
 /// Returns what to replay in the background. That is nothing if the node cannot vote anyway, or if
 /// openraft first has to install a snapshot.
-pub(super) fn background_replay<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger: &S, gate: &Gate) -> Replay {
+pub(super) fn background_replay<L: LogStore, S: LedgerStore>(
+    log: &RaftLog<L>,
+    ledger: &S,
+    gate: &Gate,
+) -> Replay {
     let applied = applied_end_of(&ledger.meta());
     let committed = log.committed_and_last().0.map_or(0, |at| at.index + 1);
     let is_deferred = gate.repair.is_none() && (snapshot_end(ledger)..committed).contains(&applied);
@@ -34,11 +38,16 @@ pub(super) fn background_replay<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, l
 }
 
 /// Fails if the log was purged past the ledger. openraft would silently skip the gap.
-fn check_no_gap<L: LogStore, S: LedgerStore>(log: &RaftLog<L>, ledger: &S) -> Result<(), StorageError> {
+fn check_no_gap<L: LogStore, S: LedgerStore>(
+    log: &RaftLog<L>,
+    ledger: &S,
+) -> Result<(), StorageError> {
     let next = applied_end_of(&ledger.meta()).max(snapshot_end(ledger));
     let first = log.first_index();
     if next < first {
-        return Err(StorageError::Unusable(format!("the ledger needs log entry {next}, the log starts at {first}")));
+        return Err(StorageError::Unusable(format!(
+            "the ledger needs log entry {next}, the log starts at {first}"
+        )));
     }
     Ok(())
 }

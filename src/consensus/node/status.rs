@@ -33,8 +33,10 @@ where
         let ledger = self.inner.ledger.meta();
         let (committed, last) = self.inner.log.committed_and_last();
         let membership = metrics.membership_config.membership();
-        let has_members = metrics.membership_config.log_id().is_some() || metrics.current_leader.is_some();
-        let initialized = has_members && !restored::awaits_init(&metrics.vote) || self.has_lost_data();
+        let has_members =
+            metrics.membership_config.log_id().is_some() || metrics.current_leader.is_some();
+        let initialized =
+            has_members && !restored::awaits_init(&metrics.vote) || self.has_lost_data();
         let matched = |node_id| {
             let replication = metrics.replication.as_ref()?;
             Some(replication.get(&node_id)?.as_ref()?.index)
@@ -49,7 +51,9 @@ where
             client_address: member.client_address.clone(),
             voter: voters.contains(node_id),
             matched: matched(*node_id),
-            heard: leads.then(|| *node_id == metrics.id || has_recent_ack(&metrics, *node_id, heard_within)),
+            heard: leads.then(|| {
+                *node_id == metrics.id || has_recent_ack(&metrics, *node_id, heard_within)
+            }),
             clock_ahead_ms: clocks.get(node_id).copied(),
             disk_low: leads.then(|| match *node_id == metrics.id {
                 true => self.inner.low_disks.is_local_low(),
@@ -79,7 +83,9 @@ where
             supported_level: self.inner.ledger.supported_level(),
             members: members.collect(),
             joint: membership.get_joint_config().len() > 1,
-            removed: ledger.cluster.was_removed(self.inner.settings.node_id, ledger.membership.as_ref()),
+            removed: ledger
+                .cluster
+                .was_removed(self.inner.settings.node_id, ledger.membership.as_ref()),
             initialized,
             draining: self.inner.draining.is_local_draining(),
             disk_low: self.inner.low_disks.is_local_low(),
@@ -99,7 +105,9 @@ where
     /// consensus stops. Unlike [`Self::status_changes`], it stays quiet under load.
     pub(crate) fn role_changes(&self) -> impl Stream<Item = ()> + use<RT, L, S, P> {
         let leadership = Leadership::<RT>::new(self.inner.raft.server_metrics());
-        stream::unfold(leadership, |mut leadership| async { leadership.changed().await.then_some(((), leadership)) })
+        stream::unfold(leadership, |mut leadership| async {
+            leadership.changed().await.then_some(((), leadership))
+        })
     }
 
     /// Whether this node is the leader and a quorum has responded within the maximum election
@@ -107,7 +115,8 @@ where
     #[must_use]
     pub fn hears_a_majority(&self) -> bool {
         let within = self.inner.settings.election_timeout_max;
-        has_quorum_contact(&self.inner.raft.metrics().borrow_watched(), within) && !self.inner.gate.is_closed()
+        has_quorum_contact(&self.inner.raft.metrics().borrow_watched(), within)
+            && !self.inner.gate.is_closed()
     }
 
     /// Whether this node is in contact with a working leader.
@@ -125,8 +134,8 @@ where
     pub fn entries_behind(&self) -> u64 {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow_watched();
-        let [committed, applied] =
-            [&metrics.cluster_committed, &metrics.last_applied].map(|id| id.as_ref().map_or(0, |id| id.index));
+        let [committed, applied] = [&metrics.cluster_committed, &metrics.last_applied]
+            .map(|id| id.as_ref().map_or(0, |id| id.index));
         committed.saturating_sub(applied)
     }
 
@@ -135,9 +144,14 @@ where
         match metrics.current_leader {
             None => false,
             Some(_) if self.inner.gate.is_closed() => false,
-            Some(leader) if leader == metrics.id => has_quorum_contact(metrics, election_timeout_max),
+            Some(leader) if leader == metrics.id => {
+                has_quorum_contact(metrics, election_timeout_max)
+            }
             // The leader's lease plus the maximum election timeout.
-            Some(_) => self.inner.leader_contact.is_within(2 * election_timeout_max) && !self.inner.isolation.is_held_down(),
+            Some(_) => {
+                self.inner.leader_contact.is_within(2 * election_timeout_max)
+                    && !self.inner.isolation.is_held_down()
+            }
         }
     }
 
@@ -151,8 +165,11 @@ where
             return 0;
         }
         let within = self.inner.settings.election_timeout_max;
-        let is_heard = |voter: &u64| *voter == self.inner.settings.node_id || has_recent_ack(&metrics, *voter, within);
-        let is_missing = |voter: &u64| !is_heard(voter) || self.inner.gate.is_follower_in_repair(*voter);
+        let is_heard = |voter: &u64| {
+            *voter == self.inner.settings.node_id || has_recent_ack(&metrics, *voter, within)
+        };
+        let is_missing =
+            |voter: &u64| !is_heard(voter) || self.inner.gate.is_follower_in_repair(*voter);
         metrics.membership_config.membership().voter_ids().filter(is_missing).count()
     }
 }

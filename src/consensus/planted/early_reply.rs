@@ -4,7 +4,11 @@ use crate::domain::{Command, LedgerTime, Overlay, Place, Reply, apply, clamp_tim
 use crate::storage::LedgerStore;
 
 /// Computes the replies as if the entry were the next to be applied.
-pub(crate) fn before_commit<S: LedgerStore>(ledger: &S, at: LedgerTime, commands: &[Command]) -> Option<Vec<Reply>> {
+pub(crate) fn before_commit<S: LedgerStore>(
+    ledger: &S,
+    at: LedgerTime,
+    commands: &[Command],
+) -> Option<Vec<Reply>> {
     let log_index = ledger.meta().applied?.index + 1;
     let view = ledger.view();
     let mut overlay = Overlay::new(&view);

@@ -4,17 +4,24 @@ use crate::consensus::api::Submitted;
 use crate::domain::{Command, LedgerTime, LedgerView, Outcome, PaymentOutcome, Place, apply};
 
 /// For each command, the refund that would be due if the payment were the next to be recorded here.
-pub(crate) fn local_refunds<V: LedgerView>(view: &V, commands: &[Command]) -> Vec<Option<PaymentOutcome>> {
+pub(crate) fn local_refunds<V: LedgerView>(
+    view: &V,
+    commands: &[Command],
+) -> Vec<Option<PaymentOutcome>> {
     let place = Place { log_index: 0, offset: 0 };
-    let refund = |command: &Command| match apply(view, place, LedgerTime(0), command).ok()?.reply.outcome {
-        Outcome::PaymentRecorded(PaymentOutcome::Applied(_)) => None,
-        Outcome::PaymentRecorded(refund) => Some(refund),
-        _ => None,
-    };
+    let refund =
+        |command: &Command| match apply(view, place, LedgerTime(0), command).ok()?.reply.outcome {
+            Outcome::PaymentRecorded(PaymentOutcome::Applied(_)) => None,
+            Outcome::PaymentRecorded(refund) => Some(refund),
+            _ => None,
+        };
     commands.iter().map(refund).collect()
 }
 
-pub(crate) fn override_replies(mut submitted: Submitted, refunds: Vec<Option<PaymentOutcome>>) -> Submitted {
+pub(crate) fn override_replies(
+    mut submitted: Submitted,
+    refunds: Vec<Option<PaymentOutcome>>,
+) -> Submitted {
     for (reply, refund) in submitted.replies.iter_mut().zip(refunds) {
         if let (Outcome::PaymentRecorded(outcome), Some(refund)) = (&mut reply.outcome, refund) {
             *outcome = refund;

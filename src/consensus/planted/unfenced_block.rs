@@ -26,9 +26,13 @@ impl Blocks {
     pub(crate) fn allocate(&self, term: u64, mut replies: Vec<Reply>) -> Vec<Reply> {
         let mut blocks = self.0.lock();
         for reply in replies.iter_mut().filter(|reply| !reply.replayed) {
-            let Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) = &mut reply.outcome else { continue };
+            let Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) = &mut reply.outcome
+            else {
+                continue;
+            };
             let issued = serials.first.get();
-            let block = blocks.entry(serials.series).or_insert(Block { term, next: issued, missed: 0 });
+            let block =
+                blocks.entry(serials.series).or_insert(Block { term, next: issued, missed: 0 });
             if block.term != term {
                 *block = Block { term, missed: issued.saturating_sub(block.next), ..*block };
             }

@@ -98,17 +98,23 @@ impl<RT: AsyncRuntime> Batcher<RT> {
         waited: impl Fn(Duration),
     ) -> Dequeued<RT> {
         let now = TypeConfig::<RT>::now();
-        let mut taken =
-            Dequeued { batch: RequestBatch { requests: Vec::new(), commands: 0 }, in_flight: None, expired: Vec::new() };
+        let mut taken = Dequeued {
+            batch: RequestBatch { requests: Vec::new(), commands: 0 },
+            in_flight: None,
+            expired: Vec::new(),
+        };
         if self.paused_until.is_some_and(|until| until > now) || is_local && self.is_held {
             return taken;
         }
         let batch = &mut taken.batch;
-        let mut eligible = self.in_flight_batches.eligibility(leader_term, is_local, entries_in_flight_max);
+        let mut eligible =
+            self.in_flight_batches.eligibility(leader_term, is_local, entries_in_flight_max);
         let fits = |batch: &RequestBatch<RT>, request: &Request<RT>| {
-            batch.requests.is_empty() || batch.commands + request.count <= limits::BATCH_COMMANDS_MAX
+            batch.requests.is_empty()
+                || batch.commands + request.count <= limits::BATCH_COMMANDS_MAX
         };
-        while let Some(request) = self.lanes.pop_eligible(eligible, |request| fits(batch, request)) {
+        while let Some(request) = self.lanes.pop_eligible(eligible, |request| fits(batch, request))
+        {
             if request.deadline <= now {
                 taken.expired.push(request);
                 continue;
@@ -123,10 +129,18 @@ impl<RT: AsyncRuntime> Batcher<RT> {
             batch.commands += request.count;
             batch.requests.push(request);
         }
-        batch.requests.iter_mut().filter_map(|request| request.slot.as_mut()).for_each(StreamSlot::mark_in_flight);
+        batch
+            .requests
+            .iter_mut()
+            .filter_map(|request| request.slot.as_mut())
+            .for_each(StreamSlot::mark_in_flight);
         if let Some(first) = batch.requests.first() {
-            let in_flight =
-                InFlightBatch { leader_term, is_local, lane: first.lane(), has_stream_requests: batch.has_stream_requests() };
+            let in_flight = InFlightBatch {
+                leader_term,
+                is_local,
+                lane: first.lane(),
+                has_stream_requests: batch.has_stream_requests(),
+            };
             self.in_flight_batches.start(in_flight);
             taken.in_flight = Some(in_flight);
         }

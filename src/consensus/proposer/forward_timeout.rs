@@ -38,7 +38,9 @@ impl ForwardTimeout {
         let mut estimate = self.estimate();
         let (smoothed, variation) = match estimate.smoothed {
             None => (took, took / 2),
-            Some(mean) => ((mean * 7 + took) / 8, (estimate.variation * 3 + mean.abs_diff(took)) / 4),
+            Some(mean) => {
+                ((mean * 7 + took) / 8, (estimate.variation * 3 + mean.abs_diff(took)) / 4)
+            }
         };
         *estimate = Estimate { smoothed: Some(smoothed), variation, doublings: 0 };
     }

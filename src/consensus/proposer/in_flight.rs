@@ -38,13 +38,20 @@ impl InFlightBatches {
     }
 
     /// Returns which lanes and streams may send to this leader now.
-    pub(crate) fn eligibility(&self, leader_term: LeaderTerm, is_local: bool, entries_in_flight_max: usize) -> Eligibility {
+    pub(crate) fn eligibility(
+        &self,
+        leader_term: LeaderTerm,
+        is_local: bool,
+        entries_in_flight_max: usize,
+    ) -> Eligibility {
         let lanes = match is_local {
             true => [self.count < entries_in_flight_max; PriorityClass::ALL.len()],
             false => self.forwards.map(|forwards| forwards < limits::FORWARDS_IN_FLIGHT_MAX),
         };
         let streams = match is_local {
-            true if self.stream_batches == 0 || self.streams_leader_term == Some(leader_term) => EligibleStreams::All,
+            true if self.stream_batches == 0 || self.streams_leader_term == Some(leader_term) => {
+                EligibleStreams::All
+            }
             // Wait until the failed batches are re-queued in their original order.
             true => EligibleStreams::None,
             false => EligibleStreams::Idle,

@@ -38,7 +38,9 @@ use batcher::{Batcher, Dequeued};
 use forward_timeout::ForwardTimeout;
 use in_flight::{InFlightBatch, LeaderTerm};
 use priority_queue::StreamOrder;
-use request::{Origin, Request, RequestBatch, RequestState, SubmitResult, count_outcome, is_transient_refusal};
+use request::{
+    Origin, Request, RequestBatch, RequestState, SubmitResult, count_outcome, is_transient_refusal,
+};
 use target::{Attempt, Target};
 
 pub(super) struct Proposer<RT: AsyncRuntime, T> {
@@ -57,7 +59,12 @@ pub(super) struct Proposer<RT: AsyncRuntime, T> {
 
 impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
     /// `reads` is the read path's semaphore; the proposer only observes it.
-    pub(super) fn start(target: T, metrics: Arc<Metrics>, reads: Arc<Semaphore>, entries_in_flight_max: usize) -> Arc<Self> {
+    pub(super) fn start(
+        target: T,
+        metrics: Arc<Metrics>,
+        reads: Arc<Semaphore>,
+        entries_in_flight_max: usize,
+    ) -> Arc<Self> {
         let changed = Notify::new();
         let aborted = Notify::new();
         let queue = Mutex::new(Batcher::new());
@@ -84,10 +91,19 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
     }
 
     /// Submits a request and awaits its result. It is queued when the future is first polled.
-    pub(super) async fn submit(&self, commands: Vec<Command>, within: Duration, sender: Origin<'_>) -> SubmitResult {
+    pub(super) async fn submit(
+        &self,
+        commands: Vec<Command>,
+        within: Duration,
+        sender: Origin<'_>,
+    ) -> SubmitResult {
         let from_peer = matches!(sender, Origin::Peer);
         // Classify a peer's batch by its contents, not by what the peer claims.
-        let class = if from_peer { PriorityClass::of_forwarded(&commands) } else { PriorityClass::of(&commands) };
+        let class = if from_peer {
+            PriorityClass::of_forwarded(&commands)
+        } else {
+            PriorityClass::of(&commands)
+        };
         let answer = self.enqueue_and_wait(commands, class, within, sender).await;
         count_outcome(&self.metrics, &answer);
         // A peer counts its own clients' requests.
@@ -139,13 +155,19 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
             return Err(self.retry(reason));
         }
         self.changed.notify_one();
-        let (why_not_done, unknown) =
-            match TypeConfig::<RT>::timeout_at(deadline, TypeConfig::<RT>::select2(answered, aborted)).await {
-                Ok(Select2::First(Ok(answer))) => return answer,
-                Ok(Select2::First(Err(_))) => return Err(SubmitError::Stopped("the proposer has stopped".into())),
-                Ok(Select2::Second(())) => (RetryReason::NoLeader, UnknownReason::LeaderChanged),
-                Err(_) => (self.expiry_reason(), UnknownReason::Deadline),
-            };
+        let (why_not_done, unknown) = match TypeConfig::<RT>::timeout_at(
+            deadline,
+            TypeConfig::<RT>::select2(answered, aborted),
+        )
+        .await
+        {
+            Ok(Select2::First(Ok(answer))) => return answer,
+            Ok(Select2::First(Err(_))) => {
+                return Err(SubmitError::Stopped("the proposer has stopped".into()));
+            }
+            Ok(Select2::Second(())) => (RetryReason::NoLeader, UnknownReason::LeaderChanged),
+            Err(_) => (self.expiry_reason(), UnknownReason::Deadline),
+        };
         let answer = match progress.give_up() {
             true => Err(self.retry(why_not_done)),
             false => Err(self.unknown(unknown)),
@@ -164,7 +186,11 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         self.aborted.notify_waiters();
     }
 
-    fn enqueue(&self, request: Request<RT>, stream: Option<&StreamOrder>) -> Result<(), RetryReason> {
+    fn enqueue(
+        &self,
+        request: Request<RT>,
+        stream: Option<&StreamOrder>,
+    ) -> Result<(), RetryReason> {
         let reads_are_shed = self.reads.available_permits() == 0;
         let mut queue = self.queue();
         queue.admit(request, stream, reads_are_shed)?;
@@ -183,7 +209,9 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
             }
             queue.swept_at = Some(now);
             // Scan the whole queue, because deadlines are not ordered. Drop aborted requests too.
-            let expired = queue.lanes.remove_where(|request| request.deadline <= now || request.progress.is_given_up());
+            let expired = queue
+                .lanes
+                .remove_where(|request| request.deadline <= now || request.progress.is_given_up());
             self.metrics.queued_commands.set(queue.lanes.waiting());
             expired
         };
@@ -210,8 +238,14 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         let Some(current) = leadership.current() else { return RetryReason::NoLeader };
         match last_failure {
             // An earlier leader's failure is irrelevant, and an admitted request was not shed.
-            Some((reason, leader_term)) if leader_term == current && reason != RetryReason::Overloaded => reason,
-            _ if leadership.is_me(current.0) && !self.target.has_quorum_contact() => RetryReason::NoLeader,
+            Some((reason, leader_term))
+                if leader_term == current && reason != RetryReason::Overloaded =>
+            {
+                reason
+            }
+            _ if leadership.is_me(current.0) && !self.target.has_quorum_contact() => {
+                RetryReason::NoLeader
+            }
             _ => RetryReason::NotInTime,
         }
     }
@@ -261,8 +295,16 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
             }
             let paused_until = self.queue().paused_until;
             let changed = match paused_until {
-                None => TypeConfig::<RT>::select2(leadership.changed(), self.changed.notified()).await,
-                Some(until) => TypeConfig::<RT>::select2(leadership.changed(), TypeConfig::<RT>::sleep_until(until)).await,
+                None => {
+                    TypeConfig::<RT>::select2(leadership.changed(), self.changed.notified()).await
+                }
+                Some(until) => {
+                    TypeConfig::<RT>::select2(
+                        leadership.changed(),
+                        TypeConfig::<RT>::sleep_until(until),
+                    )
+                    .await
+                }
             };
             // Clear only a pause that was slept through: the attempt that sets one also wakes this
             // task.
@@ -287,7 +329,11 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
     }
 
     /// Forms the next batch, if a request is eligible and the in-flight limit allows it.
-    fn form_batch(&self, leader_term: LeaderTerm, is_local: bool) -> Option<(RequestBatch<RT>, InFlightBatch)> {
+    fn form_batch(
+        &self,
+        leader_term: LeaderTerm,
+        is_local: bool,
+    ) -> Option<(RequestBatch<RT>, InFlightBatch)> {
         if !is_local {
             self.reject_peer_requests();
         }
@@ -322,7 +368,12 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         }
     }
 
-    async fn attempt(self: Arc<Self>, mut batch: RequestBatch<RT>, in_flight: InFlightBatch, sent: oneshot::Sender<()>) {
+    async fn attempt(
+        self: Arc<Self>,
+        mut batch: RequestBatch<RT>,
+        in_flight: InFlightBatch,
+        sent: oneshot::Sender<()>,
+    ) {
         let started = TypeConfig::<RT>::now();
         let (leader, term) = in_flight.leader_term;
         let attempt = if in_flight.is_local {
@@ -335,7 +386,9 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
             drop(sent);
             self.metrics.batches_forwarded.add(1);
             let commands = batch.take_commands();
-            let within = batch.latest_deadline().map_or(Duration::ZERO, |at| at.saturating_duration_since(started));
+            let within = batch
+                .latest_deadline()
+                .map_or(Duration::ZERO, |at| at.saturating_duration_since(started));
             let forward_timeout = &self.forward_timeouts[in_flight.lane as usize];
             let timeout = forward_timeout.timeout();
             let attempt = self.target.forward(leader, term, &commands, within.min(timeout)).await;
@@ -362,7 +415,9 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
                 let mut replies = replies.into_iter();
                 for request in batch.requests {
                     let replies: Vec<Reply> = replies.by_ref().take(request.count).collect();
-                    let answer = match request.may_have_taken_effect && replies.iter().any(is_transient_refusal) {
+                    let answer = match request.may_have_taken_effect
+                        && replies.iter().any(is_transient_refusal)
+                    {
                         true => Err(self.unknown(UnknownReason::LeaderChanged)),
                         false => Ok(Submitted { term, replies }),
                     };
@@ -371,7 +426,8 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
                 self.finish_batch(in_flight, |queue| queue.last_failure = None);
             }
             Attempt::Done { replies, .. } => {
-                let mismatch = format!("{} commands received {} replies", batch.commands, replies.len());
+                let mismatch =
+                    format!("{} commands received {} replies", batch.commands, replies.len());
                 self.fail_all(batch, &mismatch, in_flight);
             }
             Attempt::Stopped(reason) => self.fail_all(batch, &reason, in_flight),
@@ -404,7 +460,12 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
     }
 
     /// Re-queues requests in their original order. `not_done` is set if the attempt had no effect.
-    fn requeue(&self, requests: Vec<Request<RT>>, not_done: Option<RetryReason>, in_flight: InFlightBatch) {
+    fn requeue(
+        &self,
+        requests: Vec<Request<RT>>,
+        not_done: Option<RetryReason>,
+        in_flight: InFlightBatch,
+    ) {
         // Retry with a new leader at once: a pause would dominate the cost of a leadership
         // transfer.
         let is_same_leader = self.target.leadership().current() == Some(in_flight.leader_term);
@@ -422,7 +483,8 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
                 }
                 queue.lanes.requeue(request);
             }
-            queue.last_failure = not_done.map(|reason| (reason, in_flight.leader_term)).or(queue.last_failure);
+            queue.last_failure =
+                not_done.map(|reason| (reason, in_flight.leader_term)).or(queue.last_failure);
             if is_same_leader {
                 queue.paused_until = Some(TypeConfig::<RT>::now() + limits::PROPOSE_RETRY_DELAY);
             }
@@ -431,14 +493,20 @@ impl<RT: AsyncRuntime, T: Target<RT>> Proposer<RT, T> {
         match stopped {
             // Respond outside the lock, because that wakes the waiting tasks.
             Some((reason, requests)) => {
-                requests.into_iter().for_each(|request| request.respond(Err(SubmitError::Stopped(reason.clone()))));
+                requests
+                    .into_iter()
+                    .for_each(|request| request.respond(Err(SubmitError::Stopped(reason.clone()))));
             }
             None if not_done.is_none() => self.metrics.batches_repeated.add(1),
             None => {}
         }
     }
 
-    fn finish_batch<R>(&self, in_flight: InFlightBatch, with_queue: impl FnOnce(&mut Batcher<RT>) -> R) -> R {
+    fn finish_batch<R>(
+        &self,
+        in_flight: InFlightBatch,
+        with_queue: impl FnOnce(&mut Batcher<RT>) -> R,
+    ) -> R {
         let mut queue = self.queue();
         queue.in_flight_batches.finish(in_flight);
         let result = with_queue(&mut queue);

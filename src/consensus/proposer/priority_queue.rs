@@ -73,7 +73,8 @@ impl StreamSlot {
     /// Whether no earlier batch of the stream is in flight or queued in a higher lane.
     fn is_next_in_stream(&self) -> bool {
         let stream = &self.stream;
-        let is_behind = PriorityClass::ALL.into_iter().any(|lane| lane < self.lane && stream.has_pending(lane));
+        let is_behind =
+            PriorityClass::ALL.into_iter().any(|lane| lane < self.lane && stream.has_pending(lane));
         !is_behind && stream.0.in_flight.load(Ordering::Acquire) == 0
     }
 
@@ -161,7 +162,15 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
         let confirmations = Lane::new();
         let portals = Vec::new();
         let shares = Shares::default();
-        Self { confirmations, portals, turn: 0, shares, waiting: [0; LANES], from_peers: 0, arrivals: 0 }
+        Self {
+            confirmations,
+            portals,
+            turn: 0,
+            shares,
+            waiting: [0; LANES],
+            from_peers: 0,
+            arrivals: 0,
+        }
     }
 
     pub(crate) fn waiting(&self) -> [usize; LANES] {
@@ -186,7 +195,11 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
         let queued = self.commands();
         let limit = request.class.queue_commands_max();
         let left = limit.saturating_sub(queued - self.shares.total());
-        let has_share = || portals_of(&request.commands).holders().any(|(portal, _)| self.shares.has_room(portal, left));
+        let has_share = || {
+            portals_of(&request.commands)
+                .holders()
+                .any(|(portal, _)| self.shares.has_room(portal, left))
+        };
         queued < limit || (queued < limits::QUEUE_COMMANDS_OVERDRAFT_MAX && has_share())
     }
 
@@ -224,8 +237,13 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
     }
 
     /// Dequeues from the portal whose turn is earliest.
-    fn pop_in_turn(&mut self, eligible: Eligibility, fits: impl FnOnce(&Request<RT>) -> bool) -> Option<Request<RT>> {
-        let ready = self.portals.iter_mut().filter_map(|portal| Some((portal.first(eligible)?, portal)));
+    fn pop_in_turn(
+        &mut self,
+        eligible: Eligibility,
+        fits: impl FnOnce(&Request<RT>) -> bool,
+    ) -> Option<Request<RT>> {
+        let ready =
+            self.portals.iter_mut().filter_map(|portal| Some((portal.first(eligible)?, portal)));
         let ((lane, position), portal) = ready.min_by_key(|(_, portal)| portal.turn)?;
         let request = portal.lanes[lane].take_if(position, fits)?;
         // A portal saves no credit while its requests are not eligible.
@@ -238,19 +256,28 @@ impl<RT: AsyncRuntime> PriorityQueue<RT> {
 
     fn lanes_of(&mut self, portal: PortalName) -> &mut PortalLanes<RT> {
         let at = self.portals.iter().position(|of| of.portal == portal).unwrap_or_else(|| {
-            self.portals.push(PortalLanes { portal, lanes: std::array::from_fn(|_| Lane::new()), turn: self.turn });
+            self.portals.push(PortalLanes {
+                portal,
+                lanes: std::array::from_fn(|_| Lane::new()),
+                turn: self.turn,
+            });
             self.portals.len() - 1
         });
         &mut self.portals[at]
     }
 
     /// Removes and returns all requests that match `is_out`.
-    pub(crate) fn remove_where(&mut self, is_out: impl Fn(&Request<RT>) -> bool) -> Vec<Request<RT>> {
+    pub(crate) fn remove_where(
+        &mut self,
+        is_out: impl Fn(&Request<RT>) -> bool,
+    ) -> Vec<Request<RT>> {
         let mut out = Vec::new();
-        let lanes = std::iter::once(&mut self.confirmations).chain(self.portals.iter_mut().flat_map(|of| &mut of.lanes));
+        let lanes = std::iter::once(&mut self.confirmations)
+            .chain(self.portals.iter_mut().flat_map(|of| &mut of.lanes));
         for lane in lanes.flat_map(|lane| [&mut lane.unary, &mut lane.streamed]) {
             if lane.iter().any(&is_out) {
-                let (taken, waiting): (VecDeque<_>, _) = std::mem::take(lane).into_iter().partition(&is_out);
+                let (taken, waiting): (VecDeque<_>, _) =
+                    std::mem::take(lane).into_iter().partition(&is_out);
                 *lane = waiting;
                 out.extend(taken);
             }
@@ -288,7 +315,9 @@ impl<RT: AsyncRuntime> PortalLanes<RT> {
     /// Returns the lane and the position of the highest-priority eligible request.
     fn first(&self, eligible: Eligibility) -> Option<(usize, Position)> {
         let open_lanes = self.lanes.iter().enumerate().zip(&eligible.lanes[SHARED_LANES]);
-        open_lanes.filter(|(_, is_open)| **is_open).find_map(|((at, lane), _)| Some((at, lane.first(eligible.streams)?)))
+        open_lanes
+            .filter(|(_, is_open)| **is_open)
+            .find_map(|((at, lane), _)| Some((at, lane.first(eligible.streams)?)))
     }
 }
 
@@ -304,13 +333,19 @@ impl<RT: AsyncRuntime> Lane<RT> {
     /// Returns the position of the oldest eligible request.
     fn first(&self, streams: EligibleStreams) -> Option<Position> {
         match (self.unary.front(), self.first_streamed(streams)) {
-            (Some(unary), Some(at)) if self.streamed[at].arrival < unary.arrival => Some(Position::Streamed(at)),
+            (Some(unary), Some(at)) if self.streamed[at].arrival < unary.arrival => {
+                Some(Position::Streamed(at))
+            }
             (Some(_), _) => Some(Position::FirstUnary),
             (None, streamed) => streamed.map(Position::Streamed),
         }
     }
 
-    fn take_if(&mut self, position: Position, fits: impl FnOnce(&Request<RT>) -> bool) -> Option<Request<RT>> {
+    fn take_if(
+        &mut self,
+        position: Position,
+        fits: impl FnOnce(&Request<RT>) -> bool,
+    ) -> Option<Request<RT>> {
         let (requests, at) = match position {
             Position::FirstUnary => (&mut self.unary, 0),
             Position::Streamed(at) => (&mut self.streamed, at),

@@ -78,11 +78,13 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> RaftTarget<RT, S, P> {
     }
 
     fn note_beyond_lease(&self, batch: &Batch, replies: &[Reply]) {
-        let is_beyond = |reply: &Reply| matches!(reply.outcome, Outcome::Refused(Refusal::LeaseExhausted));
+        let is_beyond =
+            |reply: &Reply| matches!(reply.outcome, Outcome::Refused(Refusal::LeaseExhausted));
         if replies.iter().any(is_beyond)
             && let Ok(batch) = batch.take_decoded()
         {
-            let refused = batch.commands.into_iter().zip(replies).filter(|(_, reply)| is_beyond(reply));
+            let refused =
+                batch.commands.into_iter().zip(replies).filter(|(_, reply)| is_beyond(reply));
             let mut noted = self.beyond_lease.lock();
             let room = limits::LEASE_REFUSALS_MAX.saturating_sub(noted.len());
             noted.extend(refused.map(|(command, _)| command).take(room));
@@ -99,7 +101,12 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
         has_quorum_contact(&self.raft.metrics().borrow_watched(), self.lease)
     }
 
-    async fn propose(&self, term: u64, commands: Vec<Command>, sent: oneshot::Sender<()>) -> (Attempt, ReturnedCommands) {
+    async fn propose(
+        &self,
+        term: u64,
+        commands: Vec<Command>,
+        sent: oneshot::Sender<()>,
+    ) -> (Attempt, ReturnedCommands) {
         #[cfg(feature = "planted-bugs")]
         let early = Bug::RespondBeforeCommit
             .is_active()
@@ -122,13 +129,21 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
                 let replies = written.data;
                 self.note_beyond_lease(&batch, &replies);
                 #[cfg(feature = "planted-bugs")]
-                let replies = if Bug::UnfencedSerialBlock.is_active() { self.blocks.allocate(term, replies) } else { replies };
+                let replies = if Bug::UnfencedSerialBlock.is_active() {
+                    self.blocks.allocate(term, replies)
+                } else {
+                    replies
+                };
                 return (Attempt::Done { term, replies }, None);
             }
-            Select2::First(Ok(Err(ClientWriteError::ForwardToLeader(_)))) => Attempt::NotDone(RetryReason::NoLeader),
+            Select2::First(Ok(Err(ClientWriteError::ForwardToLeader(_)))) => {
+                Attempt::NotDone(RetryReason::NoLeader)
+            }
             // The entry was discarded here, but the new leader may have it and commit it.
             Select2::First(Ok(Err(_))) | Select2::Second(()) => Attempt::Unknown,
-            Select2::First(Err(_)) => return (Attempt::Stopped("consensus has stopped".into()), None),
+            Select2::First(Err(_)) => {
+                return (Attempt::Stopped("consensus has stopped".into()), None);
+            }
         };
         match batch.take_decoded() {
             Ok(batch) => (attempt, Some(batch.commands)),
@@ -136,13 +151,29 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
         }
     }
 
-    async fn forward(&self, leader: u64, term: u64, commands: &[Command], within: Duration) -> Attempt {
+    async fn forward(
+        &self,
+        leader: u64,
+        term: u64,
+        commands: &[Command],
+        within: Duration,
+    ) -> Attempt {
         let leadership = self.leadership();
-        let Some(member) = leadership.member(leader) else { return Attempt::NotDone(RetryReason::NoLeader) };
-        let request = ProposeRequest { commands: commands.iter().map(command_to_proto).collect(), record: None };
+        let Some(member) = leadership.member(leader) else {
+            return Attempt::NotDone(RetryReason::NoLeader);
+        };
+        let request = ProposeRequest {
+            commands: commands.iter().map(command_to_proto).collect(),
+            record: None,
+        };
         let link = self.links.get(leader, &member);
         // A paused leader sends no reset, so the election that replaces it ends the wait.
-        match TypeConfig::<RT>::select2(link.propose(request, within), leadership.wait_until_lost(leader, term)).await {
+        match TypeConfig::<RT>::select2(
+            link.propose(request, within),
+            leadership.wait_until_lost(leader, term),
+        )
+        .await
+        {
             Select2::First(Ok(response)) => attempt_from_response(response),
             Select2::First(Err(LinkError::Unreachable(_) | LinkError::Refused(_))) => {
                 Attempt::NotDone(RetryReason::LeaderUnreachable)
@@ -154,13 +185,15 @@ impl<RT: AsyncRuntime, S: LedgerStore, P: Peers> Target<RT> for RaftTarget<RT, S
 
 fn attempt_from_response(response: ProposeResponse) -> Attempt {
     match response.result {
-        Some(propose_response::Result::Proposed(proposed)) => match codec::replies_from_wire(&proposed.replies) {
-            Ok(replies) => Attempt::Done { term: proposed.term, replies },
-            Err(error) => {
-                tracing::error!(event = "peer_nonsense", %error, "received an invalid response from the leader");
-                Attempt::Unknown
+        Some(propose_response::Result::Proposed(proposed)) => {
+            match codec::replies_from_wire(&proposed.replies) {
+                Ok(replies) => Attempt::Done { term: proposed.term, replies },
+                Err(error) => {
+                    tracing::error!(event = "peer_nonsense", %error, "received an invalid response from the leader");
+                    Attempt::Unknown
+                }
             }
-        },
+        }
         Some(propose_response::Result::Overloaded(_)) => Attempt::NotDone(RetryReason::Overloaded),
         Some(propose_response::Result::NotInTime(_)) => Attempt::NotDone(RetryReason::NotInTime),
         Some(propose_response::Result::NotLeader(_)) => Attempt::NotDone(RetryReason::NoLeader),

@@ -39,7 +39,8 @@ impl RequestState {
 
     /// Marks the request as proposed. Returns false if the caller has already given up.
     pub(crate) fn mark_proposed(&self) -> bool {
-        self.0.compare_exchange(QUEUED, PROPOSED, Ordering::AcqRel, Ordering::Acquire) != Err(GIVEN_UP)
+        self.0.compare_exchange(QUEUED, PROPOSED, Ordering::AcqRel, Ordering::Acquire)
+            != Err(GIVEN_UP)
     }
 
     /// Marks the request as queued again. Valid only if no attempt so far can have taken effect.
@@ -131,9 +132,15 @@ pub(crate) fn count_outcome(metrics: &Metrics, answer: &SubmitResult) {
             metrics.submits_answered.add(1);
             metrics.commands_answered.add(submitted.replies.len());
         }
-        Err(SubmitError::Retry { reason: RetryReason::Overloaded, .. }) => metrics.submits_overloaded.add(1),
-        Err(SubmitError::Retry { .. } | SubmitError::LevelTooLow(_)) => metrics.submits_retry.add(1),
-        Err(SubmitError::Unknown { .. } | SubmitError::Stopped(_)) => metrics.submits_unknown.add(1),
+        Err(SubmitError::Retry { reason: RetryReason::Overloaded, .. }) => {
+            metrics.submits_overloaded.add(1)
+        }
+        Err(SubmitError::Retry { .. } | SubmitError::LevelTooLow(_)) => {
+            metrics.submits_retry.add(1)
+        }
+        Err(SubmitError::Unknown { .. } | SubmitError::Stopped(_)) => {
+            metrics.submits_unknown.add(1)
+        }
     }
 }
 

@@ -43,7 +43,13 @@ pub(crate) trait Target<RT: AsyncRuntime>: Send + Sync + 'static {
     ) -> impl Future<Output = (Attempt, ReturnedCommands)> + Send;
 
     /// Forwards to another node, the leader of `term`.
-    fn forward(&self, leader: u64, term: u64, commands: &[Command], within: Duration) -> impl Future<Output = Attempt> + Send;
+    fn forward(
+        &self,
+        leader: u64,
+        term: u64,
+        commands: &[Command],
+        within: Duration,
+    ) -> impl Future<Output = Attempt> + Send;
 }
 
 /// The commands of an attempt that may need a retry.

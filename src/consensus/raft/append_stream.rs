@@ -70,13 +70,20 @@ impl<RT: AsyncRuntime> Heartbeats<RT> {
         let is_frequent = self.last_sent.replace(now).is_some_and(|last| now < last + within / 4);
         let mut open = match self.open.get_mut().take() {
             Some(open) => {
-                open.requests.try_send(request).map_err(|_| LinkError::NoAnswer("the stream broke".to_owned()))?;
+                open.requests
+                    .try_send(request)
+                    .map_err(|_| LinkError::NoAnswer("the stream broke".to_owned()))?;
                 open
             }
             None if is_frequent => {
                 let (requests, mut later) = mpsc::channel(1);
-                let all = stream::iter([request]).chain(stream::poll_fn(move |context| later.poll_recv(context)));
-                OpenStream { requests, responses: link.append(all.boxed(), within).await?, since: now }
+                let all = stream::iter([request])
+                    .chain(stream::poll_fn(move |context| later.poll_recv(context)));
+                OpenStream {
+                    requests,
+                    responses: link.append(all.boxed(), within).await?,
+                    since: now,
+                }
             }
             None => return link.append(stream::iter([request]).boxed(), within).await,
         };
@@ -85,7 +92,10 @@ impl<RT: AsyncRuntime> Heartbeats<RT> {
         }
         let response = open.responses.next().await;
         // The peer ends the stream after any other response.
-        if matches!(&response, Some(Ok(AppendResponse { result: Some(append_response::Result::Matched(_)), .. }))) {
+        if matches!(
+            &response,
+            Some(Ok(AppendResponse { result: Some(append_response::Result::Matched(_)), .. }))
+        ) {
             *self.open.get_mut() = Some(open);
         }
         Ok(stream::iter(response).boxed())

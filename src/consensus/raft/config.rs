@@ -11,7 +11,9 @@ use crate::limits;
 fn millis(name: &str, duration: Duration) -> Result<u64, StartError> {
     match u64::try_from(duration.as_millis()) {
         Ok(millis) if millis > 0 => Ok(millis),
-        _ => Err(StartError::Settings(format!("{name} must be at least 1 ms, but is {duration:?}"))),
+        _ => {
+            Err(StartError::Settings(format!("{name} must be at least 1 ms, but is {duration:?}")))
+        }
     }
 }
 

@@ -28,7 +28,9 @@ use crate::consensus::types::wire;
 use crate::consensus::types::{Entry, LogId, TypeConfig, Vote};
 use crate::limits;
 use crate::storage::codec::corrupt;
-use crate::storage::{LogPosition, LogRecord, LogState as StoredState, LogStore, LogWrite, StorageError};
+use crate::storage::{
+    LogPosition, LogRecord, LogState as StoredState, LogStore, LogWrite, StorageError,
+};
 
 pub(crate) struct RaftLog<L> {
     store: L,
@@ -40,7 +42,12 @@ pub(crate) struct RaftLog<L> {
 
 impl<L: Clone> Clone for RaftLog<L> {
     fn clone(&self) -> Self {
-        Self { store: self.store.clone(), tail: self.tail.clone(), order: self.order.clone(), failure: self.failure.clone() }
+        Self {
+            store: self.store.clone(),
+            tail: self.tail.clone(),
+            order: self.order.clone(),
+            failure: self.failure.clone(),
+        }
     }
 }
 
@@ -62,11 +69,22 @@ impl<L: LogStore> RaftLog<L> {
             truncations: 0,
             last,
             purged: state.purged.as_ref().map(wire::log_id_of),
-            vote: vote.map_err(|error| StorageError::Corrupt { what: "the saved vote".into(), cause: error.to_string() })?,
+            vote: vote.map_err(|error| StorageError::Corrupt {
+                what: "the saved vote".into(),
+                cause: error.to_string(),
+            })?,
             committed: state.committed.as_ref().map(wire::log_id_of),
             committed_is_queued: true,
         };
-        Ok((Self { store, tail: Arc::new(Mutex::new(tail)), order: Arc::default(), failure: FirstFailure::default() }, state))
+        Ok((
+            Self {
+                store,
+                tail: Arc::new(Mutex::new(tail)),
+                order: Arc::default(),
+                failure: FirstFailure::default(),
+            },
+            state,
+        ))
     }
 
     /// Evicts each entry as soon as it is synced.
@@ -113,14 +131,19 @@ impl<L: LogStore> RaftLog<L> {
 
     /// Whether the log has this entry, or has purged its index.
     pub(crate) async fn may_contain(&self, at: LogPosition) -> Result<bool, StorageError> {
-        let is_it = |entries: Vec<Entry>| entries.first().is_some_and(|entry| wire::position(&entry.log_id) == at);
+        let is_it = |entries: Vec<Entry>| {
+            entries.first().is_some_and(|entry| wire::position(&entry.log_id) == at)
+        };
         Ok(at.index < self.first_index() || is_it(self.read_some(at.index..at.index + 1, 0).await?))
     }
 
     /// Waits until all writes so far are synced.
     pub(crate) async fn flush(&self) -> Result<(), StorageError> {
         let flushed = self.write_synced(LogWrite::Append(Vec::new())).await;
-        flushed.map_err(|error| StorageError::Io { operation: "sync the log", cause: error.to_string() })
+        flushed.map_err(|error| StorageError::Io {
+            operation: "sync the log",
+            cause: error.to_string(),
+        })
     }
 
     pub(crate) fn next_index(&self) -> u64 {
@@ -195,13 +218,18 @@ impl<L: LogStore> RaftLog<L> {
     ///
     /// # Errors
     /// A concurrent purge also causes an error, so the caller decides whether to record a failure.
-    pub(crate) async fn read_some(&self, range: Range<u64>, bytes_max: usize) -> Result<Vec<Entry>, StorageError> {
+    pub(crate) async fn read_some(
+        &self,
+        range: Range<u64>,
+        bytes_max: usize,
+    ) -> Result<Vec<Entry>, StorageError> {
         let (on_disk, truncations) = {
             let tail = self.tail();
             if range.start >= tail.start {
                 return Ok(tail.entries(range, bytes_max));
             }
-            let disk_end = range.end.min(tail.start).min(range.start + limits::LOG_READ_ENTRIES_MAX);
+            let disk_end =
+                range.end.min(tail.start).min(range.start + limits::LOG_READ_ENTRIES_MAX);
             (range.start..disk_end, tail.truncations)
         };
         let records = self.store.read(on_disk.clone()).await?;
@@ -218,7 +246,10 @@ impl<L: LogStore> RaftLog<L> {
         let is_short = (entries.len() as u64) < on_disk.end.saturating_sub(on_disk.start);
         if is_short && self.tail().truncations == truncations {
             let found = entries.len();
-            return Err(corrupt("log", format_args!("requested entries {on_disk:?} but found {found}")));
+            return Err(corrupt(
+                "log",
+                format_args!("requested entries {on_disk:?} but found {found}"),
+            ));
         }
         Ok(entries)
     }
@@ -249,7 +280,10 @@ impl<L: LogStore> RaftLog<L> {
 
 fn decode(record: &LogRecord, index: u64) -> Result<Entry, StorageError> {
     if record.index != index {
-        return Err(corrupt("log", format_args!("requested entry {index} but read entry {}", record.index)));
+        return Err(corrupt(
+            "log",
+            format_args!("requested entry {index} but read entry {}", record.index),
+        ));
     }
     let what = || format!("log entry {index}");
     let entry = wire::entry_from_record(&record.bytes).map_err(|error| corrupt(&what(), error))?;
@@ -286,7 +320,11 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogReader<TypeConfig<RT>> for RaftLog<L>
     }
 
     /// Reads the entries for one replication message.
-    async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
+    async fn limited_get_log_entries(
+        &mut self,
+        start: u64,
+        end: u64,
+    ) -> Result<Vec<Entry>, io::Error> {
         match self.read_some(start..end, limits::APPEND_BYTES_MAX).await {
             // openraft never purges what a live replication task needs, but it does not wait for a
             // closed one, which may still ask. The trait allows no empty result, yet openraft
@@ -298,7 +336,10 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogReader<TypeConfig<RT>> for RaftLog<L>
     }
 
     /// Reads entries for apply, in chunks, because a replay can be long.
-    async fn entries_stream<RB>(&mut self, range: RB) -> impl Stream<Item = Result<Entry, io::Error>> + OptionalSend
+    async fn entries_stream<RB>(
+        &mut self,
+        range: RB,
+    ) -> impl Stream<Item = Result<Entry, io::Error>> + OptionalSend
     where
         RB: RangeBounds<u64> + Clone + Debug + OptionalSend,
     {
@@ -306,7 +347,8 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogReader<TypeConfig<RT>> for RaftLog<L>
         let first = match self.read_some(range.clone(), limits::APPEND_BYTES_MAX).await {
             Ok(first) => first.into_iter(),
             Err(error) => {
-                return Box::pin(stream::iter([Err(self.failure.record(error))])) as stream::BoxStream<'static, _>;
+                return Box::pin(stream::iter([Err(self.failure.record(error))]))
+                    as stream::BoxStream<'static, _>;
             }
         };
         let next = range.start + first.len() as u64;
@@ -326,11 +368,18 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogReader<TypeConfig<RT>> for RaftLog<L>
                     match ready.next() {
                         Some(entry) => Some((Ok(entry), Some((log, ready, rest)))),
                         // The range may extend past the end of the log.
-                        None if log.tail().committed.is_none_or(|committed| committed.index < rest.start) => None,
+                        None if log
+                            .tail()
+                            .committed
+                            .is_none_or(|committed| committed.index < rest.start) =>
+                        {
+                            None
+                        }
                         // Committed entries are never truncated. Ending the stream here would look
                         // as if everything had been applied.
                         None => {
-                            let missing = corrupt("log", format_args!("entries {rest:?} are missing"));
+                            let missing =
+                                corrupt("log", format_args!("entries {rest:?} are missing"));
                             Some((Err(log.failure.record(missing)), None))
                         }
                     }
@@ -375,7 +424,11 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogStorage<TypeConfig<RT>> for RaftLog<L
         Ok(self.tail().committed)
     }
 
-    async fn append<I>(&mut self, entries: I, callback: IOFlushed<TypeConfig<RT>>) -> Result<(), io::Error>
+    async fn append<I>(
+        &mut self,
+        entries: I,
+        callback: IOFlushed<TypeConfig<RT>>,
+    ) -> Result<(), io::Error>
     where
         I: IntoIterator<Item = Entry> + OptionalSend,
         I::IntoIter: OptionalSend,
@@ -389,7 +442,10 @@ impl<RT: AsyncRuntime, L: LogStore> RaftLogStorage<TypeConfig<RT>> for RaftLog<L
             tail.appends += 1;
             for entry in entries {
                 if entry.log_id.index != tail.next_index() {
-                    return Err(io::Error::other(format!("entry {} does not follow the last log entry", entry.log_id.index)));
+                    return Err(io::Error::other(format!(
+                        "entry {} does not follow the last log entry",
+                        entry.log_id.index
+                    )));
                 }
                 let bytes = wire::entry_to_record(&entry);
                 tail.last = Some(entry.log_id);
@@ -453,7 +509,9 @@ mod tests {
         fn write(&self, write: LogWrite, done: WriteCallback) {
             match write {
                 LogWrite::Append(records) => self.records().extend(records),
-                LogWrite::Purge { through } => self.records().retain(|record| record.index > through.index),
+                LogWrite::Purge { through } => {
+                    self.records().retain(|record| record.index > through.index)
+                }
                 _ => {}
             }
             done(Ok(()));
@@ -464,7 +522,12 @@ mod tests {
         }
 
         async fn read(&self, range: Range<u64>) -> Result<Vec<LogRecord>, StorageError> {
-            Ok(self.records().iter().filter(|record| range.contains(&record.index)).cloned().collect())
+            Ok(self
+                .records()
+                .iter()
+                .filter(|record| range.contains(&record.index))
+                .cloned()
+                .collect())
         }
     }
 
@@ -472,8 +535,13 @@ mod tests {
 
     async fn filled(store: &MemoryLog) -> RaftLog<MemoryLog> {
         let (mut log, _) = RaftLog::open(store.clone()).await.expect("an empty log opens");
-        let entries = (0..ENTRIES).map(|index| Entry { log_id: log_id(1, index), payload: EntryPayload::Blank });
-        let blocking = RaftLogStorage::<TypeConfig<TokioRuntime>>::append(&mut log, entries, IOFlushed::noop());
+        let entries = (0..ENTRIES)
+            .map(|index| Entry { log_id: log_id(1, index), payload: EntryPayload::Blank });
+        let blocking = RaftLogStorage::<TypeConfig<TokioRuntime>>::append(
+            &mut log,
+            entries,
+            IOFlushed::noop(),
+        );
         blocking.await.expect("a log that syncs takes appends");
         log
     }
@@ -487,7 +555,10 @@ mod tests {
         assert_eq!(indexes, (0..ENTRIES).collect::<Vec<_>>());
     }
 
-    async fn streamed(log: &mut RaftLog<MemoryLog>, range: Range<u64>) -> Vec<Result<u64, io::Error>> {
+    async fn streamed(
+        log: &mut RaftLog<MemoryLog>,
+        range: Range<u64>,
+    ) -> Vec<Result<u64, io::Error>> {
         let entries = RaftLogReader::<TypeConfig<TokioRuntime>>::entries_stream(log, range).await;
         entries.map_ok(|entry| entry.log_id.index).collect().await
     }
@@ -495,8 +566,12 @@ mod tests {
     #[tokio::test]
     async fn purged_entries_are_tolerated_by_replication_but_not_by_apply() {
         let mut log = filled(&MemoryLog::default()).await;
-        RaftLogStorage::<TypeConfig<TokioRuntime>>::purge(&mut log, log_id(1, 10)).await.expect("nothing fails here");
-        let sent = RaftLogReader::<TypeConfig<TokioRuntime>>::limited_get_log_entries(&mut log, 5, 20).await;
+        RaftLogStorage::<TypeConfig<TokioRuntime>>::purge(&mut log, log_id(1, 10))
+            .await
+            .expect("nothing fails here");
+        let sent =
+            RaftLogReader::<TypeConfig<TokioRuntime>>::limited_get_log_entries(&mut log, 5, 20)
+                .await;
         assert!(sent.expect("a snapshot follows").is_empty());
         assert_eq!(log.failure().get(), None, "nothing is wrong with the disk");
         assert!(matches!(streamed(&mut log, 5..20).await.as_slice(), [Err(_)]));
@@ -507,9 +582,14 @@ mod tests {
         let mut log = filled(&MemoryLog::default()).await;
         // openraft saves the commit position before it applies.
         let committed = Some(log_id(1, ENTRIES));
-        RaftLogStorage::<TypeConfig<TokioRuntime>>::save_committed(&mut log, committed).await.expect("nothing fails here");
+        RaftLogStorage::<TypeConfig<TokioRuntime>>::save_committed(&mut log, committed)
+            .await
+            .expect("nothing fails here");
         let applied = streamed(&mut log, ENTRIES - 1..ENTRIES + 5).await;
-        assert!(matches!(applied.as_slice(), [Ok(last), Err(_)] if *last == ENTRIES - 1), "{applied:?}");
+        assert!(
+            matches!(applied.as_slice(), [Ok(last), Err(_)] if *last == ENTRIES - 1),
+            "{applied:?}"
+        );
     }
 
     #[tokio::test]
@@ -523,7 +603,8 @@ mod tests {
 
     #[tokio::test]
     async fn unreadable_entry_is_recorded_as_corruption() {
-        let unreadable: fn(&mut Vec<LogRecord>) = |records| records[5].bytes = Bytes::from_static(&[0xff; 7]);
+        let unreadable: fn(&mut Vec<LogRecord>) =
+            |records| records[5].bytes = Bytes::from_static(&[0xff; 7]);
         let missing: fn(&mut Vec<LogRecord>) = |records| drop(records.remove(5));
         for damage in [unreadable, missing] {
             let store = MemoryLog::default();

@@ -92,7 +92,8 @@ impl Tail {
         let wanted = range.end.saturating_sub(range.start.max(self.start));
         let Ok(skipped) = usize::try_from(skipped) else { return Vec::new() };
         let mut bytes = 0;
-        let entries = self.entries.iter().skip(skipped).take(usize::try_from(wanted).unwrap_or(usize::MAX));
+        let entries =
+            self.entries.iter().skip(skipped).take(usize::try_from(wanted).unwrap_or(usize::MAX));
         let fitting = entries.take_while(|entry| {
             let fits = bytes == 0 || bytes + entry.bytes <= bytes_max;
             bytes += entry.bytes;

@@ -16,11 +16,12 @@ use openraft::async_runtime::watch::WatchReceiver as _;
 use openraft::errors::{NetworkError, RPCError, ReplicationClosed, StreamingError, Unreachable};
 use openraft::metrics::RaftServerMetrics;
 use openraft::network::{
-    Backoff, NetBackoff, NetSnapshot, NetStreamAppend, NetTransferLeader, NetVote, RPCOption, RaftNetworkFactory,
+    Backoff, NetBackoff, NetSnapshot, NetStreamAppend, NetTransferLeader, NetVote, RPCOption,
+    RaftNetworkFactory,
 };
 use openraft::raft::{
-    AppendEntriesRequest, SnapshotResponse, StreamAppendError, StreamAppendResult, TransferLeaderError, TransferLeaderRequest,
-    TransferLeaderResponse, VoteRequest, VoteResponse,
+    AppendEntriesRequest, SnapshotResponse, StreamAppendError, StreamAppendResult,
+    TransferLeaderError, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::WatchReceiverOf;
@@ -83,9 +84,12 @@ impl<P: Peers> Links<P> {
     ) {
         loop {
             let membership = metrics.borrow_watched().membership_config.clone();
-            *self.members.lock() = membership.nodes().map(|(node_id, member)| (*node_id, member.clone())).collect();
+            *self.members.lock() =
+                membership.nodes().map(|(node_id, member)| (*node_id, member.clone())).collect();
             self.made.lock().retain(|(node_id, address), _| {
-                membership.get_node(node_id).is_some_and(|member| self.address(*node_id, member) == *address)
+                membership
+                    .get_node(node_id)
+                    .is_some_and(|member| self.address(*node_id, member) == *address)
             });
             if metrics.changed().await.is_err() {
                 return;
@@ -102,7 +106,12 @@ pub(crate) struct NetworkFactory<RT: AsyncRuntime, P: Peers> {
 }
 
 impl<RT: AsyncRuntime, P: Peers> NetworkFactory<RT, P> {
-    fn network(&self, target: u64, node: &Member, append_answer_within: Option<Duration>) -> Network<RT, P> {
+    fn network(
+        &self,
+        target: u64,
+        node: &Member,
+        append_answer_within: Option<Duration>,
+    ) -> Network<RT, P> {
         let links = self.links.clone();
         let heard = self.heard.clone();
         Network {
@@ -188,7 +197,9 @@ fn rpc_error<RT: AsyncRuntime>(error: LinkError) -> RPCError<TypeConfig<RT>> {
     match error {
         LinkError::NoAnswer(_) => RPCError::Network(NetworkError::from_string(error)),
         // A peer that rejects a request will do so for a while, so back off as if it were down.
-        LinkError::Unreachable(_) | LinkError::Refused(_) => RPCError::Unreachable(Unreachable::from_string(error)),
+        LinkError::Unreachable(_) | LinkError::Refused(_) => {
+            RPCError::Unreachable(Unreachable::from_string(error))
+        }
     }
 }
 
@@ -231,21 +242,33 @@ impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
             Ok(response) => return Ok(response),
             Err(error) => error,
         };
-        let fatal =
-            |error| StreamingError::StorageError(StorageError::read_snapshot(None, AnyError::new(&self.failure.record(error))));
+        let fatal = |error| {
+            StreamingError::StorageError(StorageError::read_snapshot(
+                None,
+                AnyError::new(&self.failure.record(error)),
+            ))
+        };
         if let Some(backoff) = self.snapshot_retry.after(&error).map_err(fatal)? {
             tracing::warn!(event = "snapshot_not_sent", to, %error, "failed to send a snapshot: retrying in {backoff:?}");
             TypeConfig::<RT>::sleep(backoff).await;
         }
         Err(match error {
             SnapshotSendError::Link(error) => rpc_error::<RT>(error).into(),
-            SnapshotSendError::Unread(error) => rpc_error::<RT>(LinkError::NoAnswer(error.to_string())).into(),
+            SnapshotSendError::Unread(error) => {
+                rpc_error::<RT>(LinkError::NoAnswer(error.to_string())).into()
+            }
         })
     }
 
-    fn vote_request(&self, rpc: &VoteRequest<TypeConfig<RT>>) -> Result<raft::VoteRequest, RPCError<TypeConfig<RT>>> {
+    fn vote_request(
+        &self,
+        rpc: &VoteRequest<TypeConfig<RT>>,
+    ) -> Result<raft::VoteRequest, RPCError<TypeConfig<RT>>> {
         self.heard.gate.check_lead().map_err(withheld)?;
-        Ok(raft::VoteRequest { mark: self.heard.gate.mark_of(self.target), ..wire::vote_request_to_wire(rpc) })
+        Ok(raft::VoteRequest {
+            mark: self.heard.gate.mark_of(self.target),
+            ..wire::vote_request_to_wire(rpc)
+        })
     }
 
     fn handle_vote_response(
@@ -254,7 +277,11 @@ impl<RT: AsyncRuntime, P: Peers> Network<RT, P> {
     ) -> Result<VoteResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
         let response = response.map_err(rpc_error)?;
         self.heard.record_response(self.target, response.clock_ms, response.disk_low);
-        self.heard.gate.learn_marks(&response.mark).and_then(|()| self.heard.gate.check_lead()).map_err(withheld)?;
+        self.heard
+            .gate
+            .learn_marks(&response.mark)
+            .and_then(|()| self.heard.gate.check_lead())
+            .map_err(withheld)?;
         wire::vote_response_from_wire(response).map_err(invalid_message)
     }
 }
@@ -272,7 +299,10 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
         option: RPCOption,
     ) -> BoxFuture<
         's,
-        Result<BoxStream<'s, Result<StreamAppendResult<TypeConfig<RT>>, RPCError<TypeConfig<RT>>>>, RPCError<TypeConfig<RT>>>,
+        Result<
+            BoxStream<'s, Result<StreamAppendResult<TypeConfig<RT>>, RPCError<TypeConfig<RT>>>>,
+            RPCError<TypeConfig<RT>>,
+        >,
     >
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig<RT>>> + OptionalSend + Unpin + 'static,
@@ -288,12 +318,23 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
             sent.lock().push_back(heard.confirmations.now(term));
             let refuses_new_orders = heard.low_disks.rejecting_term() == Some(term);
             if is_heartbeat {
-                heard.match_indexes.record_heartbeat(target, term, request.prev_log_id.map(|previous| previous.index));
+                heard.match_indexes.record_heartbeat(
+                    target,
+                    term,
+                    request.prev_log_id.map(|previous| previous.index),
+                );
             }
             let unanswered = heard.silence.record_send(target, term);
             let match_index = heard.match_indexes.get(target, term);
-            let marks = if is_heartbeat { heard.gate.marks() } else { heard.gate.mark_of(target).into_iter().collect() };
-            raft::AppendRequest { marks, ..wire::append_to_wire(&request, refuses_new_orders, unanswered, match_index) }
+            let marks = if is_heartbeat {
+                heard.gate.marks()
+            } else {
+                heard.gate.mark_of(target).into_iter().collect()
+            };
+            raft::AppendRequest {
+                marks,
+                ..wire::append_to_wire(&request, refuses_new_orders, unanswered, match_index)
+            }
         };
         let gate = self.heard.gate.clone();
         let answer_within = self.append_answer_within.unwrap_or_else(|| option.soft_ttl());
@@ -301,7 +342,9 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
             // openraft sleeps for its back-off inside this stream, before the first request.
             // Connecting before polling it would skip the back-off and retry a dead peer in a tight
             // loop.
-            let Some(first) = input.next().await.map(&to_wire) else { return Ok(stream::empty().boxed()) };
+            let Some(first) = input.next().await.map(&to_wire) else {
+                return Ok(stream::empty().boxed());
+            };
             gate.check_lead().map_err(withheld)?;
             let link = self.link().clone();
             let responses = if is_heartbeat {
@@ -320,7 +363,9 @@ impl<RT: AsyncRuntime, P: Peers> NetStreamAppend<TypeConfig<RT>> for Network<RT,
                 }
                 let result = append_result(response);
                 let sent = in_flight.lock().pop_front();
-                if let (Ok(Ok(_) | Err(StreamAppendError::Conflict(_))), Some(sent)) = (&result, sent) {
+                if let (Ok(Ok(_) | Err(StreamAppendError::Conflict(_))), Some(sent)) =
+                    (&result, sent)
+                {
                     heard.confirmations.record(target, sent);
                 }
                 result
@@ -359,12 +404,19 @@ impl<RT: AsyncRuntime, P: Peers> NetTransferLeader<TypeConfig<RT>> for Network<R
         req: TransferLeaderRequest<TypeConfig<RT>>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig<RT>>, RPCError<TypeConfig<RT>>> {
-        let response = self.link().transfer_leader(wire::transfer_to_wire(&req), option.soft_ttl()).await.map_err(rpc_error)?;
+        let response = self
+            .link()
+            .transfer_leader(wire::transfer_to_wire(&req), option.soft_ttl())
+            .await
+            .map_err(rpc_error)?;
         if response.accepted {
             return Ok(Ok(()));
         }
         // openraft only logs this error. The real reason is in the peer's log.
-        Ok(Err(TransferLeaderError::LogNotFlushed { expected: req.last_log_id().copied(), actual: None }))
+        Ok(Err(TransferLeaderError::LogNotFlushed {
+            expected: req.last_log_id().copied(),
+            actual: None,
+        }))
     }
 }
 
@@ -381,10 +433,17 @@ impl<RT: AsyncRuntime, P: Peers> NetSnapshot<TypeConfig<RT>> for Network<RT, P> 
         self.heard.gate.check_lead().map_err(withheld::<RT>)?;
         if !self.heard.divergence.may_copy_ledger(vote.leader_id.voted_for) {
             // openraft backs off and asks again.
-            let withheld = LinkError::Unreachable("no snapshot is sent while this node's ledger is in doubt".to_owned());
+            let withheld = LinkError::Unreachable(
+                "no snapshot is sent while this node's ledger is in doubt".to_owned(),
+            );
             return Err(rpc_error::<RT>(withheld).into());
         }
-        let response = match TypeConfig::<RT>::select2(cancel, self.send_snapshot(vote, snapshot, option.hard_ttl())).await {
+        let response = match TypeConfig::<RT>::select2(
+            cancel,
+            self.send_snapshot(vote, snapshot, option.hard_ttl()),
+        )
+        .await
+        {
             Select2::First(closed) => return Err(StreamingError::Closed(closed)),
             Select2::Second(response) => response?,
         };

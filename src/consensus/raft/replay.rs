@@ -34,7 +34,8 @@ impl Replay {
     pub(crate) async fn completes(&self, ledger: &impl LedgerStore) -> bool {
         // There are no permits, so this returns only when the semaphore is closed.
         let _closed = self.running.acquire().await;
-        self.end == 0 || ledger.view().meta().applied.is_some_and(|applied| applied.index + 1 >= self.end)
+        self.end == 0
+            || ledger.view().meta().applied.is_some_and(|applied| applied.index + 1 >= self.end)
     }
 
     pub(crate) fn finish(&self) {

@@ -21,15 +21,23 @@ impl SnapshotRetry {
     ///
     /// # Errors
     /// This node's snapshot is corrupt or stays unreadable, which is fatal.
-    pub(super) fn after(&mut self, error: &SnapshotSendError) -> Result<Option<Duration>, StorageError> {
-        self.read_failures = if matches!(error, SnapshotSendError::Unread(_)) { self.read_failures + 1 } else { 0 };
+    pub(super) fn after(
+        &mut self,
+        error: &SnapshotSendError,
+    ) -> Result<Option<Duration>, StorageError> {
+        self.read_failures =
+            if matches!(error, SnapshotSendError::Unread(_)) { self.read_failures + 1 } else { 0 };
         match error {
-            SnapshotSendError::Link(LinkError::Unreachable(_) | LinkError::NoAnswer(_)) => return Ok(None),
+            SnapshotSendError::Link(LinkError::Unreachable(_) | LinkError::NoAnswer(_)) => {
+                return Ok(None);
+            }
             SnapshotSendError::Link(LinkError::Refused(_)) => {}
-            SnapshotSendError::Unread(StorageError::Io { .. }) if self.read_failures < limits::SNAPSHOT_READ_ATTEMPTS => {}
+            SnapshotSendError::Unread(StorageError::Io { .. })
+                if self.read_failures < limits::SNAPSHOT_READ_ATTEMPTS => {}
             SnapshotSendError::Unread(error) => return Err(error.clone()),
         }
-        self.backoff = (2 * self.backoff.max(limits::PEER_BACKOFF)).min(limits::SNAPSHOT_BACKOFF_MAX);
+        self.backoff =
+            (2 * self.backoff.max(limits::PEER_BACKOFF)).min(limits::SNAPSHOT_BACKOFF_MAX);
         Ok(Some(self.backoff))
     }
 }
@@ -52,8 +60,15 @@ mod tests {
     fn corruption_is_fatal_at_once_and_an_io_error_when_it_persists() {
         assert!(SnapshotRetry::default().after(&corrupt("table", "it differs").into()).is_err());
         let mut retry = SnapshotRetry::default();
-        let unread = StorageError::Io { operation: "read", cause: "too many open files".into() }.into();
-        assert!(retry.after(&unread).is_ok() && retry.after(&LinkError::NoAnswer("reset".into()).into()).is_ok());
-        assert_eq!((1..100).find(|_| retry.after(&unread).is_err()), Some(limits::SNAPSHOT_READ_ATTEMPTS));
+        let unread =
+            StorageError::Io { operation: "read", cause: "too many open files".into() }.into();
+        assert!(
+            retry.after(&unread).is_ok()
+                && retry.after(&LinkError::NoAnswer("reset".into()).into()).is_ok()
+        );
+        assert_eq!(
+            (1..100).find(|_| retry.after(&unread).is_err()),
+            Some(limits::SNAPSHOT_READ_ATTEMPTS)
+        );
     }
 }

@@ -9,7 +9,9 @@ use std::task::Poll;
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, Stream, StreamExt, TryStreamExt, stream};
 use openraft::async_runtime::watch::WatchSender as _;
-use openraft::storage::{ApplyResponder, EntryResponder, RaftLogReader, RaftSnapshotBuilder, RaftStateMachine};
+use openraft::storage::{
+    ApplyResponder, EntryResponder, RaftLogReader, RaftSnapshotBuilder, RaftStateMachine,
+};
 use openraft::type_config::TypeConfigExt;
 use openraft::type_config::alias::{WatchReceiverOf, WatchSenderOf};
 use openraft::{AsyncRuntime, EntryPayload, Instant, OptionalSend};
@@ -36,7 +38,11 @@ pub(crate) struct StateMachine<RT: AsyncRuntime, S> {
 
 impl<RT: AsyncRuntime, S: LedgerStore> StateMachine<RT, S> {
     /// Also returns a watch on the index after the last applied entry.
-    pub(crate) fn new(ledger: S, metrics: Arc<Metrics>, failure: FirstFailure) -> (Self, WatchReceiverOf<TypeConfig<RT>, u64>) {
+    pub(crate) fn new(
+        ledger: S,
+        metrics: Arc<Metrics>,
+        failure: FirstFailure,
+    ) -> (Self, WatchReceiverOf<TypeConfig<RT>, u64>) {
         let (sender, receiver) = TypeConfig::<RT>::watch_channel(applied_end(&ledger.meta()));
         let applied_end = Arc::new(Mutex::new(sender));
         let replay = Arc::new(Replay::until(0));
@@ -66,7 +72,9 @@ impl<RT: AsyncRuntime, S: LedgerStore> StateMachine<RT, S> {
     /// Waits for the replay. If it was cut short, the ledger is not where openraft thinks it is.
     async fn replayed(&self) -> io::Result<()> {
         let is_complete = self.replay.completes(&self.ledger).await;
-        is_complete.then_some(()).ok_or_else(|| io::Error::other("the replay of the log has stopped"))
+        is_complete
+            .then_some(())
+            .ok_or_else(|| io::Error::other("the replay of the log has stopped"))
     }
 
     async fn apply_all(
@@ -98,11 +106,15 @@ impl<RT: AsyncRuntime, S: LedgerStore> StateMachine<RT, S> {
         let Group { entries, responders, .. } = group;
         let count = entries.len();
         let started = TypeConfig::<RT>::now();
-        let replies = self.ledger.apply(entries).await.map_err(|error| self.failure.record(error))?;
+        let replies =
+            self.ledger.apply(entries).await.map_err(|error| self.failure.record(error))?;
         self.metrics.apply_us.record_us(started.elapsed());
         self.metrics.apply_entries.record(count as u64);
         if replies.len() != count {
-            return Err(io::Error::other(format!("applied {count} entries but got replies for {}", replies.len())));
+            return Err(io::Error::other(format!(
+                "applied {count} entries but got replies for {}",
+                replies.len()
+            )));
         }
         self.publish_applied();
         for (responder, replies) in responders.into_iter().zip(replies) {
@@ -131,10 +143,14 @@ impl<RT: AsyncRuntime> Group<RT> {
     }
 
     fn is_full(&self) -> bool {
-        self.entries.len() >= limits::APPLY_ENTRIES_MAX || self.commands >= limits::APPLY_COMMANDS_MAX
+        self.entries.len() >= limits::APPLY_ENTRIES_MAX
+            || self.commands >= limits::APPLY_COMMANDS_MAX
     }
 
-    fn push(&mut self, (entry, responder): EntryResponder<TypeConfig<RT>>) -> Result<(), StorageError> {
+    fn push(
+        &mut self,
+        (entry, responder): EntryResponder<TypeConfig<RT>>,
+    ) -> Result<(), StorageError> {
         let entry = committed_entry(entry)?;
         if let EntryBody::Commands(batch) = &entry.body {
             self.commands += batch.commands.len();
@@ -153,9 +169,13 @@ pub(crate) fn committed_entry(entry: Entry) -> Result<CommittedEntry, StorageErr
         EntryPayload::Blank => EntryBody::Blank,
         EntryPayload::Normal(batch) => {
             let decoded = batch.take_decoded();
-            EntryBody::Commands(decoded.map_err(|error| corrupt(&format!("log entry {index}"), error))?)
+            EntryBody::Commands(
+                decoded.map_err(|error| corrupt(&format!("log entry {index}"), error))?,
+            )
         }
-        EntryPayload::Membership(membership) => EntryBody::Membership(wire::membership_to_wire(&membership)),
+        EntryPayload::Membership(membership) => {
+            EntryBody::Membership(wire::membership_to_wire(&membership))
+        }
     };
     Ok(CommittedEntry { position: wire::position(&entry.log_id), body })
 }
@@ -171,10 +191,13 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
 
     async fn apply<Strm>(&mut self, mut entries: Strm) -> Result<(), io::Error>
     where
-        Strm: Stream<Item = Result<EntryResponder<TypeConfig<RT>>, io::Error>> + Unpin + OptionalSend,
+        Strm:
+            Stream<Item = Result<EntryResponder<TypeConfig<RT>>, io::Error>> + Unpin + OptionalSend,
     {
         // openraft passes the entries of the replay only while it starts, and no others with them.
-        let Some(first) = entries.try_next().await?.filter(|(entry, _)| entry.log_id.index >= self.replay.end) else {
+        let Some(first) =
+            entries.try_next().await?.filter(|(entry, _)| entry.log_id.index >= self.replay.end)
+        else {
             return Ok(());
         };
         self.replayed().await?;
@@ -192,30 +215,48 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftStateMachine<TypeConfig<RT>> for Stat
             Poll::Ready(result) => std::future::ready(result).boxed(),
             Poll::Pending => building,
         };
-        SnapshotBuilder { building: Mutex::new(Some(building)), metrics: self.metrics.clone(), failure: self.failure.clone() }
+        SnapshotBuilder {
+            building: Mutex::new(Some(building)),
+            metrics: self.metrics.clone(),
+            failure: self.failure.clone(),
+        }
     }
 
-    async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: S::Snapshot) -> Result<(), io::Error> {
+    async fn install_snapshot(
+        &mut self,
+        meta: &SnapshotMeta,
+        snapshot: S::Snapshot,
+    ) -> Result<(), io::Error> {
         self.replayed().await?;
         let started = TypeConfig::<RT>::now();
-        let installed = self.ledger.install_snapshot(snapshot).await.and_then(|installed| meta_of(&installed));
+        let installed =
+            self.ledger.install_snapshot(snapshot).await.and_then(|installed| meta_of(&installed));
         let installed = installed.map_err(|error| self.failure.record(error))?;
         // The contents must match the metadata on which openraft based its decision.
         if installed != *meta {
-            return Err(io::Error::other(format!("snapshot was announced as {meta} but contains {installed}")));
+            return Err(io::Error::other(format!(
+                "snapshot was announced as {meta} but contains {installed}"
+            )));
         }
         self.metrics.snapshot_install_us.record_us(started.elapsed());
-        self.metrics.installed_snapshot_index.set_u64(meta.last_log_id.as_ref().map_or(0, |last| last.index));
+        self.metrics
+            .installed_snapshot_index
+            .set_u64(meta.last_log_id.as_ref().map_or(0, |last| last.index));
         self.publish_applied();
         Ok(())
     }
 
     async fn get_current_snapshot(&mut self) -> Result<Option<Snapshot<S::Snapshot>>, io::Error> {
-        self.ledger.current_snapshot().map(to_snapshot::<S>).transpose().map_err(|error| self.failure.record(error))
+        self.ledger
+            .current_snapshot()
+            .map(to_snapshot::<S>)
+            .transpose()
+            .map_err(|error| self.failure.record(error))
     }
 }
 
-type Building<S> = BoxFuture<'static, Result<(LedgerMeta, <S as LedgerStore>::Snapshot), StorageError>>;
+type Building<S> =
+    BoxFuture<'static, Result<(LedgerMeta, <S as LedgerStore>::Snapshot), StorageError>>;
 
 pub(crate) struct SnapshotBuilder<S: LedgerStore> {
     /// The mutex only makes the builder `Sync`, as openraft requires; it is never locked.
@@ -229,15 +270,21 @@ impl<RT: AsyncRuntime, S: LedgerStore> RaftSnapshotBuilder<TypeConfig<RT>> for S
 
     async fn build_snapshot(&mut self) -> Result<Snapshot<S::Snapshot>, io::Error> {
         let building = self.building.get_mut().take();
-        let building = building.ok_or_else(|| io::Error::other("a snapshot builder can be used only once"))?;
+        let building =
+            building.ok_or_else(|| io::Error::other("a snapshot builder can be used only once"))?;
         let started = TypeConfig::<RT>::now();
-        let built = building.await.and_then(to_snapshot::<S>).map_err(|error| self.failure.record(error))?;
+        let built = building
+            .await
+            .and_then(to_snapshot::<S>)
+            .map_err(|error| self.failure.record(error))?;
         self.metrics.snapshot_build_us.record_us(started.elapsed());
         Ok(built)
     }
 }
 
-fn to_snapshot<S: LedgerStore>((meta, snapshot): (LedgerMeta, S::Snapshot)) -> Result<Snapshot<S::Snapshot>, StorageError> {
+fn to_snapshot<S: LedgerStore>(
+    (meta, snapshot): (LedgerMeta, S::Snapshot),
+) -> Result<Snapshot<S::Snapshot>, StorageError> {
     Ok(Snapshot { meta: meta_of(&meta)?, snapshot })
 }
 

@@ -20,7 +20,9 @@ use tempfile::TempDir;
 
 use super::log_store::RaftLog;
 use super::state_machine::{SnapshotBuilder, StateMachine};
-use crate::consensus::types::{Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig, Vote, log_id};
+use crate::consensus::types::{
+    Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, TypeConfig, Vote, log_id,
+};
 use crate::storage::{DataDir, MemoryBudget, RocksLedger, RocksLog, RocksSnapshot};
 
 type Config = TypeConfig<TokioRuntime>;
@@ -33,7 +35,9 @@ struct Gapless<T>(T);
 fn gap(last: Option<LogId>, first: Option<&Entry>) -> Vec<Entry> {
     let (term, next) = last.map_or((0, 0), |last| (last.leader_id.term, last.index + 1));
     let missing = next..first.map_or(0, |first| first.log_id.index);
-    missing.map(|index| Entry { log_id: log_id(term, index), payload: EntryPayload::Blank }).collect()
+    missing
+        .map(|index| Entry { log_id: log_id(term, index), payload: EntryPayload::Blank })
+        .collect()
 }
 
 impl RaftLogStorage<Config> for Gapless<Log> {
@@ -88,11 +92,16 @@ impl RaftStateMachine<Config> for Gapless<Machine> {
     {
         let entries: Vec<EntryResponder<Config>> = entries.try_collect().await?;
         let blanks = gap(self.applied_state().await?.0, entries.first().map(|(entry, _)| entry));
-        let all: Vec<io::Result<_>> = blanks.into_iter().map(|blank| (blank, None)).chain(entries).map(Ok).collect();
+        let all: Vec<io::Result<_>> =
+            blanks.into_iter().map(|blank| (blank, None)).chain(entries).map(Ok).collect();
         self.0.0.apply(stream::iter(all)).await
     }
 
-    async fn install_snapshot(&mut self, meta: &SnapshotMeta, sent: RocksSnapshot) -> io::Result<()> {
+    async fn install_snapshot(
+        &mut self,
+        meta: &SnapshotMeta,
+        sent: RocksSnapshot,
+    ) -> io::Result<()> {
         let (machine, ledger) = &mut self.0;
         let mut receiver = ledger.receive_snapshot(sent.manifest().clone()).unwrap();
         let mut chunks = sent.chunks();
@@ -121,9 +130,14 @@ struct Stores {
 }
 
 impl StoreBuilder<Config, Gapless<Log>, Gapless<Machine>, TempDir> for Stores {
-    async fn build(&self) -> Result<(TempDir, Gapless<Log>, Gapless<Machine>), openraft::StorageError<Config>> {
+    async fn build(
+        &self,
+    ) -> Result<(TempDir, Gapless<Log>, Gapless<Machine>), openraft::StorageError<Config>> {
         let dir = tempfile::tempdir().unwrap();
-        let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
+        let (log, ledger) = DataDir::open(dir.path(), 1)
+            .unwrap()
+            .open_stores_with_memory(MemoryBudget::default())
+            .unwrap();
         let (log, _) = RaftLog::open(log).await.unwrap();
         let log = if self.is_cached { log } else { log.without_cache() };
         let (machine, _) = StateMachine::new(ledger.clone(), Arc::default(), log.failure().clone());

@@ -81,7 +81,9 @@ impl State {
         match (&self.fork, &self.next_repair) {
             (Some(_), _) => refused("the cluster's history has forked"),
             (_, Some((_, detail))) => refused(detail),
-            _ if self.phase == Phase::Waiting && !bug.is_active() => refused("this node may have lost data, and is in repair"),
+            _ if self.phase == Phase::Waiting && !bug.is_active() => {
+                refused("this node may have lost data, and is in repair")
+            }
             _ => Ok(()),
         }
     }
@@ -94,7 +96,13 @@ impl State {
 }
 
 impl Gate {
-    pub(crate) fn new(run: Run, repair: Option<Repair>, fork: Option<Fork>, marks: Vec<MemberMark>, holds: Holds) -> Self {
+    pub(crate) fn new(
+        run: Run,
+        repair: Option<Repair>,
+        fork: Option<Fork>,
+        marks: Vec<MemberMark>,
+        holds: Holds,
+    ) -> Self {
         let mut state = State {
             phase: if repair.is_some() { Phase::Waiting } else { Phase::Trusted },
             marks: marks.into_iter().map(|mark| (mark.node_id, mark)).collect(),
@@ -131,7 +139,8 @@ impl Gate {
 
     /// Whether the ledger was discarded, and is not rebuilt yet.
     pub(crate) fn is_rebuilding(&self) -> bool {
-        self.repair.as_ref().is_some_and(|repair| repair.cause().discards_stores()) && self.phase() != Phase::Trusted
+        self.repair.as_ref().is_some_and(|repair| repair.cause().discards_stores())
+            && self.phase() != Phase::Trusted
     }
 
     /// Checks that this node may take entries or a snapshot from the leader of `term`. Returns the
@@ -148,7 +157,9 @@ impl Gate {
         let state = self.state.lock();
         state.check(DiskBug::VoteWhileWaiting)?;
         match state.phase {
-            Phase::CatchingUp(floor) if last < Some(floor) && !DiskBug::VoteBelowFloor.is_active() => {
+            Phase::CatchingUp(floor)
+                if last < Some(floor) && !DiskBug::VoteBelowFloor.is_active() =>
+            {
                 refused("the candidate may lack entries that this node has acknowledged and lost")
             }
             _ => Ok(()),
@@ -259,10 +270,15 @@ impl Gate {
     ///
     /// # Errors
     /// This node's own mark shows that it runs on an old copy. The gate is closed then.
-    pub(crate) fn learn_marks<'a>(&self, marks: impl IntoIterator<Item = &'a MemberMark>) -> Result<(), PeerError> {
+    pub(crate) fn learn_marks<'a>(
+        &self,
+        marks: impl IntoIterator<Item = &'a MemberMark>,
+    ) -> Result<(), PeerError> {
         for mark in marks {
             if let Some(lacks) = self.lacks(mark) {
-                let detail = format!("{lacks}: its data directory is an older copy, or its disk lost synced writes");
+                let detail = format!(
+                    "{lacks}: its data directory is an older copy, or its disk lost synced writes"
+                );
                 if self.phase() == Phase::Trusted {
                     return Err(self.demand_repair(RepairCause::OldCopy, detail));
                 }
@@ -275,7 +291,10 @@ impl Gate {
 
     fn lacks(&self, mark: &MemberMark) -> Option<String> {
         let node_id = self.run.node_id;
-        if mark.node_id != node_id || DiskBug::IgnoreMemberMarks.is_active() || planted::disables_repair() {
+        if mark.node_id != node_id
+            || DiskBug::IgnoreMemberMarks.is_active()
+            || planted::disables_repair()
+        {
             return None;
         }
         // Before it installs a snapshot, openraft may truncate entries that this node had
@@ -286,11 +305,16 @@ impl Gate {
         if is_in_repair && cause != Some(RepairCause::Restart) {
             None
         } else if mark.entries > own.entries && !(self.holds)(mark.entries) {
-            Some(format!("this node acknowledged the log up to index {} but lacks that entry", mark.entries - 1))
+            Some(format!(
+                "this node acknowledged the log up to index {} but lacks that entry",
+                mark.entries - 1
+            ))
         } else {
             // A finished repair covers all earlier runs.
-            let is_forgotten = (is_in_repair || cause.is_none()) && self.run.has_forgotten(mark.start);
-            is_forgotten.then(|| "a peer knows of a start of this node that it has no record of".to_owned())
+            let is_forgotten =
+                (is_in_repair || cause.is_none()) && self.run.has_forgotten(mark.start);
+            is_forgotten
+                .then(|| "a peer knows of a start of this node that it has no record of".to_owned())
         }
     }
 }

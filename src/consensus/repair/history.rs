@@ -23,14 +23,20 @@ pub(crate) enum Comparison {
 /// Describes the stored audit record of log index `index`.
 pub(crate) fn point(index: u64, record: Vec<u8>) -> Result<HistoryPoint, StorageError> {
     let record_hash = Bytes::copy_from_slice(AuditHash::of(&record).as_bytes());
-    let mut record = AuditRecord::decode(Bytes::from(record)).map_err(|error| corrupt("audit record", error))?;
+    let mut record =
+        AuditRecord::decode(Bytes::from(record)).map_err(|error| corrupt("audit record", error))?;
     let entry = match record.body.take() {
         Some(Body::Commands(audited)) => audited.batch.to_vec(),
         Some(Body::Membership(membership)) => membership.encode_to_vec(),
         Some(Body::Blank(_)) | None => Vec::new(),
     };
     let term = record.position.unwrap_or_default().term;
-    Ok(HistoryPoint { index, term, record_hash, entry_hash: Bytes::copy_from_slice(blake3::hash(&entry).as_bytes()) })
+    Ok(HistoryPoint {
+        index,
+        term,
+        record_hash,
+        entry_hash: Bytes::copy_from_slice(blake3::hash(&entry).as_bytes()),
+    })
 }
 
 /// Compares two histories up to `index`. `points` returns both points at an index, or `None` if one
@@ -43,11 +49,16 @@ where
     let mut candidates = 0..index + 1;
     let mut at = index;
     while !candidates.is_empty() {
-        let [ours, theirs] = points(at).await.filter(|both| both.iter().all(|point| point.index == at))?;
+        let [ours, theirs] =
+            points(at).await.filter(|both| both.iter().all(|point| point.index == at))?;
         if (ours.term, &ours.entry_hash) != (theirs.term, &theirs.entry_hash) {
             return Some(Comparison::Forked(at));
         }
-        candidates = if ours.record_hash == theirs.record_hash { at + 1..candidates.end } else { candidates.start..at };
+        candidates = if ours.record_hash == theirs.record_hash {
+            at + 1..candidates.end
+        } else {
+            candidates.start..at
+        };
         at = candidates.start.midpoint(candidates.end);
     }
     Some(Comparison::SameEntries(index))
@@ -55,7 +66,8 @@ where
 
 /// Whether no log can hold both positions.
 pub(crate) const fn contradicts(one: LogPosition, other: LogPosition) -> bool {
-    one.index <= other.index && one.term > other.term || one.index >= other.index && one.term < other.term
+    one.index <= other.index && one.term > other.term
+        || one.index >= other.index && one.term < other.term
 }
 
 #[cfg(test)]
@@ -69,7 +81,12 @@ mod tests {
         let point = |history: &str, index: u64| {
             let records = history.get(..=usize::try_from(index).unwrap())?;
             let entry_hash = records[records.len() - 1..].to_lowercase().into();
-            Some(HistoryPoint { index, term: 1, record_hash: records.to_owned().into(), entry_hash })
+            Some(HistoryPoint {
+                index,
+                term: 1,
+                record_hash: records.to_owned().into(),
+                entry_hash,
+            })
         };
         let points = |index| async move { Some([point(ours, index)?, point(theirs, index)?]) };
         compare(ours.len() as u64 - 1, points).now_or_never().unwrap()
@@ -81,9 +98,15 @@ mod tests {
         for at in 0..ours.len() {
             let with = |letter: &str| format!("{}{letter}{}", &ours[..at], &ours[at + 1..]);
             assert_eq!(compared(ours, &with("x")), Some(Comparison::Forked(at as u64)));
-            assert_eq!(compared(ours, &with(&ours[at..=at].to_uppercase())), Some(Comparison::SameEntries(8)));
+            assert_eq!(
+                compared(ours, &with(&ours[at..=at].to_uppercase())),
+                Some(Comparison::SameEntries(8))
+            );
         }
-        assert_eq!((compared(ours, ours), compared(ours, "abc")), (Some(Comparison::SameEntries(8)), None));
+        assert_eq!(
+            (compared(ours, ours), compared(ours, "abc")),
+            (Some(Comparison::SameEntries(8)), None)
+        );
     }
 
     #[test]

@@ -28,29 +28,42 @@ fn rank(position: Option<LogPosition>) -> Option<(u64, u64)> {
 impl Survey<'_> {
     /// The last entries of the members that may hold the only copy of one, or win an election.
     pub(crate) fn logs(&self) -> impl Iterator<Item = LogPosition> {
-        let is_voter = |node_id: &u64| self.voter_sets.iter().any(|voters| voters.contains(node_id));
-        self.states.iter().filter(move |(node_id, state)| state.is_voter || is_voter(node_id)).filter_map(|(_, it)| it.last)
+        let is_voter =
+            |node_id: &u64| self.voter_sets.iter().any(|voters| voters.contains(node_id));
+        self.states
+            .iter()
+            .filter(move |(node_id, state)| state.is_voter || is_voter(node_id))
+            .filter_map(|(_, it)| it.last)
     }
 
     /// Returns `None` if the verdict is another node's to give, or nothing needs one.
     /// `has_branches` says that one of [`Self::logs`] is not in the surveyor's log.
     pub(crate) fn verdict(&self, has_branches: bool) -> Option<Verdict> {
         let own = self.states.get(&self.me).filter(|own| own.is_voter)?.last?;
-        let in_repair = || self.states.iter().filter(|(_, state)| state.phase() != RepairPhase::None);
+        let in_repair =
+            || self.states.iter().filter(|(_, state)| state.phase() != RepairPhase::None);
         if in_repair().next().is_none() || self.logs().any(|last| last.rank() > own.rank()) {
             return None;
         }
         // Unless the nodes in repair are a quorum, a trusted one has every committed entry.
-        let is_quorum = |voters: &BTreeSet<u64>| 2 * in_repair().filter(|(id, _)| voters.contains(id)).count() > voters.len();
+        let is_quorum = |voters: &BTreeSet<u64>| {
+            2 * in_repair().filter(|(id, _)| voters.contains(id)).count() > voters.len()
+        };
         // The entry with which a later leader committed another branch may be what was lost.
-        let may_have_more =
-            |state: &NodeState| rank(state.had_synced) > Some(own.rank()) || has_branches && state.leader_term > own.term;
+        let may_have_more = |state: &NodeState| {
+            rank(state.had_synced) > Some(own.rank())
+                || has_branches && state.leader_term > own.term
+        };
         let is_lost = self.states.values().any(|state| state.committed_entries > own.index + 1)
-            || self.voter_sets.iter().any(is_quorum) && in_repair().any(|(_, state)| may_have_more(state));
+            || self.voter_sets.iter().any(is_quorum)
+                && in_repair().any(|(_, state)| may_have_more(state));
         if is_lost && !DiskBug::IgnoreLostHistory.is_active() {
             return Some(Verdict::HistoryLost);
         }
-        Some(Verdict::Floor(self.states.values().map(|state| state.term).fold(own.term, u64::max), own))
+        Some(Verdict::Floor(
+            self.states.values().map(|state| state.term).fold(own.term, u64::max),
+            own,
+        ))
     }
 }
 
@@ -93,7 +106,10 @@ mod tests {
     fn learner_counts_with_its_term_and_with_its_log_once_it_sees_itself_as_a_voter() {
         let voter = waiting(2, at(2, 5));
         let promoted = trusted(3, at(2, 6));
-        assert_eq!(verdict(&[voter, voter, voter, NodeState { is_voter: false, ..promoted }], false), floor(3, at(2, 5)));
+        assert_eq!(
+            verdict(&[voter, voter, voter, NodeState { is_voter: false, ..promoted }], false),
+            floor(3, at(2, 5))
+        );
         assert_eq!(verdict(&[voter, voter, voter, promoted], false), None);
     }
 
@@ -117,6 +133,9 @@ mod tests {
         let follower = NodeState { leader_term: 4, ..waiting(4, at(2, 5)) };
         assert_eq!(verdict(&[best, follower, follower], true), Some(Verdict::HistoryLost));
         assert_eq!(verdict(&[best, follower, follower], false), floor(4, at(3, 5)));
-        assert_eq!(verdict(&[best, waiting(4, at(2, 5)), waiting(4, at(2, 5))], true), floor(4, at(3, 5)));
+        assert_eq!(
+            verdict(&[best, waiting(4, at(2, 5)), waiting(4, at(2, 5))], true),
+            floor(4, at(3, 5))
+        );
     }
 }

@@ -9,13 +9,17 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use openraft::raft::{
-    AppendEntriesRequest, StreamAppendError, StreamAppendResult, TransferLeaderRequest, VoteRequest, VoteResponse,
+    AppendEntriesRequest, StreamAppendError, StreamAppendResult, TransferLeaderRequest,
+    VoteRequest, VoteResponse,
 };
 use openraft::{AsyncRuntime, EntryPayload};
 use prost::Message;
 
 use super::codec::WireError;
-use super::{Batch, Entry, LogId, Member, Membership, SnapshotMeta, StoredMembership, TypeConfig, Vote, log_id, vote};
+use super::{
+    Batch, Entry, LogId, Member, Membership, SnapshotMeta, StoredMembership, TypeConfig, Vote,
+    log_id, vote,
+};
 use crate::proto::raft;
 use crate::proto::storage::{self as wire, log_entry};
 use crate::storage::{AppliedMembership, LedgerMeta, LogPosition};
@@ -29,7 +33,11 @@ pub(crate) fn log_id_of(position: &LogPosition) -> LogId {
 }
 
 pub(crate) fn vote_to_wire(vote: &Vote) -> wire::Vote {
-    wire::Vote { term: vote.leader_id.term, node_id: vote.leader_id.voted_for, committed: vote.committed }
+    wire::Vote {
+        term: vote.leader_id.term,
+        node_id: vote.leader_id.voted_for,
+        committed: vote.committed,
+    }
 }
 
 pub(crate) fn vote_from_wire(wire: Option<wire::Vote>) -> Result<Vote, WireError> {
@@ -41,7 +49,9 @@ pub(crate) fn entry_to_wire(entry: &Entry) -> wire::LogEntry {
     let payload = match &entry.payload {
         EntryPayload::Blank => log_entry::Payload::Blank(wire::Blank {}),
         EntryPayload::Normal(batch) => log_entry::Payload::Commands(batch.encoded().clone()),
-        EntryPayload::Membership(membership) => log_entry::Payload::Membership(membership_to_wire(membership)),
+        EntryPayload::Membership(membership) => {
+            log_entry::Payload::Membership(membership_to_wire(membership))
+        }
     };
     wire::LogEntry { position: Some(position(&entry.log_id)), payload: Some(payload) }
 }
@@ -57,16 +67,22 @@ pub(crate) fn entry_from_peer(wire: wire::LogEntry) -> Result<Entry, WireError> 
 
 /// Decodes an entry from the local log.
 pub(crate) fn entry_from_record(record: &Bytes) -> Result<Entry, WireError> {
-    let wire = wire::LogEntry::decode(record.clone()).map_err(|cause| WireError::new("log entry", cause))?;
+    let wire = wire::LogEntry::decode(record.clone())
+        .map_err(|cause| WireError::new("log entry", cause))?;
     entry_from_wire(wire, |bytes| Ok(Batch::stored(bytes)))
 }
 
-fn entry_from_wire(wire: wire::LogEntry, batch: impl FnOnce(Bytes) -> Result<Batch, WireError>) -> Result<Entry, WireError> {
+fn entry_from_wire(
+    wire: wire::LogEntry,
+    batch: impl FnOnce(Bytes) -> Result<Batch, WireError>,
+) -> Result<Entry, WireError> {
     let position = wire.position.ok_or(WireError::missing("position of a log entry"))?;
     let payload = match wire.payload.ok_or(WireError::missing("payload of a log entry"))? {
         log_entry::Payload::Blank(_) => EntryPayload::Blank,
         log_entry::Payload::Commands(bytes) => EntryPayload::Normal(batch(bytes)?),
-        log_entry::Payload::Membership(membership) => EntryPayload::Membership(membership_from_wire(membership)?),
+        log_entry::Payload::Membership(membership) => {
+            EntryPayload::Membership(membership_from_wire(membership)?)
+        }
     };
     Ok(Entry { log_id: log_id_of(&position), payload })
 }
@@ -79,27 +95,37 @@ pub(crate) fn membership_to_wire(membership: &Membership) -> wire::Membership {
         client_address: member.client_address.clone(),
     });
     wire::Membership {
-        voter_sets: voter_sets.map(|voters| wire::VoterSet { node_ids: voters.iter().copied().collect() }).collect(),
+        voter_sets: voter_sets
+            .map(|voters| wire::VoterSet { node_ids: voters.iter().copied().collect() })
+            .collect(),
         nodes: nodes.collect(),
     }
 }
 
 pub(crate) fn membership_from_wire(wire: wire::Membership) -> Result<Membership, WireError> {
-    let voter_sets: Vec<BTreeSet<u64>> = wire.voter_sets.into_iter().map(|set| set.node_ids.into_iter().collect()).collect();
+    let voter_sets: Vec<BTreeSet<u64>> =
+        wire.voter_sets.into_iter().map(|set| set.node_ids.into_iter().collect()).collect();
     let mut nodes = BTreeMap::new();
     for node in wire.nodes {
-        let member = Member { peer_address: node.peer_address, client_address: node.client_address };
+        let member =
+            Member { peer_address: node.peer_address, client_address: node.client_address };
         if nodes.insert(node.node_id, member).is_some() {
-            return Err(WireError::new("membership", format!("node {} is listed twice", node.node_id)));
+            return Err(WireError::new(
+                "membership",
+                format!("node {} is listed twice", node.node_id),
+            ));
         }
     }
     Membership::new(voter_sets, nodes).map_err(|cause| WireError::new("membership", cause))
 }
 
-pub(crate) fn stored_membership_from_wire(wire: Option<AppliedMembership>) -> Result<StoredMembership, WireError> {
+pub(crate) fn stored_membership_from_wire(
+    wire: Option<AppliedMembership>,
+) -> Result<StoredMembership, WireError> {
     let Some(wire) = wire else { return Ok(StoredMembership::default()) };
     let position = wire.position.ok_or(WireError::missing("position of a membership"))?;
-    let membership = membership_from_wire(wire.membership.ok_or(WireError::missing("membership"))?)?;
+    let membership =
+        membership_from_wire(wire.membership.ok_or(WireError::missing("membership"))?)?;
     Ok(StoredMembership::new(Some(log_id_of(&position)), membership))
 }
 
@@ -131,11 +157,17 @@ pub(crate) fn append_to_wire<RT: AsyncRuntime>(
 pub(crate) fn append_from_wire<RT: AsyncRuntime>(
     request: raft::AppendRequest,
 ) -> Result<AppendEntriesRequest<TypeConfig<RT>>, WireError> {
-    let entries: Vec<Entry> = request.entries.into_iter().map(entry_from_peer).collect::<Result<_, _>>()?;
+    let entries: Vec<Entry> =
+        request.entries.into_iter().map(entry_from_peer).collect::<Result<_, _>>()?;
     // openraft checks only the first and last entries, so a gap in between would enter the log.
     let first = request.previous.as_ref().map_or(0, |previous| previous.index + 1);
-    if let Some((entry, expected)) = entries.iter().zip(first..).find(|(entry, expected)| entry.log_id.index != *expected) {
-        return Err(WireError::new("append request", format!("expected entry {expected} but got {}", entry.log_id.index)));
+    if let Some((entry, expected)) =
+        entries.iter().zip(first..).find(|(entry, expected)| entry.log_id.index != *expected)
+    {
+        return Err(WireError::new(
+            "append request",
+            format!("expected entry {expected} but got {}", entry.log_id.index),
+        ));
     }
     Ok(AppendEntriesRequest {
         vote: vote_from_wire(request.vote)?,
@@ -154,10 +186,19 @@ pub(crate) fn append_result_to_wire<RT: AsyncRuntime>(
     use raft::append_response::Result as Wire;
     let result = match result {
         Ok(matched) => Wire::Matched(raft::Matched { position: matched.as_ref().map(position) }),
-        Err(StreamAppendError::Conflict(expected)) => Wire::Conflict(raft::Conflict { expected: Some(position(expected)) }),
+        Err(StreamAppendError::Conflict(expected)) => {
+            Wire::Conflict(raft::Conflict { expected: Some(position(expected)) })
+        }
         Err(StreamAppendError::HigherVote(vote)) => Wire::HigherVote(vote_to_wire(vote)),
     };
-    raft::AppendResponse { result: Some(result), clock_ms, disk_low, draining, start: 0, in_repair: false }
+    raft::AppendResponse {
+        result: Some(result),
+        clock_ms,
+        disk_low,
+        draining,
+        start: 0,
+        in_repair: false,
+    }
 }
 
 pub(crate) fn append_result_from_wire<RT: AsyncRuntime>(
@@ -174,7 +215,9 @@ pub(crate) fn append_result_from_wire<RT: AsyncRuntime>(
     })
 }
 
-pub(crate) fn vote_request_to_wire<RT: AsyncRuntime>(request: &VoteRequest<TypeConfig<RT>>) -> raft::VoteRequest {
+pub(crate) fn vote_request_to_wire<RT: AsyncRuntime>(
+    request: &VoteRequest<TypeConfig<RT>>,
+) -> raft::VoteRequest {
     raft::VoteRequest {
         vote: Some(vote_to_wire(&request.vote)),
         last_log: request.last_log_id.as_ref().map(position),
@@ -186,7 +229,8 @@ pub(crate) fn vote_request_to_wire<RT: AsyncRuntime>(request: &VoteRequest<TypeC
 pub(crate) fn vote_request_from_wire<RT: AsyncRuntime>(
     request: raft::VoteRequest,
 ) -> Result<VoteRequest<TypeConfig<RT>>, WireError> {
-    let mut vote = VoteRequest::new(vote_from_wire(request.vote)?, request.last_log.as_ref().map(log_id_of));
+    let mut vote =
+        VoteRequest::new(vote_from_wire(request.vote)?, request.last_log.as_ref().map(log_id_of));
     vote.leadership_transfer = request.leadership_transfer;
     Ok(vote)
 }
@@ -209,7 +253,11 @@ pub(crate) fn vote_response_to_wire<RT: AsyncRuntime>(
 pub(crate) fn vote_response_from_wire<RT: AsyncRuntime>(
     response: raft::VoteResponse,
 ) -> Result<VoteResponse<TypeConfig<RT>>, WireError> {
-    Ok(VoteResponse::new(vote_from_wire(response.vote)?, response.last_log.as_ref().map(log_id_of), response.granted))
+    Ok(VoteResponse::new(
+        vote_from_wire(response.vote)?,
+        response.last_log.as_ref().map(log_id_of),
+        response.granted,
+    ))
 }
 
 pub(crate) fn transfer_to_wire<RT: AsyncRuntime>(

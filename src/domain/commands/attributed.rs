@@ -9,13 +9,19 @@ use crate::domain::payment::refund_command::RefundCommand;
 use crate::domain::recovery::RecoveryCommand;
 use crate::domain::stamping::{DocumentCommand, StampSource};
 
-pub(super) fn refusal<V: LedgerView>(view: &V, caller: &Caller, command: &Command) -> Result<Option<Refusal>, V::Error> {
+pub(super) fn refusal<V: LedgerView>(
+    view: &V,
+    caller: &Caller,
+    command: &Command,
+) -> Result<Option<Refusal>, V::Error> {
     if !caller.may_give(command) {
         return Ok(Some(Refusal::NotPermitted));
     }
     let order = match command {
         _ if caller.role != Role::Portal => return Ok(None),
-        Command::CancelOrder { order } | Command::VoidOrder { order } | Command::StampDocument { order, .. } => *order,
+        Command::CancelOrder { order }
+        | Command::VoidOrder { order }
+        | Command::StampDocument { order, .. } => *order,
         Command::Document(command) => match &**command {
             DocumentCommand::Stamp { source: StampSource::Order(order), .. } => *order,
             _ => return Ok(None),
@@ -23,20 +29,28 @@ pub(super) fn refusal<V: LedgerView>(view: &V, caller: &Caller, command: &Comman
         Command::Recovery(command) => match &**command {
             RecoveryCommand::RestoreSale(sale) => sale.order,
             RecoveryCommand::RestoreStamping(stamping) => stamping.order,
-            RecoveryCommand::RestoreSeal(sealed) => match view.holder(sealed.series, sealed.number)? {
-                Some(order) => order,
-                None => return Ok(None),
-            },
+            RecoveryCommand::RestoreSeal(sealed) => {
+                match view.holder(sealed.series, sealed.number)? {
+                    Some(order) => order,
+                    None => return Ok(None),
+                }
+            }
             _ => return Ok(None),
         },
         Command::Refund(command) => {
             let RefundCommand::Of(name, _) = &**command else { return Ok(None) };
-            let order = payment_ids::find(view, name)?.map(|payment| view.order(payment.order)).transpose()?.flatten();
+            let order = payment_ids::find(view, name)?
+                .map(|payment| view.order(payment.order))
+                .transpose()?
+                .flatten();
             let is_own = order.is_some_and(|order| caller.sees_account(&order.account));
             return Ok((!is_own).then_some(Refusal::PaymentUnknown));
         }
         _ => return Ok(None),
     };
     // To a portal, the order of another one does not exist.
-    Ok(view.order(order)?.filter(|order| !caller.sees_account(&order.account)).map(|_| Refusal::OrderUnknown))
+    Ok(view
+        .order(order)?
+        .filter(|order| !caller.sees_account(&order.account))
+        .map(|_| Refusal::OrderUnknown))
 }

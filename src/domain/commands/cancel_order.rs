@@ -8,17 +8,29 @@ use crate::domain::ledger::LedgerView;
 use crate::domain::names::OrderId;
 use crate::domain::order::OrderState;
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId) -> Result<Decision, V::Error> {
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    id: OrderId,
+) -> Result<Decision, V::Error> {
     let Some(mut order) = view.order(id)? else {
         return Ok(Decision::refused(step.place, Refusal::OrderUnknown));
     };
     match order.state {
         OrderState::AwaitingPayment => {}
         // Only a cancel leads to this state, and it has no body that could differ.
-        OrderState::Cancelled { place, .. } => return Ok(Decision::replayed(place, Outcome::OrderCancelled)),
-        OrderState::Issued { .. } => return Ok(Decision::refused(step.place, Refusal::OrderIssued)),
-        OrderState::Expired { .. } => return Ok(Decision::refused(step.place, Refusal::OrderExpired)),
-        OrderState::Voided { .. } => return Ok(Decision::refused(step.place, Refusal::OrderVoided)),
+        OrderState::Cancelled { place, .. } => {
+            return Ok(Decision::replayed(place, Outcome::OrderCancelled));
+        }
+        OrderState::Issued { .. } => {
+            return Ok(Decision::refused(step.place, Refusal::OrderIssued));
+        }
+        OrderState::Expired { .. } => {
+            return Ok(Decision::refused(step.place, Refusal::OrderExpired));
+        }
+        OrderState::Voided { .. } => {
+            return Ok(Decision::refused(step.place, Refusal::OrderVoided));
+        }
     }
 
     let mut series = series_of_order(view, order.series)?;

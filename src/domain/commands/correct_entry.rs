@@ -24,7 +24,10 @@ pub(super) fn decide<V: LedgerView>(
 ) -> Result<Decision, V::Error> {
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
     if let Some(known) = view.correction(entry)? {
-        return match first_unequal([("payment_id", known.payment == *name), ("reason", known.reason == *reason)]) {
+        return match first_unequal([
+            ("payment_id", known.payment == *name),
+            ("reason", known.reason == *reason),
+        ]) {
             Some(field) => refused(Refusal::CorrectionReused { field }),
             None => Ok(Decision::replayed(known.place, Outcome::EntryCorrected(Box::new(known)))),
         };
@@ -32,7 +35,10 @@ pub(super) fn decide<V: LedgerView>(
     let Some(payment) = view.payment(name)? else { return refused(Refusal::PaymentUnknown) };
     let mut records = PaidRecords::of(view, payment)?;
     let settled = records.refund.clone().filter(|refund| refund.settled.is_some());
-    let is_settlement = settled.iter().flat_map(|refund| &refund.settled).any(|settlement| settlement.place == entry);
+    let is_settlement = settled
+        .iter()
+        .flat_map(|refund| &refund.settled)
+        .any(|settlement| settlement.place == entry);
     if !is_settlement && records.payment.recorded != entry {
         return refused(Refusal::EntryUnknown);
     }
@@ -40,11 +46,18 @@ pub(super) fn decide<V: LedgerView>(
     if was_reversed || records.payment.reversals.iter().any(|reversal| reversal.place >= entry) {
         return refused(Refusal::PaymentReversed);
     }
-    match records.refund.as_ref().filter(|refund| refund.settled.is_none()).map(|refund| &refund.payout) {
+    match records
+        .refund
+        .as_ref()
+        .filter(|refund| refund.settled.is_none())
+        .map(|refund| &refund.payout)
+    {
         Some(payout) if !payout.parts.is_empty() => return refused(Refusal::RefundSettled),
         Some(payout) if payout.open_attempt().is_some() => return refused(Refusal::AttemptOpen),
         Some(payout) if payout.claim.is_some() => return refused(Refusal::RefundClaimed),
-        _ if !is_settlement && records.payment.is_disputed() => return refused(Refusal::PaymentDisputed),
+        _ if !is_settlement && records.payment.is_disputed() => {
+            return refused(Refusal::PaymentDisputed);
+        }
         _ => {}
     }
     let mut correction = Correction {
@@ -65,7 +78,10 @@ pub(super) fn decide<V: LedgerView>(
         Some(_) if !is_settlement => return refused(Refusal::RefundSettled),
         Some(mut refund) => {
             // The money may have left all the same, so the leader does not pay it on its own.
-            let is_link = refund.settled.as_ref().is_some_and(|it| records.payment.paid_links.contains(&it.reference));
+            let is_link = refund
+                .settled
+                .as_ref()
+                .is_some_and(|it| records.payment.paid_links.contains(&it.reference));
             if is_link || records.totals.payouts.policy.covers(&name.gateway) {
                 refund.payout.obstacle = Some(Obstacle::PayoutBounced);
             }
@@ -74,7 +90,11 @@ pub(super) fn decide<V: LedgerView>(
             records.totals.refunds += 1;
             records.totals.refunded = records.totals.refunded.minus(refund.amount);
             // It joins the end of the list of refunds due, and keeps its age.
-            records.changes.push(Change::Refund(Refund { settled: None, due: step.place, ..refund }));
+            records.changes.push(Change::Refund(Refund {
+                settled: None,
+                due: step.place,
+                ..refund
+            }));
         }
     }
     records.totals.corrections += 1;
@@ -89,16 +109,23 @@ fn undo_payment<V: LedgerView>(
     records: &mut PaidRecords,
     correction: &mut Correction,
 ) -> Result<(), V::Error> {
-    assert!(correction.entry == records.payment.recorded, "the request names the payment's own entry");
+    assert!(
+        correction.entry == records.payment.recorded,
+        "the request names the payment's own entry"
+    );
     assert!(correction.amount == records.payment.amount, "a payment is undone in full");
-    assert!(records.refund.as_ref().is_none_or(|refund| refund.settled.is_none()), "a refund that was paid out is not removed");
+    assert!(
+        records.refund.as_ref().is_none_or(|refund| refund.settled.is_none()),
+        "a refund that was paid out is not removed"
+    );
     let before = records.balance();
     if let Some(order) = records.order.as_mut().filter(|order| !order.is_issued()) {
         // Its void no longer has a refund that a repeat could be answered with.
         order.revoked = Some(Revoked { stamps: order.quantity.get(), at: step.now });
         records.changes.push(Change::Order(order.clone()));
     }
-    (correction.stamps_voided, correction.voids_order) = records.revoke(view, step, correction.amount)?;
+    (correction.stamps_voided, correction.voids_order) =
+        records.revoke(view, step, correction.amount)?;
     correction.loss = records.valid_value();
     let totals = &mut records.totals;
     totals.count_balance(before, Balance { lost: correction.loss, ..Balance::default() });

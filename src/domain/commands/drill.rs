@@ -7,14 +7,25 @@ use crate::domain::drill::DrillId;
 use crate::domain::ledger::LedgerView;
 use crate::domain::totals::Totals;
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, drill: DrillId, command: &Command) -> Result<Decision, V::Error> {
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    drill: DrillId,
+    command: &Command,
+) -> Result<Decision, V::Error> {
     let ledger = view.drill(drill)?;
-    let Decision { reply, mut changes } = apply_at_level(&ledger, step.level, step.place, step.now, command)?;
+    let Decision { reply, mut changes } =
+        apply_at_level(&ledger, step.level, step.place, step.now, command)?;
     // Its own clock must not be behind any of its records.
-    if let Some(Change::Totals(totals)) = changes.iter_mut().find(|change| matches!(change, Change::Totals(_))) {
+    if let Some(Change::Totals(totals)) =
+        changes.iter_mut().find(|change| matches!(change, Change::Totals(_)))
+    {
         totals.ledger_time = step.now;
     } else if !changes.is_empty() {
         changes.push(Change::Totals(Totals { ledger_time: step.now, ..ledger.totals()? }));
     }
-    Ok(Decision { reply, changes: changes.into_iter().map(|change| change.in_drill(drill)).collect() })
+    Ok(Decision {
+        reply,
+        changes: changes.into_iter().map(|change| change.in_drill(drill)).collect(),
+    })
 }

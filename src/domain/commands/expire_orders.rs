@@ -12,7 +12,11 @@ use crate::domain::order::OrderState;
 use crate::domain::series::Series;
 use crate::planted::PortalBug;
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, limit: u32) -> Result<Decision, V::Error> {
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    limit: u32,
+) -> Result<Decision, V::Error> {
     // `expiring` includes orders whose expiry is `now` itself: the buyer was told that the order
     // does not expire *before* it.
     let due = view.expiring(step.now, usize::try_from(limit).expect("32 bits fit"))?;

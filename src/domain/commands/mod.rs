@@ -47,7 +47,12 @@ use super::totals::Totals;
 ///
 /// # Errors
 /// The view could not be read.
-pub fn apply<V: LedgerView>(view: &V, place: Place, now: LedgerTime, command: &Command) -> Result<Decision, V::Error> {
+pub fn apply<V: LedgerView>(
+    view: &V,
+    place: Place,
+    now: LedgerTime,
+    command: &Command,
+) -> Result<Decision, V::Error> {
     apply_at_level(view, FeatureLevel::LATEST, place, now, command)
 }
 
@@ -67,7 +72,12 @@ pub fn apply_at_level<V: LedgerView>(
 }
 
 /// `caller` is the one whose rights were checked, if the command has any.
-fn decide<V: LedgerView>(view: &V, step: Step, caller: Option<&Caller>, command: &Command) -> Result<Decision, V::Error> {
+fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    caller: Option<&Caller>,
+    command: &Command,
+) -> Result<Decision, V::Error> {
     let place = step.place;
     // Consensus proposes no such command. A history that claims to have executed one fails its
     // replay here.
@@ -87,20 +97,37 @@ fn decide<V: LedgerView>(view: &V, step: Step, caller: Option<&Caller>, command:
         Command::RecordPayment { payment, order, amount } => record_payment::decide(
             view,
             step,
-            &Report { name: payment, order: *order, amount: *amount, details: &PaymentDetails::default() },
+            &Report {
+                name: payment,
+                order: *order,
+                amount: *amount,
+                details: &PaymentDetails::default(),
+            },
         ),
         Command::RecordDetailedPayment { payment, order, amount, details } => {
-            record_payment::decide(view, step, &Report { name: payment, order: *order, amount: *amount, details })
+            record_payment::decide(
+                view,
+                step,
+                &Report { name: payment, order: *order, amount: *amount, details },
+            )
         }
         Command::ReversePayment { payment, reference, kind, amount } => {
             reverse_payment::decide(view, step, payment, reference, *kind, *amount)
         }
-        Command::CorrectEntry { payment, entry, reason } => correct_entry::decide(view, step, payment, *entry, reason),
+        Command::CorrectEntry { payment, entry, reason } => {
+            correct_entry::decide(view, step, payment, *entry, reason)
+        }
         Command::CancelOrder { order } => cancel_order::decide(view, step, *order),
         Command::VoidOrder { order } => void_order::decide(view, step, *order, RefundReason::Void),
-        Command::VoidForSellerFault { order } => void_order::decide(view, step, *order, RefundReason::SellerFault),
-        Command::StampDocument { order, document } => stamping::from_order::decide(view, step, *order, *document, None),
-        Command::StampFromAccount { account, document } => stamping::from_account::decide(view, step, account, *document, None),
+        Command::VoidForSellerFault { order } => {
+            void_order::decide(view, step, *order, RefundReason::SellerFault)
+        }
+        Command::StampDocument { order, document } => {
+            stamping::from_order::decide(view, step, *order, *document, None)
+        }
+        Command::StampFromAccount { account, document } => {
+            stamping::from_account::decide(view, step, account, *document, None)
+        }
         Command::Document(command) => stamping::decide(view, step, command),
         Command::SettleRefund { payment, amount, reference } => {
             refund::settle::decide(view, step, caller, payment, *amount, reference)
@@ -109,15 +136,23 @@ fn decide<V: LedgerView>(view: &V, step: Step, caller: Option<&Caller>, command:
         Command::ExpireOrders { limit } => expire_orders::decide(view, step, *limit),
         Command::RecordRestore { .. } => record_restore::decide(view, step),
         Command::SkipSerials { series, floor } => skip_serials::decide(view, step, *series, *floor),
-        Command::Attributed(attributed) => match attributed::refusal(view, &attributed.0, &attributed.1)? {
-            Some(refusal) => Ok(Decision::refused(place, refusal)),
-            None => {
-                // Two credentials of one name are one person, in every rule and record.
-                let caller = &attributed.0.with_credential_id(None);
-                let action = &attributed.1;
-                refund::approval::require(view, step, caller, action, decide(view, step, Some(caller), action)?)
+        Command::Attributed(attributed) => {
+            match attributed::refusal(view, &attributed.0, &attributed.1)? {
+                Some(refusal) => Ok(Decision::refused(place, refusal)),
+                None => {
+                    // Two credentials of one name are one person, in every rule and record.
+                    let caller = &attributed.0.with_credential_id(None);
+                    let action = &attributed.1;
+                    refund::approval::require(
+                        view,
+                        step,
+                        caller,
+                        action,
+                        decide(view, step, Some(caller), action)?,
+                    )
+                }
             }
-        },
+        }
         Command::Drill(drill) => drill::decide(view, step, drill.0, &drill.1),
         Command::RotateSerialKey { from, to } => rotate_serial_key::decide(view, step, *from, *to),
         Command::Recovery(command) => recovery::decide(view, step, caller, command),
@@ -132,7 +167,10 @@ fn decide<V: LedgerView>(view: &V, step: Step, caller: Option<&Caller>, command:
 ///
 /// # Errors
 /// The view could not be read.
-pub fn clamp_time<V: LedgerView>(view: &V, proposed_at: LedgerTime) -> Result<(LedgerTime, Option<Change>), V::Error> {
+pub fn clamp_time<V: LedgerView>(
+    view: &V,
+    proposed_at: LedgerTime,
+) -> Result<(LedgerTime, Option<Change>), V::Error> {
     let totals = view.totals()?;
     if proposed_at <= totals.ledger_time {
         return Ok((totals.ledger_time, None));
@@ -155,13 +193,19 @@ fn first_unequal<const N: usize>(fields: [(&'static str, bool); N]) -> Option<&'
 }
 
 /// Returns the payment that `name` means by the rules of this step.
-fn find_payment<V: LedgerView>(view: &V, step: Step, name: &PaymentName) -> Result<Option<Payment>, V::Error> {
+fn find_payment<V: LedgerView>(
+    view: &V,
+    step: Step,
+    name: &PaymentName,
+) -> Result<Option<Payment>, V::Error> {
     if step.level >= FeatureLevel::ONE { payment_ids::find(view, name) } else { view.payment(name) }
 }
 
 /// The series of an order.
 fn series_of_order<V: LedgerView>(view: &V, code: SeriesCode) -> Result<Series, V::Error> {
-    Ok(view.series(code)?.expect("an order is placed in a series that exists, and no series is ever removed"))
+    Ok(view
+        .series(code)?
+        .expect("an order is placed in a series that exists, and no series is ever removed"))
 }
 
 /// Returns the policy that is currently in force.
@@ -169,5 +213,8 @@ fn policy_in_force<V: LedgerView>(view: &V, totals: &Totals) -> Result<PolicyTer
     if totals.policy_version == 0 {
         return Ok(PolicyTerms::INITIAL);
     }
-    Ok(view.policy(totals.policy_version)?.expect("the version in force was set, and no policy is ever removed").terms)
+    Ok(view
+        .policy(totals.policy_version)?
+        .expect("the version in force was set, and no policy is ever removed")
+        .terms)
 }

@@ -10,7 +10,11 @@ use crate::domain::serial_keys;
 use crate::domain::series::{Series, SeriesTerms};
 use crate::domain::totals::Totals;
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, terms: &SeriesTerms) -> Result<Decision, V::Error> {
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    terms: &SeriesTerms,
+) -> Result<Decision, V::Error> {
     if let Some(opened) = view.series(terms.code())? {
         return Ok(match first_difference(&opened, terms) {
             Some(field) => Decision::refused(step.place, Refusal::SeriesReused { field }),
@@ -41,7 +45,9 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, terms: &SeriesTerms) -
 
 /// Whether the latest restore asked for a new serial key, and has not got one yet.
 pub(super) fn awaits_new_key(totals: &Totals) -> bool {
-    let is_old = |rotation: &serial_keys::KeyRotation| rotation.place.log_index < totals.recovery.began_at_index;
+    let is_old = |rotation: &serial_keys::KeyRotation| {
+        rotation.place.log_index < totals.recovery.began_at_index
+    };
     totals.recovery.terms.needs_new_key && totals.key_rotations.last().is_none_or(is_old)
 }
 
@@ -59,5 +65,7 @@ fn first_difference(opened: &Series, terms: &SeriesTerms) -> Option<&'static str
 /// No number below this one was or will be issued. Success with a higher floor would be a false
 /// promise.
 fn lowest_issuable(series: &Series) -> u64 {
-    series.gaps.iter().fold(series.first_number.get(), |lowest, gap| if gap.first == lowest { gap.end } else { lowest })
+    series.gaps.iter().fold(series.first_number.get(), |lowest, gap| {
+        if gap.first == lowest { gap.end } else { lowest }
+    })
 }

@@ -20,8 +20,9 @@ pub(super) struct PaidRecords {
 
 impl PaidRecords {
     pub(super) fn of<V: LedgerView>(view: &V, payment: Payment) -> Result<Self, V::Error> {
-        let order =
-            view.order(payment.order)?.filter(|order| order.issue().is_some_and(|issue| issue.place == payment.recorded));
+        let order = view
+            .order(payment.order)?
+            .filter(|order| order.issue().is_some_and(|issue| issue.place == payment.recorded));
         let refund = view.refund(&payment.name)?;
         Ok(Self { payment, order, refund, totals: view.totals()?, changes: Vec::new() })
     }
@@ -44,10 +45,18 @@ impl PaidRecords {
 
     /// Voids unused stamps, last first, until the revoked ones are worth `money` in whole stamps.
     /// Returns how many it voided, and whether that voided the order.
-    pub(super) fn revoke<V: LedgerView>(&mut self, view: &V, step: Step, money: Rupiah) -> Result<(u32, bool), V::Error> {
+    pub(super) fn revoke<V: LedgerView>(
+        &mut self,
+        view: &V,
+        step: Step,
+        money: Rupiah,
+    ) -> Result<(u32, bool), V::Error> {
         let Some(order) = &mut self.order else { return Ok((0, false)) };
-        let OrderState::Issued { issue, stamped } = order.state.clone() else { return Ok((0, false)) };
-        let covered = u32::try_from(money.as_idr() / order.value_of(1).as_idr()).unwrap_or(u32::MAX);
+        let OrderState::Issued { issue, stamped } = order.state.clone() else {
+            return Ok((0, false));
+        };
+        let covered =
+            u32::try_from(money.as_idr() / order.value_of(1).as_idr()).unwrap_or(u32::MAX);
         let revoked = covered.min(order.quantity.get() - stamped);
         let stamps = revoked.saturating_sub(order.revoked_stamps());
         if stamps == 0 {
@@ -61,7 +70,10 @@ impl PaidRecords {
         self.totals.count_void_stamps(order, stamps);
         let voids_order = revoked == order.quantity.get();
         if voids_order {
-            let before = std::mem::replace(&mut order.state, OrderState::Voided { issue, place: step.place, at: step.now });
+            let before = std::mem::replace(
+                &mut order.state,
+                OrderState::Voided { issue, place: step.place, at: step.now },
+            );
             self.totals.count_order(Some(&before), order);
         }
         self.changes.extend([Change::Series(series), Change::Order(order.clone())]);

@@ -45,7 +45,12 @@ pub(super) fn decide<V: LedgerView>(
         revoked: None,
         portal: (step.level >= FeatureLevel::TWO).then(|| PortalName::of(caller, account)),
     };
-    let charges = match order.portal.map(|portal| quota::charge(view, portal, &order)).transpose()?.transpose() {
+    let charges = match order
+        .portal
+        .map(|portal| quota::charge(view, portal, &order))
+        .transpose()?
+        .transpose()
+    {
         Ok(charges) => charges,
         Err(refusal) => return Ok(Decision::refused(step.place, refusal)),
     };
@@ -60,14 +65,23 @@ pub(super) fn decide<V: LedgerView>(
     totals.count_order(None, &order);
     let outcome = placed_outcome(&order);
     let changes = [Change::Series(series), Change::Order(order), Change::Totals(totals)];
-    Ok(Decision::done(step.place, outcome, changes.into_iter().chain(charges.into_iter().flatten()).collect()))
+    Ok(Decision::done(
+        step.place,
+        outcome,
+        changes.into_iter().chain(charges.into_iter().flatten()).collect(),
+    ))
 }
 
 fn placed_outcome(order: &Order) -> Outcome {
     Outcome::OrderPlaced { amount: order.amount, expires_at: order.expires_at }
 }
 
-fn first_difference(placed: &Order, account: &AccountId, series: SeriesCode, quantity: Quantity) -> Option<&'static str> {
+fn first_difference(
+    placed: &Order,
+    account: &AccountId,
+    series: SeriesCode,
+    quantity: Quantity,
+) -> Option<&'static str> {
     first_unequal([
         ("account_id", placed.account == *account),
         ("series_code", placed.series == series),

@@ -27,12 +27,21 @@ pub(super) struct Report<'a> {
     pub(super) details: &'a PaymentDetails,
 }
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, report: &Report<'_>) -> Result<Decision, V::Error> {
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    report: &Report<'_>,
+) -> Result<Decision, V::Error> {
     if let Some(recorded) = find_recorded(view, step, report)? {
-        return Ok(match first_difference(&recorded, report.order, report.amount, report.details.fee) {
-            Some(field) => Decision::refused(step.place, Refusal::PaymentIdReused { field }),
-            None => Decision::replayed(recorded.recorded, Outcome::PaymentRecorded(recorded.outcome)),
-        });
+        return Ok(
+            match first_difference(&recorded, report.order, report.amount, report.details.fee) {
+                Some(field) => Decision::refused(step.place, Refusal::PaymentIdReused { field }),
+                None => Decision::replayed(
+                    recorded.recorded,
+                    Outcome::PaymentRecorded(recorded.outcome),
+                ),
+            },
+        );
     }
     record_new(view, step, report, None)
 }
@@ -48,33 +57,52 @@ pub(super) fn record_new<V: LedgerView>(
     let Report { name, order, amount, details } = *report;
     // Planted bug 9: each node's own clock decides.
     #[cfg(feature = "planted-bugs")]
-    let now = if crate::planted::Bug::LocalClockInApply.is_active() { crate::clock::unix_ms() } else { step.now.0 };
+    let now = if crate::planted::Bug::LocalClockInApply.is_active() {
+        crate::clock::unix_ms()
+    } else {
+        step.now.0
+    };
     #[cfg(feature = "planted-bugs")]
     let step = Step { now: crate::domain::LedgerTime(now), ..step };
 
     let mut totals = view.totals()?;
     let mut changes = Vec::with_capacity(6);
-    let outcome = match classify(view, &totals.recovery, order, amount.minus(details.fee), lost.is_some())? {
-        Verdict::AwaitLease => return Ok(Decision::refused(step.place, Refusal::LeaseExhausted)),
-        Verdict::RefundDue(reason) => reason,
-        Verdict::Issue { mut order, mut series } => {
-            assert!(order.issue().is_none(), "an order is issued once");
-            assert!(amount.minus(details.fee) == order.amount, "stamps are issued only for their exact price");
-            let serials = lost.inspect(|serials| series.restore(*serials)).unwrap_or_else(|| {
-                assert!(series.remaining() >= u64::from(order.quantity.get()), "stamps are issued from within their series");
-                series.issue(order.quantity)
-            });
-            if order.is_awaiting_payment() {
-                quota::release(view, std::slice::from_ref(&order), &mut changes)?;
+    let outcome =
+        match classify(view, &totals.recovery, order, amount.minus(details.fee), lost.is_some())? {
+            Verdict::AwaitLease => {
+                return Ok(Decision::refused(step.place, Refusal::LeaseExhausted));
             }
-            let issue = Issue { first: serials.first, paid_by: name.clone(), place: step.place, at: step.now };
-            let issued = OrderState::Issued { issue, stamped: 0 };
-            let before = std::mem::replace(&mut order.state, issued);
-            totals.count_order(Some(&before), &order);
-            changes.extend([Change::Series(series), Change::Order(order)]);
-            PaymentOutcome::Applied(serials)
-        }
-    };
+            Verdict::RefundDue(reason) => reason,
+            Verdict::Issue { mut order, mut series } => {
+                assert!(order.issue().is_none(), "an order is issued once");
+                assert!(
+                    amount.minus(details.fee) == order.amount,
+                    "stamps are issued only for their exact price"
+                );
+                let serials =
+                    lost.inspect(|serials| series.restore(*serials)).unwrap_or_else(|| {
+                        assert!(
+                            series.remaining() >= u64::from(order.quantity.get()),
+                            "stamps are issued from within their series"
+                        );
+                        series.issue(order.quantity)
+                    });
+                if order.is_awaiting_payment() {
+                    quota::release(view, std::slice::from_ref(&order), &mut changes)?;
+                }
+                let issue = Issue {
+                    first: serials.first,
+                    paid_by: name.clone(),
+                    place: step.place,
+                    at: step.now,
+                };
+                let issued = OrderState::Issued { issue, stamped: 0 };
+                let before = std::mem::replace(&mut order.state, issued);
+                totals.count_order(Some(&before), &order);
+                changes.extend([Change::Series(series), Change::Order(order)]);
+                PaymentOutcome::Applied(serials)
+            }
+        };
     let payment = Payment {
         name: name.clone(),
         order,
@@ -102,7 +130,11 @@ pub(super) fn record_new<V: LedgerView>(
 }
 
 /// Returns the payment that this request reports again, perhaps under another id.
-pub(super) fn find_recorded<V: LedgerView>(view: &V, step: Step, report: &Report<'_>) -> Result<Option<Payment>, V::Error> {
+pub(super) fn find_recorded<V: LedgerView>(
+    view: &V,
+    step: Step,
+    report: &Report<'_>,
+) -> Result<Option<Payment>, V::Error> {
     let Report { name, order, details, .. } = *report;
     if let Some(recorded) = find_payment(view, step, name)? {
         return Ok(Some(recorded));
@@ -114,8 +146,8 @@ pub(super) fn find_recorded<V: LedgerView>(view: &V, step: Step, report: &Report
     }
     // Two payments may share such an id, so it counts only as the name of a payment of this order.
     for id in &details.other_ids {
-        if let Some(recorded) =
-            payment_ids::recorded_as(view, &name.with_id(id.clone()))?.filter(|recorded| recorded.order == order)
+        if let Some(recorded) = payment_ids::recorded_as(view, &name.with_id(id.clone()))?
+            .filter(|recorded| recorded.order == order)
         {
             return Ok(Some(recorded));
         }
@@ -133,17 +165,25 @@ fn unused_ids<V: LedgerView>(
     let mut unused = Vec::new();
     let given = || details.exclusive_id.iter().chain(&details.other_ids);
     let is_level_one = step.level >= FeatureLevel::ONE;
-    let implied =
-        once(&name.payment_id).chain(given()).filter(|_| is_level_one).filter_map(|id| payment_ids::implied_alias(name, id));
+    let implied = once(&name.payment_id)
+        .chain(given())
+        .filter(|_| is_level_one)
+        .filter_map(|id| payment_ids::implied_alias(name, id));
     for id in given().cloned().chain(implied) {
-        if id != name.payment_id && !unused.contains(&id) && payment_ids::find(view, &name.with_id(id.clone()))?.is_none() {
+        if id != name.payment_id
+            && !unused.contains(&id)
+            && payment_ids::find(view, &name.with_id(id.clone()))?.is_none()
+        {
             unused.push(id);
         }
     }
     Ok(unused)
 }
 
-#[expect(clippy::large_enum_variant, reason = "lives for one call; a box would cost every issue an allocation")]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "lives for one call; a box would cost every issue an allocation"
+)]
 enum Verdict {
     /// The series has enough free stamps for the order.
     Issue {
@@ -167,7 +207,9 @@ fn classify<V: LedgerView>(
         return Ok(Verdict::RefundDue(PaymentOutcome::OrderUnknown));
     };
     match order.state {
-        OrderState::Cancelled { .. } => return Ok(Verdict::RefundDue(PaymentOutcome::OrderCancelled)),
+        OrderState::Cancelled { .. } => {
+            return Ok(Verdict::RefundDue(PaymentOutcome::OrderCancelled));
+        }
         OrderState::Voided { .. } => return Ok(Verdict::RefundDue(PaymentOutcome::OrderVoided)),
         OrderState::Issued { .. } => return Ok(Verdict::RefundDue(PaymentOutcome::AlreadyPaid)),
         OrderState::AwaitingPayment | OrderState::Expired { .. } => {}
@@ -196,7 +238,12 @@ fn classify<V: LedgerView>(
 
 /// A report that states no fee may give the amount with the fee, as a statement does, or without
 /// it, as a clerk does.
-fn first_difference(recorded: &Payment, order: OrderId, amount: Rupiah, fee: Rupiah) -> Option<&'static str> {
+fn first_difference(
+    recorded: &Payment,
+    order: OrderId,
+    amount: Rupiah,
+    fee: Rupiah,
+) -> Option<&'static str> {
     let is_fee_unstated = recorded.fee.min(fee) == Rupiah::ZERO;
     let is_same_price = recorded.amount.minus(recorded.fee) == amount.minus(fee);
     first_unequal([

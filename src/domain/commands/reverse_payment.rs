@@ -11,7 +11,9 @@ use crate::domain::ledger::LedgerView;
 use crate::domain::names::{PaymentName, Rupiah, SettlementReference};
 use crate::domain::payment::key::attempt_of_key;
 use crate::domain::payment::payout::{Attempt, AttemptState};
-use crate::domain::payment::{Balance, Payment, Reversal, ReversalKind, ReversedAmount, ReversedPayment};
+use crate::domain::payment::{
+    Balance, Payment, Reversal, ReversalKind, ReversedAmount, ReversedPayment,
+};
 use crate::domain::recovery::Recovery;
 use crate::domain::refund::{Refund, Settlement};
 use crate::limits;
@@ -25,7 +27,13 @@ pub(super) fn decide<V: LedgerView>(
     stated: ReversedAmount,
 ) -> Result<Decision, V::Error> {
     match find_payment(view, step, name)? {
-        Some(payment) => decide_for(view, step, payment, Transfer { reference, kind, is_requested: false }, stated),
+        Some(payment) => decide_for(
+            view,
+            step,
+            payment,
+            Transfer { reference, kind, is_requested: false },
+            stated,
+        ),
         None => Ok(Decision::refused(step.place, Refusal::PaymentUnknown)),
     }
 }
@@ -38,7 +46,13 @@ pub(super) fn decide_payout<V: LedgerView>(
     reference: &SettlementReference,
     stated: ReversedAmount,
 ) -> Result<Decision, V::Error> {
-    decide_for(view, step, payment, Transfer { reference, kind: ReversalKind::Refund, is_requested: true }, stated)
+    decide_for(
+        view,
+        step,
+        payment,
+        Transfer { reference, kind: ReversalKind::Refund, is_requested: true },
+        stated,
+    )
 }
 
 #[derive(Clone, Copy)]
@@ -76,7 +90,9 @@ fn decide_for<V: LedgerView>(
     // A link is paid from the seller's balance, so the payment does not bound it.
     let is_link = payment.paid_links.contains(reference);
     // Each kind has its own bound, because a bank can take back money that was already refunded.
-    if amount > payment.amount || !is_link && reversed_as(&payment, kind).plus(amount) > payment.amount {
+    if amount > payment.amount
+        || !is_link && reversed_as(&payment, kind).plus(amount) > payment.amount
+    {
         return refused(Refusal::ReversalTooLarge);
     }
     // A full list still takes the reversal that returns the rest of the payment.
@@ -119,7 +135,12 @@ fn reverse<V: LedgerView>(
     let (stamps_voided, voids_order) = records.revoke(view, step, withdrawn.plus(refunded))?;
 
     // 3. Charge the rest to the held money and the fee, and then to the loss.
-    let after = Balance::with_withdrawn(&records.payment, withdrawn, records.valid_value(), records.refund.as_ref());
+    let after = Balance::with_withdrawn(
+        &records.payment,
+        withdrawn,
+        records.valid_value(),
+        records.refund.as_ref(),
+    );
     let reversal = Reversal {
         reference: reference.clone(),
         kind,
@@ -168,15 +189,21 @@ fn repeated(
         ReversedAmount::Total(total) => Some(total),
         ReversedAmount::Whole => Some(payment.amount),
     };
-    let replayed = |reversal: &Reversal| Decision::replayed(reversal.place, outcome(payment, reversal.clone()));
-    let Some((known, total)) = with_totals().find(|(reversal, _)| reversal.reference == *reference) else {
-        // A first chargeback is a new reversal, even if refunds have reached its total.
-        let is_first_chargeback =
-            kind == ReversalKind::Chargeback && payment.reversals.iter().all(|reversal| reversal.kind != kind);
-        let stated_total = stated_total.filter(|_| !is_first_chargeback)?;
-        return with_totals().find(|(_, total)| *total >= stated_total).map(|(reversal, _)| replayed(reversal));
+    let replayed = |reversal: &Reversal| {
+        Decision::replayed(reversal.place, outcome(payment, reversal.clone()))
     };
-    let is_same_amount = stated == ReversedAmount::Part(known.amount) || stated_total == Some(total);
+    let Some((known, total)) = with_totals().find(|(reversal, _)| reversal.reference == *reference)
+    else {
+        // A first chargeback is a new reversal, even if refunds have reached its total.
+        let is_first_chargeback = kind == ReversalKind::Chargeback
+            && payment.reversals.iter().all(|reversal| reversal.kind != kind);
+        let stated_total = stated_total.filter(|_| !is_first_chargeback)?;
+        return with_totals()
+            .find(|(_, total)| *total >= stated_total)
+            .map(|(reversal, _)| replayed(reversal));
+    };
+    let is_same_amount =
+        stated == ReversedAmount::Part(known.amount) || stated_total == Some(total);
     Some(match first_unequal([("kind", known.kind == kind), ("amount_idr", is_same_amount)]) {
         Some(field) => Decision::refused(step.place, Refusal::ReversalReused { field }),
         None => replayed(known),
@@ -184,11 +211,17 @@ fn repeated(
 }
 
 /// Returns the part of `amount` that pays the refund, and whether that settles it.
-fn pay_refund(records: &mut PaidRecords, transfer: Transfer<'_>, amount: Rupiah, settlement: Settlement) -> (Rupiah, bool) {
+fn pay_refund(
+    records: &mut PaidRecords,
+    transfer: Transfer<'_>,
+    amount: Rupiah,
+    settlement: Settlement,
+) -> (Rupiah, bool) {
     let Some(refund) = &mut records.refund else { return (Rupiah::ZERO, false) };
     if refund.settled.is_some() {
         let accounted = records.payment.reversed().minus(records.payment.withdrawn());
-        let is_same = may_be_settlement(&records.payment, refund, &records.totals.recovery, transfer);
+        let is_same =
+            may_be_settlement(&records.payment, refund, &records.totals.recovery, transfer);
         let unaccounted = if is_same { refund.total().minus(accounted) } else { Rupiah::ZERO };
         return (amount.min(unaccounted), false);
     }
@@ -203,7 +236,11 @@ fn pay_refund(records: &mut PaidRecords, transfer: Transfer<'_>, amount: Rupiah,
         assert!(refund.amount > Rupiah::ZERO, "a refund that stays due has an amount");
         records.totals.refunded = records.totals.refunded.plus(part);
     }
-    if refund.payout.open_attempt().is_some_and(|attempt| attempt.reference.as_ref() == Some(transfer.reference)) {
+    if refund
+        .payout
+        .open_attempt()
+        .is_some_and(|attempt| attempt.reference.as_ref() == Some(transfer.reference))
+    {
         refund.payout.end_attempt(AttemptState::Paid);
     }
     records.changes.push(Change::Refund(refund.clone()));
@@ -213,10 +250,20 @@ fn pay_refund(records: &mut PaidRecords, transfer: Transfer<'_>, amount: Rupiah,
 /// Whether the transfer may be the payout that settled `refund`. A clerk who refunds at the gateway
 /// may settle before its notification arrives, and a recovery records the lost history's attempts
 /// as settlements. A chargeback is never that payout, and a link is a transfer of its own.
-fn may_be_settlement(payment: &Payment, refund: &Refund, recovery: &Recovery, transfer: Transfer<'_>) -> bool {
-    let Some(settled) = refund.settled.as_ref().filter(|_| transfer.kind == ReversalKind::Refund) else { return false };
+fn may_be_settlement(
+    payment: &Payment,
+    refund: &Refund,
+    recovery: &Recovery,
+    transfer: Transfer<'_>,
+) -> bool {
+    let Some(settled) = refund.settled.as_ref().filter(|_| transfer.kind == ReversalKind::Refund)
+    else {
+        return false;
+    };
     let is_link = |reference: &SettlementReference| payment.paid_links.contains(reference);
-    if is_link(transfer.reference) || refund.payouts_by_hand(payment).iter().any(|it| is_link(&it.settlement.reference)) {
+    if is_link(transfer.reference)
+        || refund.payouts_by_hand(payment).iter().any(|it| is_link(&it.settlement.reference))
+    {
         return false;
     }
     let is_in_recovery = recovery.has_begun()
@@ -228,10 +275,15 @@ fn may_be_settlement(payment: &Payment, refund: &Refund, recovery: &Recovery, tr
             || attempt.state == AttemptState::Abandoned
             || attempt_of_key(&payment.name, transfer.reference.as_str()).is_some()
     };
-    let is_requested = transfer.is_requested || refund.payout.attempt.as_ref().is_some_and(is_of_attempt);
+    let is_requested =
+        transfer.is_requested || refund.payout.attempt.as_ref().is_some_and(is_of_attempt);
     settled.reference == *transfer.reference || is_in_recovery || !is_requested
 }
 
 fn outcome(payment: &Payment, reversal: Reversal) -> Outcome {
-    Outcome::PaymentReversed(Box::new(ReversedPayment { payment: payment.name.clone(), order: payment.order, reversal }))
+    Outcome::PaymentReversed(Box::new(ReversedPayment {
+        payment: payment.name.clone(),
+        order: payment.order,
+        reversal,
+    }))
 }

@@ -10,9 +10,15 @@ use crate::domain::ledger::LedgerView;
 use crate::domain::serial_keys::{self, KeyRotation};
 use crate::domain::series::KeyCheck;
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, from: KeyCheck, to: KeyCheck) -> Result<Decision, V::Error> {
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    from: KeyCheck,
+    to: KeyCheck,
+) -> Result<Decision, V::Error> {
     let mut totals = view.totals()?;
-    if let Some(done) = totals.key_rotations.iter().find(|done| (done.from, done.to) == (from, to)) {
+    if let Some(done) = totals.key_rotations.iter().find(|done| (done.from, done.to) == (from, to))
+    {
         return Ok(Decision::replayed(done.place, Outcome::SerialKeyRotated));
     }
     let keys = serial_keys::of_ledger(view)?;

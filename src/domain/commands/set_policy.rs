@@ -7,7 +7,11 @@ use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::policy::{Policy, PolicyTerms};
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, terms: PolicyTerms) -> Result<Decision, V::Error> {
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    terms: PolicyTerms,
+) -> Result<Decision, V::Error> {
     if let Some(there) = view.policy(terms.version())? {
         return Ok(match first_difference(&there.terms, &terms) {
             Some(field) => Decision::refused(step.place, Refusal::PolicyVersionReused { field }),
@@ -21,7 +25,11 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, terms: PolicyTerms) ->
 
     totals.policy_version = terms.version();
     let policy = Policy { terms, set: step.place, set_at: step.now };
-    Ok(Decision::done(step.place, Outcome::PolicySet, vec![Change::Policy(policy), Change::Totals(totals)]))
+    Ok(Decision::done(
+        step.place,
+        Outcome::PolicySet,
+        vec![Change::Policy(policy), Change::Totals(totals)],
+    ))
 }
 
 fn first_difference(there: &PolicyTerms, terms: &PolicyTerms) -> Option<&'static str> {

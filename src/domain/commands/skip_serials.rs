@@ -8,8 +8,15 @@ use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::names::SeriesCode;
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, code: SeriesCode, floor: u64) -> Result<Decision, V::Error> {
-    let Some(mut series) = view.series(code)? else { return Ok(Decision::refused(step.place, Refusal::SeriesUnknown)) };
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    code: SeriesCode,
+    floor: u64,
+) -> Result<Decision, V::Error> {
+    let Some(mut series) = view.series(code)? else {
+        return Ok(Decision::refused(step.place, Refusal::SeriesUnknown));
+    };
     let gap = series.skip_to(floor);
     Ok(Decision::done(step.place, Outcome::SerialsSkipped(gap), vec![Change::Series(series)]))
 }

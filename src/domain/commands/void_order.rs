@@ -18,20 +18,35 @@ use crate::domain::policy::PolicyTerms;
 use crate::domain::refund::{Refund, RefundReason};
 use crate::planted::RestoreBug;
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, id: OrderId, reason: RefundReason) -> Result<Decision, V::Error> {
-    assert!(matches!(reason, RefundReason::Void | RefundReason::SellerFault), "an order is voided by its buyer or its seller");
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    id: OrderId,
+    reason: RefundReason,
+) -> Result<Decision, V::Error> {
+    assert!(
+        matches!(reason, RefundReason::Void | RefundReason::SellerFault),
+        "an order is voided by its buyer or its seller"
+    );
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
     let Some(order) = view.order(id)? else { return refused(Refusal::OrderUnknown) };
     let (issue, stamped) = match &order.state {
         OrderState::Issued { issue, stamped } => (issue.clone(), *stamped),
-        OrderState::Voided { .. } if order.revoked_stamps() == order.quantity.get() => return refused(Refusal::OrderVoided),
+        OrderState::Voided { .. } if order.revoked_stamps() == order.quantity.get() => {
+            return refused(Refusal::OrderVoided);
+        }
         OrderState::Voided { issue, place, .. } => {
             // Only a buyer's void can owe nothing.
-            let refund = view.refund(&issue.paid_by)?.filter(|refund| refund.reason != RefundReason::ReversalUndone);
-            let (voided_for, total) =
-                refund.map_or((RefundReason::Void, Rupiah::ZERO), |refund| (refund.reason, refund.total()));
-            let failures = view.payment(&issue.paid_by)?.map(|payment| payment.failures).unwrap_or_default();
-            let refund = failures.iter().fold(total, |rest, failure| rest.minus(failure.newly_owed));
+            let refund = view
+                .refund(&issue.paid_by)?
+                .filter(|refund| refund.reason != RefundReason::ReversalUndone);
+            let (voided_for, total) = refund.map_or((RefundReason::Void, Rupiah::ZERO), |refund| {
+                (refund.reason, refund.total())
+            });
+            let failures =
+                view.payment(&issue.paid_by)?.map(|payment| payment.failures).unwrap_or_default();
+            let refund =
+                failures.iter().fold(total, |rest, failure| rest.minus(failure.newly_owed));
             if voided_for != reason {
                 return refused(Refusal::OrderVoided);
             }
@@ -72,9 +87,15 @@ pub(super) fn void<V: LedgerView>(
     // An undone reversal leaves a refund for some of the stamps.
     let earlier = view.refund(&payment.name)?;
     let before = Balance::of(&payment, order.value_of(order.valid_stamps()), earlier.as_ref());
-    let share = if reason == RefundReason::Void { policy.refund_of(order.amount) } else { payment.amount };
-    assert!(reason != RefundReason::Void || share <= order.amount, "a buyer's void refunds at most the price");
-    let amount = share.minus(payment.withdrawn()).minus(earlier.as_ref().map_or(Rupiah::ZERO, Refund::total));
+    let share =
+        if reason == RefundReason::Void { policy.refund_of(order.amount) } else { payment.amount };
+    assert!(
+        reason != RefundReason::Void || share <= order.amount,
+        "a buyer's void refunds at most the price"
+    );
+    let amount = share
+        .minus(payment.withdrawn())
+        .minus(earlier.as_ref().map_or(Rupiah::ZERO, Refund::total));
     let refund = match &earlier {
         None => Refund::new(&payment, reason, amount, step.place, step.now),
         Some(earlier) => raised(step, &payment, earlier, reason, amount),
@@ -84,7 +105,10 @@ pub(super) fn void<V: LedgerView>(
 
     let mut series = series_of_order(view, order.series)?;
     series.void(order.valid_stamps());
-    let issued = std::mem::replace(&mut order.state, OrderState::Voided { issue, place: step.place, at: step.now });
+    let issued = std::mem::replace(
+        &mut order.state,
+        OrderState::Voided { issue, place: step.place, at: step.now },
+    );
     totals.count_order(Some(&issued), &order);
     let mut changes = vec![Change::Series(series), Change::Order(order)];
     if after.lost != payment.lost {
@@ -99,10 +123,21 @@ pub(super) fn void<V: LedgerView>(
 }
 
 /// Returns `refund` with `amount` more due.
-fn raised(step: Step, payment: &Payment, refund: &Refund, reason: RefundReason, amount: Rupiah) -> Refund {
+fn raised(
+    step: Step,
+    payment: &Payment,
+    refund: &Refund,
+    reason: RefundReason,
+    amount: Rupiah,
+) -> Refund {
     let due_at = if refund.settled.is_some() { step.now } else { refund.due_at };
     let mut raised = Refund { reason, due_at, ..refund.clone() };
-    raised.reopen(refund.owed().plus(amount), refund.total().minus(refund.owed()), refund.payouts_by_hand(payment), step.place);
+    raised.reopen(
+        refund.owed().plus(amount),
+        refund.total().minus(refund.owed()),
+        refund.payouts_by_hand(payment),
+        step.place,
+    );
     raised
 }
 

@@ -12,11 +12,17 @@ use crate::domain::{AccountId, DocumentDigest, OrderId, Place, Stamping};
 ///
 /// # Errors
 /// `indexed` could not be read.
-pub fn account_indexes_match_records<V: LedgerView>(records: &MemoryLedger, indexed: &V) -> Result<Vec<Violation>, V::Error> {
+pub fn account_indexes_match_records<V: LedgerView>(
+    records: &MemoryLedger,
+    indexed: &V,
+) -> Result<Vec<Violation>, V::Error> {
     let mut unused: BTreeMap<&AccountId, BTreeMap<Place, OrderId>> = BTreeMap::new();
     for order in records.all_orders() {
         let issued = order.issue().filter(|_| order.unused_stamps() > 0);
-        unused.entry(&order.account).or_default().extend(issued.map(|issue| (issue.place, order.id)));
+        unused
+            .entry(&order.account)
+            .or_default()
+            .extend(issued.map(|issue| (issue.place, order.id)));
     }
     let mut earliest: BTreeMap<(&AccountId, DocumentDigest), &Stamping> = BTreeMap::new();
     for stamping in records.all_stampings() {
@@ -33,14 +39,20 @@ pub fn account_indexes_match_records<V: LedgerView>(records: &MemoryLedger, inde
         let starts = [None].into_iter().chain(orders.keys().copied().map(Some));
         for (after, expected) in starts.zip(orders.values().copied().map(Some).chain([None])) {
             if indexed.next_unused(account, after)?.map(|order| order.id) != expected {
-                found.push(Violation::IndexWrong { account: account.clone(), index: "unused stamps" });
+                found.push(Violation::IndexWrong {
+                    account: account.clone(),
+                    index: "unused stamps",
+                });
                 break;
             }
         }
     }
     for ((account, document), stamping) in earliest {
         if indexed.account_stamping(account, document)?.as_ref() != Some(stamping) {
-            found.push(Violation::IndexWrong { account: account.clone(), index: "stamped documents" });
+            found.push(Violation::IndexWrong {
+                account: account.clone(),
+                index: "stamped documents",
+            });
         }
     }
     Ok(found)
@@ -54,7 +66,18 @@ mod tests {
 
     fn wrong_indexes(records: &MemoryLedger, indexed: &MemoryLedger) -> Vec<&'static str> {
         let Ok(found) = account_indexes_match_records(records, indexed);
-        found.into_iter().map(|it| if let Violation::IndexWrong { index, .. } = it { index } else { panic!("{it}") }).collect()
+        found
+            .into_iter()
+            .map(
+                |it| {
+                    if let Violation::IndexWrong { index, .. } = it {
+                        index
+                    } else {
+                        panic!("{it}")
+                    }
+                },
+            )
+            .collect()
     }
 
     #[test]
@@ -62,11 +85,18 @@ mod tests {
         assert_eq!(wrong_indexes(&clean(), &clean()), [""; 0]);
         let mut used_up = clean();
         used_up.damage_order(ISSUED, |order| {
-            order.state = OrderState::Issued { issue: order.issue().expect("it is issued").clone(), stamped: 3 };
+            order.state = OrderState::Issued {
+                issue: order.issue().expect("it is issued").clone(),
+                stamped: 3,
+            };
         });
         assert_eq!(wrong_indexes(&clean(), &used_up), ["unused stamps"]);
         assert_eq!(wrong_indexes(&used_up, &clean()), ["unused stamps"]);
-        let unstamped = clean().into_changes().into_iter().filter(|change| !matches!(change, Change::Stamping(_))).collect();
+        let unstamped = clean()
+            .into_changes()
+            .into_iter()
+            .filter(|change| !matches!(change, Change::Stamping(_)))
+            .collect();
         assert_eq!(wrong_indexes(&clean(), &unstamped), ["stamped documents"]);
     }
 }

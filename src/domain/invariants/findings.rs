@@ -33,7 +33,11 @@ impl Findings {
         Self { found: BTreeMap::new(), kept_max }
     }
 
-    pub(super) fn add(&mut self, predicate: Predicate, violations: impl IntoIterator<Item = Violation>) {
+    pub(super) fn add(
+        &mut self,
+        predicate: Predicate,
+        violations: impl IntoIterator<Item = Violation>,
+    ) {
         for violation in violations {
             let kept = self.found.entry(predicate).or_default();
             if kept.len() < self.kept_max {

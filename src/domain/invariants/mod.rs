@@ -30,7 +30,10 @@ mod transitions;
 pub use accounts::account_indexes_match_records;
 pub use money::{each_order_is_priced_and_paid_exactly, each_payment_counts_once, money_adds_up};
 pub use payments::payment_never_changed;
-pub use refunds::{issued_or_refunded_never_both, policy_never_changed, policy_versions_are_consecutive, refund_only_settled};
+pub use refunds::{
+    issued_or_refunded_never_both, policy_never_changed, policy_versions_are_consecutive,
+    refund_only_settled,
+};
 pub use reversals::reversals_and_corrections_add_up;
 pub use serials::{no_serial_twice, serials_within_their_series};
 pub use stampings::{stamping_never_changed, stampings_are_consistent};
@@ -56,8 +59,8 @@ pub enum Violation {
     #[error("series {series}: {what} is stored as {kept}, but its orders add up to {counted}")]
     StockUnaccounted { series: SeriesCode, what: &'static str, kept: u64, counted: u64 },
     #[error(
-        "Rp{received} received and Rp{lost} lost, but Rp{issued_value} issued, Rp{fees} in fees, Rp{held} held, Rp{refund_due} \
-         refund due, Rp{refunded} refunded and Rp{reversed} reversed"
+        "Rp{received} received and Rp{lost} lost, but Rp{issued_value} issued, Rp{fees} in fees, \
+         Rp{held} held, Rp{refund_due} refund due, Rp{refunded} refunded and Rp{reversed} reversed"
     )]
     MoneyUnaccounted {
         received: u128,
@@ -81,7 +84,10 @@ pub enum Violation {
     PolicyMisplaced { version: u32 },
     #[error("the stamp of order {order} on document {document} {conflict}")]
     StampMisplaced { order: OrderId, document: DocumentDigest, conflict: &'static str },
-    #[error("the amount of order {order} is not its quantity times the face value, or differs from what was paid")]
+    #[error(
+        "the amount of order {order} is not its quantity times the face value, or differs from \
+         what was paid"
+    )]
     AmountWrong { order: OrderId },
     #[error("the total {field} is stored as {kept}, but the records add up to {counted}")]
     TotalsWrong { field: &'static str, kept: u128, counted: u128 },
@@ -131,8 +137,9 @@ fn found_by(predicate: findings::Predicate, ledger: &MemoryLedger) -> Vec<Violat
 mod fixture {
     use crate::domain::series::SeriesTerms;
     use crate::domain::{
-        AccountId, Change, Command, DocumentDigest, Gateway, LedgerTime, MemoryLedger, Order, OrderId, PaymentId, PaymentName,
-        Place, Quantity, Rupiah, SeriesCode, SettlementReference, StampNumber, apply, clamp_time,
+        AccountId, Change, Command, DocumentDigest, Gateway, LedgerTime, MemoryLedger, Order,
+        OrderId, PaymentId, PaymentName, Place, Quantity, Rupiah, SeriesCode, SettlementReference,
+        StampNumber, apply, clamp_time,
     };
 
     pub(super) const AWAITING: OrderId = OrderId::from_bytes([1; 16]);
@@ -148,16 +155,29 @@ mod fixture {
     }
 
     pub(super) fn payment(id: &str) -> PaymentName {
-        PaymentName { gateway: Gateway::new("midtrans").expect("valid"), payment_id: PaymentId::new(id).expect("valid") }
+        PaymentName {
+            gateway: Gateway::new("midtrans").expect("valid"),
+            payment_id: PaymentId::new(id).expect("valid"),
+        }
     }
 
     pub(super) fn clean() -> MemoryLedger {
         let first_number = StampNumber::new(100).expect("valid");
-        let terms = SeriesTerms::new(series(), first_number, 20, 10_000, 1_000, [7; 8]).expect("valid");
+        let terms =
+            SeriesTerms::new(series(), first_number, 20, 10_000, 1_000, [7; 8]).expect("valid");
         let account = AccountId::new("a").expect("valid");
         let quantity = Quantity::new(3).expect("valid");
-        let place = |order| Command::PlaceOrder { order, account: account.clone(), series: series(), quantity };
-        let pay = |id, order, idr| Command::RecordPayment { payment: payment(id), order, amount: Rupiah::from_idr(idr) };
+        let place = |order| Command::PlaceOrder {
+            order,
+            account: account.clone(),
+            series: series(),
+            quantity,
+        };
+        let pay = |id, order, idr| Command::RecordPayment {
+            payment: payment(id),
+            order,
+            amount: Rupiah::from_idr(idr),
+        };
         let reference = SettlementReference::new("t1").expect("valid");
         let script = [
             (0, Command::OpenSeries(terms)),
@@ -177,7 +197,14 @@ mod fixture {
             (2_300, pay("p5", VOIDED, 30_000)),
             (2_400, Command::VoidOrder { order: VOIDED }),
             (2_500, Command::StampDocument { order: ALSO_ISSUED, document: DOCUMENT }),
-            (2_600, Command::SettleRefund { payment: payment("p3"), amount: Rupiah::from_idr(30_000), reference }),
+            (
+                2_600,
+                Command::SettleRefund {
+                    payment: payment("p3"),
+                    amount: Rupiah::from_idr(30_000),
+                    reference,
+                },
+            ),
         ];
         let mut ledger = MemoryLedger::default();
         for (log_index, (at, command)) in (1..).zip(script) {
@@ -214,11 +241,21 @@ mod tests {
     #[test]
     fn records_of_missing_orders_are_reported_up_to_the_limit() {
         let records = fixture::clean().into_changes().into_iter();
-        let ledger: MemoryLedger = records.filter(|record| !matches!(record, crate::domain::Change::Order(_))).collect();
+        let ledger: MemoryLedger =
+            records.filter(|record| !matches!(record, crate::domain::Change::Order(_))).collect();
         for (kept_max, expected) in [(usize::MAX, 3), (2, 2)] {
             let Ok(found) = violations_in(&ledger, kept_max);
-            assert_eq!(found.iter().filter(|it| matches!(it, Violation::AppliedWithoutIssue { .. })).count(), expected);
-            assert!(found.iter().any(|it| matches!(it, Violation::StampMisplaced { .. })), "{found:?}");
+            assert_eq!(
+                found
+                    .iter()
+                    .filter(|it| matches!(it, Violation::AppliedWithoutIssue { .. }))
+                    .count(),
+                expected
+            );
+            assert!(
+                found.iter().any(|it| matches!(it, Violation::StampMisplaced { .. })),
+                "{found:?}"
+            );
         }
     }
 

@@ -40,16 +40,23 @@ impl MoneySums {
     }
 
     pub(super) fn add_refund(&mut self, refund: &Refund) {
-        *if refund.settled.is_none() { &mut self.refund_due } else { &mut self.refunded } += idr(refund.amount);
+        *if refund.settled.is_none() { &mut self.refund_due } else { &mut self.refunded } +=
+            idr(refund.amount);
         self.refunded += idr(refund.returned);
     }
 
     /// `refund` is that of the issuing payment.
-    pub(super) fn add_order(&mut self, order: &Order, issuing: Option<&Payment>, refund: Option<&Refund>) {
+    pub(super) fn add_order(
+        &mut self,
+        order: &Order,
+        issuing: Option<&Payment>,
+        refund: Option<&Refund>,
+    ) {
         if order.issue().is_none() {
             return;
         }
-        let valid = idr(order.amount) * u128::from(order.valid_stamps()) / u128::from(order.quantity.get());
+        let valid =
+            idr(order.amount) * u128::from(order.valid_stamps()) / u128::from(order.quantity.get());
         let void = idr(order.amount).saturating_sub(valid);
         self.issued_value += valid;
         self.voided_value += void;
@@ -62,9 +69,20 @@ impl MoneySums {
     }
 
     pub(super) fn check(&self) -> Option<Violation> {
-        let Self { received, issued_value, fees, held, refund_due, refunded, reversed, lost, .. } = *self;
+        let Self {
+            received, issued_value, fees, held, refund_due, refunded, reversed, lost, ..
+        } = *self;
         (received + lost != issued_value + fees + held + refund_due + refunded + reversed)
-            .then_some(Violation::MoneyUnaccounted { received, issued_value, held, refund_due, refunded, fees, reversed, lost })
+            .then_some(Violation::MoneyUnaccounted {
+                received,
+                issued_value,
+                held,
+                refund_due,
+                refunded,
+                fees,
+                reversed,
+                lost,
+            })
     }
 }
 
@@ -81,10 +99,15 @@ pub fn each_order_is_priced_and_paid_exactly(ledger: &MemoryLedger) -> Vec<Viola
     found_by(Predicate::Prices, ledger)
 }
 
-pub(super) fn check_price(order: &Order, series: Option<&Series>, issuing: Option<&Payment>) -> Option<Violation> {
+pub(super) fn check_price(
+    order: &Order,
+    series: Option<&Series>,
+    issuing: Option<&Payment>,
+) -> Option<Violation> {
     let price = series.map(|series| idr(series.face_value) * u128::from(order.quantity.get()));
     let is_paid = |payment: &Payment| idr(payment.amount) == idr(order.amount) + idr(payment.fee);
-    (price != Some(idr(order.amount)) || !issuing.is_none_or(is_paid)).then_some(Violation::AmountWrong { order: order.id })
+    (price != Some(idr(order.amount)) || !issuing.is_none_or(is_paid))
+        .then_some(Violation::AmountWrong { order: order.id })
 }
 
 /// Issued orders and applied payments match one to one, and agree on the stamps.
@@ -93,11 +116,17 @@ pub fn each_payment_counts_once(ledger: &MemoryLedger) -> Vec<Violation> {
     found_by(Predicate::PaymentsCountOnce, ledger)
 }
 
-pub(super) fn check_issue(order: &Order, issuing: Option<&Payment>, correction: Option<&Correction>) -> Option<Violation> {
+pub(super) fn check_issue(
+    order: &Order,
+    issuing: Option<&Payment>,
+    correction: Option<&Correction>,
+) -> Option<Violation> {
     let applied = PaymentOutcome::Applied(order.serials()?);
     let is_its = |paid: OrderId, outcome: &PaymentOutcome| paid == order.id && *outcome == applied;
     let is_paid = match correction {
-        Some(correction) => matches!(&correction.undone, Undone::Payment(outcome) if is_its(correction.order, outcome)),
+        Some(correction) => {
+            matches!(&correction.undone, Undone::Payment(outcome) if is_its(correction.order, outcome))
+        }
         None => issuing.is_some_and(|payment| is_its(payment.order, &payment.outcome)),
     };
     (!is_paid).then_some(Violation::IssuedWithoutPayment { order: order.id })
@@ -111,10 +140,17 @@ pub(super) fn check_applied(
 ) -> Option<Violation> {
     let PaymentOutcome::Applied(_) = payment.outcome else { return None };
     if let Some(first) = last_applied.replace(payment.name.clone()) {
-        return Some(Violation::PaymentCountedTwice { order: payment.order, first, second: payment.name.clone() });
+        return Some(Violation::PaymentCountedTwice {
+            order: payment.order,
+            first,
+            second: payment.name.clone(),
+        });
     }
     let has_stamps = order.and_then(Order::issue).is_some();
-    (!has_stamps).then(|| Violation::AppliedWithoutIssue { payment: payment.name.clone(), order: payment.order })
+    (!has_stamps).then(|| Violation::AppliedWithoutIssue {
+        payment: payment.name.clone(),
+        order: payment.order,
+    })
 }
 
 #[cfg(test)]
@@ -145,24 +181,41 @@ mod tests {
         let refund_due = 29_999 + 22_500;
         let refunded = 30_000;
         let received = issued_value + held + refund_due + refunded - 29_999;
-        let sum =
-            Violation::MoneyUnaccounted { received, issued_value, held, refund_due, refunded, fees: 0, reversed: 0, lost: 0 };
+        let sum = Violation::MoneyUnaccounted {
+            received,
+            issued_value,
+            held,
+            refund_due,
+            refunded,
+            fees: 0,
+            reversed: 0,
+            lost: 0,
+        };
         assert_eq!(money_adds_up(&ledger), [sum]);
-        assert_eq!(each_order_is_priced_and_paid_exactly(&ledger), [Violation::AmountWrong { order: ISSUED }]);
+        assert_eq!(
+            each_order_is_priced_and_paid_exactly(&ledger),
+            [Violation::AmountWrong { order: ISSUED }]
+        );
     }
 
     #[test]
     fn mispriced_order_is_detected() {
         let mut ledger = clean();
         ledger.damage_order(AWAITING, |order| order.amount = Rupiah::from_idr(29_999));
-        assert_eq!(each_order_is_priced_and_paid_exactly(&ledger), [Violation::AmountWrong { order: AWAITING }]);
+        assert_eq!(
+            each_order_is_priced_and_paid_exactly(&ledger),
+            [Violation::AmountWrong { order: AWAITING }]
+        );
     }
 
     #[test]
     fn issue_for_refunded_payment_is_detected() {
         let mut ledger = clean();
         damage_payment(&mut ledger, "p1", |record| record.outcome = PaymentOutcome::AlreadyPaid);
-        assert_eq!(each_payment_counts_once(&ledger), [Violation::IssuedWithoutPayment { order: ISSUED }]);
+        assert_eq!(
+            each_payment_counts_once(&ledger),
+            [Violation::IssuedWithoutPayment { order: ISSUED }]
+        );
     }
 
     #[test]
@@ -170,7 +223,11 @@ mod tests {
         let mut ledger = clean();
         let applied = ledger.peek_payment(&payment("p1")).expect("in the fixture").outcome.clone();
         damage_payment(&mut ledger, "p3", |record| record.outcome = applied);
-        let twice = Violation::PaymentCountedTwice { order: ISSUED, first: payment("p1"), second: payment("p3") };
+        let twice = Violation::PaymentCountedTwice {
+            order: ISSUED,
+            first: payment("p1"),
+            second: payment("p3"),
+        };
         assert_eq!(each_payment_counts_once(&ledger), [twice]);
     }
 

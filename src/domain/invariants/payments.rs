@@ -9,10 +9,17 @@ use crate::domain::payment::{Payment, Reversal};
 ///
 /// # Errors
 /// The payment vanished or was rewritten.
-pub fn payment_never_changed(before: Option<&Payment>, after: Option<&Payment>) -> Result<(), Violation> {
+pub fn payment_never_changed(
+    before: Option<&Payment>,
+    after: Option<&Payment>,
+) -> Result<(), Violation> {
     let Some(before) = before else { return Ok(()) };
     let changed = match after {
-        Some(after) if keeps_transfers(before, after) && is_same_but_for_transfers(before, after) => return Ok(()),
+        Some(after)
+            if keeps_transfers(before, after) && is_same_but_for_transfers(before, after) =>
+        {
+            return Ok(());
+        }
         Some(_) => "was rewritten",
         None => "vanished",
     };
@@ -23,21 +30,40 @@ pub fn payment_never_changed(before: Option<&Payment>, after: Option<&Payment>) 
 fn keeps_transfers(before: &Payment, after: &Payment) -> bool {
     let is_kept = |old: &Reversal| {
         let mut all = after.reversals.iter().chain(after.undone_reversals());
-        all.any(|new| new.refund_part >= old.refund_part && *old == Reversal { refund_part: old.refund_part, ..new.clone() })
+        all.any(|new| {
+            new.refund_part >= old.refund_part
+                && *old == Reversal { refund_part: old.refund_part, ..new.clone() }
+        })
     };
     let has_failed = after.failures.len() > before.failures.len();
     after.failures.starts_with(&before.failures)
         && after.disputes.starts_with(&before.disputes)
         && after.paid_links.starts_with(&before.paid_links)
-        && if has_failed { before.reversals.iter().all(is_kept) } else { after.reversals.starts_with(&before.reversals) }
+        && if has_failed {
+            before.reversals.iter().all(is_kept)
+        } else {
+            after.reversals.starts_with(&before.reversals)
+        }
 }
 
 fn is_same_but_for_transfers(before: &Payment, after: &Payment) -> bool {
-    let lost = if after.reversals.is_empty() && after.failures.is_empty() { after.lost } else { before.lost };
+    let lost = if after.reversals.is_empty() && after.failures.is_empty() {
+        after.lost
+    } else {
+        before.lost
+    };
     let reversals = before.reversals.clone();
     let disputes = before.disputes.clone();
     let failures = before.failures.clone();
-    *before == Payment { reversals, lost, disputes, failures, paid_links: before.paid_links.clone(), ..after.clone() }
+    *before
+        == Payment {
+            reversals,
+            lost,
+            disputes,
+            failures,
+            paid_links: before.paid_links.clone(),
+            ..after.clone()
+        }
 }
 
 #[cfg(test)]
@@ -63,7 +89,10 @@ mod tests {
         let changed = |changed| Err(Violation::PaymentChanged { payment: payment("p4"), changed });
         assert_eq!(payment_never_changed(recorded, None), changed("vanished"));
         // One refund reason turns into another, which no sum would reveal.
-        let rewritten = Payment { outcome: PaymentOutcome::NoStock, ..recorded.expect("in the fixture").clone() };
+        let rewritten = Payment {
+            outcome: PaymentOutcome::NoStock,
+            ..recorded.expect("in the fixture").clone()
+        };
         assert_eq!(payment_never_changed(recorded, Some(&rewritten)), changed("was rewritten"));
     }
 }

@@ -8,12 +8,17 @@ fn wrong(holder: &QuotaHolder, kept: u64, counted: u64) -> Violation {
     Violation::QuotaWrong { holder: holder.to_string(), kept, counted }
 }
 
-pub(super) fn find_wrong_quotas<T: Tables>(tables: &T, found: &mut Findings) -> Result<(), T::Error> {
+pub(super) fn find_wrong_quotas<T: Tables>(
+    tables: &T,
+    found: &mut Findings,
+) -> Result<(), T::Error> {
     let mut unpaid = tables.unpaid_by_holder();
     let mut next = unpaid.next().transpose()?;
     // Sums the rows of the next holder, if that is not after `through`.
     let mut take = |through: Option<&QuotaHolder>| {
-        let Some((holder, mut stamps)) = next.take_if(|(holder, _)| through.is_none_or(|through| &*holder <= through)) else {
+        let Some((holder, mut stamps)) =
+            next.take_if(|(holder, _)| through.is_none_or(|through| &*holder <= through))
+        else {
             return Ok(None);
         };
         next = unpaid.next().transpose()?;
@@ -32,7 +37,10 @@ pub(super) fn find_wrong_quotas<T: Tables>(tables: &T, found: &mut Findings) -> 
                 found.add(Predicate::Quotas, [wrong(&holder, 0, stamps)]);
             }
         }
-        found.add(Predicate::Quotas, (quota.unpaid != counted).then(|| wrong(&quota.holder, quota.unpaid, counted)));
+        found.add(
+            Predicate::Quotas,
+            (quota.unpaid != counted).then(|| wrong(&quota.holder, quota.unpaid, counted)),
+        );
     }
     while let Some((holder, stamps)) = take(None)? {
         found.add(Predicate::Quotas, [wrong(&holder, 0, stamps)]);

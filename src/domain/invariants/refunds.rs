@@ -30,22 +30,34 @@ pub(super) fn check_payment(
 
 pub(super) fn check_refund(refund: &Refund, payment: Option<&Payment>) -> Option<Violation> {
     let conflict = "has a refund but was never recorded";
-    payment.is_none().then(|| Violation::RefundMisplaced { payment: refund.payment.clone(), conflict })
+    payment
+        .is_none()
+        .then(|| Violation::RefundMisplaced { payment: refund.payment.clone(), conflict })
 }
 
-fn conflict(policies: &[Policy], payment: &Payment, refund: Option<&Refund>, order: Option<&Order>) -> Option<&'static str> {
+fn conflict(
+    policies: &[Policy],
+    payment: &Payment,
+    refund: Option<&Refund>,
+    order: Option<&Order>,
+) -> Option<&'static str> {
     let voided = order.and_then(|order| match order.state {
         OrderState::Voided { place, .. } => Some(place),
         _ => None,
     });
     let is_undone = payment.undone_reversals().next().is_some();
     match (&payment.outcome, refund, voided) {
-        (_, Some(refund), _) if refund.order != payment.order => Some("has a refund for another order"),
-        (PaymentOutcome::Applied(_), _, _) if is_undone => undone_conflict(policies, payment, refund, order?, voided),
+        (_, Some(refund), _) if refund.order != payment.order => {
+            Some("has a refund for another order")
+        }
+        (PaymentOutcome::Applied(_), _, _) if is_undone => {
+            undone_conflict(policies, payment, refund, order?, voided)
+        }
         (PaymentOutcome::Applied(_), None, None) => None,
         (PaymentOutcome::Applied(_), None, Some(void)) => {
             let is_by_reversal = payment.reversals.iter().any(|reversal| reversal.place == void);
-            let is_owed = !is_by_reversal && owed_by_void(policies, payment, RefundReason::Void, void) > 0;
+            let is_owed =
+                !is_by_reversal && owed_by_void(policies, payment, RefundReason::Void, void) > 0;
             is_owed.then_some("was applied and its order is voided, but it has no refund")
         }
         (PaymentOutcome::Applied(_), Some(refund), _)
@@ -54,19 +66,20 @@ fn conflict(policies: &[Policy], payment: &Payment, refund: Option<&Refund>, ord
             Some("was applied, but has a refund that is not from a void")
         }
         (PaymentOutcome::Applied(_), Some(_), None) => Some("has both issued stamps and a refund"),
-        (PaymentOutcome::Applied(_), Some(refund), Some(void)) => void_conflict(policies, payment, refund, void),
+        (PaymentOutcome::Applied(_), Some(refund), Some(void)) => {
+            void_conflict(policies, payment, refund, void)
+        }
         (_, None, _) => Some("issued nothing, but has no refund"),
         (outcome, Some(refund), _) if RefundReason::of(outcome) != Some(refund.reason) => {
             Some("has a refund with the wrong reason")
         }
-        (_, Some(refund), _) => {
-            (refund.total() != payment.amount).then_some("issued nothing, but its refund is not the full amount")
-        }
+        (_, Some(refund), _) => (refund.total() != payment.amount)
+            .then_some("issued nothing, but its refund is not the full amount"),
     }
 }
 
-/// After a reversal is undone, the buyer has or is owed the value of every stamp that it voided, and
-/// is owed nothing that would be a loss.
+/// After a reversal is undone, the buyer has or is owed the value of every stamp that it voided,
+/// and is owed nothing that would be a loss.
 fn undone_conflict(
     policies: &[Policy],
     payment: &Payment,
@@ -76,8 +89,11 @@ fn undone_conflict(
 ) -> Option<&'static str> {
     let back = refund.map_or(0, |refund| idr(refund.total())) + idr(payment.withdrawn());
     let revoked = idr(order.value_of(order.revoked_stamps()));
-    let reason = refund.map(|refund| refund.reason).filter(|reason| *reason == RefundReason::SellerFault);
-    let share = voided.map_or(0, |void| share_of_void(policies, payment, reason.unwrap_or(RefundReason::Void), void));
+    let reason =
+        refund.map(|refund| refund.reason).filter(|reason| *reason == RefundReason::SellerFault);
+    let share = voided.map_or(0, |void| {
+        share_of_void(policies, payment, reason.unwrap_or(RefundReason::Void), void)
+    });
     let is_due = refund.is_some_and(|refund| refund.settled.is_none());
     if back < revoked.max(share) {
         Some("has void stamps whose money is neither returned nor owed")
@@ -89,23 +105,42 @@ fn undone_conflict(
 }
 
 /// Recomputes the refund under the policy in force at the void.
-fn void_conflict(policies: &[Policy], payment: &Payment, refund: &Refund, void: Place) -> Option<&'static str> {
+fn void_conflict(
+    policies: &[Policy],
+    payment: &Payment,
+    refund: &Refund,
+    void: Place,
+) -> Option<&'static str> {
     (idr(refund.total()) != owed_by_void(policies, payment, refund.reason, void))
         .then_some("has a refund that differs from the policy's amount")
 }
 
 /// Checks that the policy allowed a buyer's void. That cannot be checked after a restore, which
 /// lengthens the window and records lost voids late.
-pub(super) fn check_void_window(policies: &[Policy], payment: &Payment, refund: &Refund, order: &Order) -> Option<Violation> {
+pub(super) fn check_void_window(
+    policies: &[Policy],
+    payment: &Payment,
+    refund: &Refund,
+    order: &Order,
+) -> Option<Violation> {
     let OrderState::Voided { place: void, .. } = order.state else { return None };
     let waited_ms = refund.due_at.0 - payment.recorded_at.0.min(refund.due_at.0);
     // A void at the last instant of the window is in time.
     (refund.reason == RefundReason::Void && waited_ms > terms_at(policies, void).void_window_ms())
-        .then(|| Violation::RefundMisplaced { payment: payment.name.clone(), conflict: "was voided after its window closed" })
+        .then(|| Violation::RefundMisplaced {
+            payment: payment.name.clone(),
+            conflict: "was voided after its window closed",
+        })
 }
 
-fn share_of_void(policies: &[Policy], payment: &Payment, reason: RefundReason, void: Place) -> u128 {
-    let hundredths = idr(payment.amount.minus(payment.fee)) * u128::from(terms_at(policies, void).void_refund_percent().get());
+fn share_of_void(
+    policies: &[Policy],
+    payment: &Payment,
+    reason: RefundReason,
+    void: Place,
+) -> u128 {
+    let hundredths = idr(payment.amount.minus(payment.fee))
+        * u128::from(terms_at(policies, void).void_refund_percent().get());
     if reason == RefundReason::Void { hundredths.div_ceil(100) } else { idr(payment.amount) }
 }
 
@@ -134,16 +169,23 @@ pub(super) fn check_policies(policies: &[Policy]) -> Vec<Violation> {
         before = Some(policy.set);
         !follows
     });
-    misplaced.map(|(_, policy)| Violation::PolicyMisplaced { version: policy.terms.version() }).collect()
+    misplaced
+        .map(|(_, policy)| Violation::PolicyMisplaced { version: policy.terms.version() })
+        .collect()
 }
 
 /// Checks one policy between two states of the ledger, however far apart.
 ///
 /// # Errors
 /// It vanished or was rewritten.
-pub fn policy_never_changed(before: Option<&Policy>, after: Option<&Policy>) -> Result<(), Violation> {
+pub fn policy_never_changed(
+    before: Option<&Policy>,
+    after: Option<&Policy>,
+) -> Result<(), Violation> {
     match before {
-        Some(before) if after != Some(before) => Err(Violation::PolicyMisplaced { version: before.terms.version() }),
+        Some(before) if after != Some(before) => {
+            Err(Violation::PolicyMisplaced { version: before.terms.version() })
+        }
         _ => Ok(()),
     }
 }
@@ -153,12 +195,22 @@ pub fn policy_never_changed(before: Option<&Policy>, after: Option<&Policy>) -> 
 ///
 /// # Errors
 /// The refund vanished, was rewritten, or was settled twice.
-pub fn refund_only_settled(before: Option<&Refund>, after: Option<&Refund>) -> Result<(), Violation> {
+pub fn refund_only_settled(
+    before: Option<&Refund>,
+    after: Option<&Refund>,
+) -> Result<(), Violation> {
     let Some(before) = before else { return Ok(()) };
     let changed = match after {
         None => "vanished",
-        Some(after) if *before == (Refund { payout: before.payout.clone(), ..after.clone() }) => return Ok(()),
-        Some(after) if after.payout.revisions > before.payout.revisions && after.total() >= before.total() => return Ok(()),
+        Some(after) if *before == (Refund { payout: before.payout.clone(), ..after.clone() }) => {
+            return Ok(());
+        }
+        Some(after)
+            if after.payout.revisions > before.payout.revisions
+                && after.total() >= before.total() =>
+        {
+            return Ok(());
+        }
         Some(_) if before.settled.is_some() => "changed after it was settled",
         Some(after) if after.total() == before.total() && after.returned >= before.returned => {
             let amount = before.amount;
@@ -204,7 +256,10 @@ mod tests {
         let refund = ledger.peek_refund(&payment("p5")).expect("voided in the fixture").clone();
         let order = ledger.peek_payment(&payment("p1")).expect("in the fixture").order;
         ledger.absorb(Change::Refund(Refund { payment: payment("p1"), order, ..refund }));
-        assert_eq!(issued_or_refunded_never_both(&ledger), named("p1", "has both issued stamps and a refund"));
+        assert_eq!(
+            issued_or_refunded_never_both(&ledger),
+            named("p1", "has both issued stamps and a refund")
+        );
     }
 
     #[test]
@@ -225,16 +280,28 @@ mod tests {
     fn skipped_reordered_or_rewritten_policy_is_detected() {
         let policy = |version, log_index| {
             let terms = PolicyTerms::new(version, 50, 1_000).expect("valid");
-            Policy { terms, set: Place { log_index, offset: 0 }, set_at: crate::domain::LedgerTime(3_000) }
+            Policy {
+                terms,
+                set: Place { log_index, offset: 0 },
+                set_at: crate::domain::LedgerTime(3_000),
+            }
         };
-        let ledger = |policies: &[Policy]| policies.iter().copied().map(Change::Policy).collect::<MemoryLedger>();
+        let ledger = |policies: &[Policy]| {
+            policies.iter().copied().map(Change::Policy).collect::<MemoryLedger>()
+        };
         let misplaced = |version| Violation::PolicyMisplaced { version };
         assert_eq!(policy_versions_are_consecutive(&ledger(&[policy(1, 20), policy(2, 21)])), []);
         assert_eq!(policy_versions_are_consecutive(&ledger(&[policy(2, 21)])), [misplaced(2)]);
-        assert_eq!(policy_versions_are_consecutive(&ledger(&[policy(1, 21), policy(2, 20)])), [misplaced(2)]);
+        assert_eq!(
+            policy_versions_are_consecutive(&ledger(&[policy(1, 21), policy(2, 20)])),
+            [misplaced(2)]
+        );
         let set = policy(1, 20);
         let rewritten = policy(1, 21);
-        assert_eq!((policy_never_changed(None, Some(&set)), policy_never_changed(Some(&set), Some(&set))), (Ok(()), Ok(())));
+        assert_eq!(
+            (policy_never_changed(None, Some(&set)), policy_never_changed(Some(&set), Some(&set))),
+            (Ok(()), Ok(()))
+        );
         assert_eq!(policy_never_changed(Some(&set), Some(&rewritten)), Err(misplaced(1)));
         assert_eq!(policy_never_changed(Some(&set), None), Err(misplaced(1)));
     }
@@ -244,7 +311,12 @@ mod tests {
         let clean = clean();
         let without = |id: &str| {
             let is_it = |change: &Change| matches!(change, Change::Refund(refund) if refund.payment == payment(id));
-            clean.clone().into_changes().into_iter().filter(|change| !is_it(change)).collect::<MemoryLedger>()
+            clean
+                .clone()
+                .into_changes()
+                .into_iter()
+                .filter(|change| !is_it(change))
+                .collect::<MemoryLedger>()
         };
         let found = issued_or_refunded_never_both(&without("p4"));
         assert_eq!(found, named("p4", "issued nothing, but has no refund"));
@@ -262,14 +334,20 @@ mod tests {
         let ledger = clean();
         let settled = ledger.peek_refund(&payment("p3")).expect("in the fixture");
         let due = &Refund { settled: None, ..settled.clone() };
-        for (before, after) in
-            [(None, Some(due)), (Some(due), Some(due)), (Some(due), Some(settled)), (Some(settled), Some(settled))]
-        {
+        for (before, after) in [
+            (None, Some(due)),
+            (Some(due), Some(due)),
+            (Some(due), Some(settled)),
+            (Some(settled), Some(settled)),
+        ] {
             assert_eq!(refund_only_settled(before, after), Ok(()));
         }
         let changed = |changed| Err(Violation::RefundChanged { payment: payment("p3"), changed });
         assert_eq!(refund_only_settled(Some(due), None), changed("vanished"));
-        assert_eq!(refund_only_settled(Some(settled), Some(due)), changed("changed after it was settled"));
+        assert_eq!(
+            refund_only_settled(Some(settled), Some(due)),
+            changed("changed after it was settled")
+        );
         let rewritten = Refund { amount: Rupiah::from_idr(1), ..due.clone() };
         assert_eq!(refund_only_settled(Some(due), Some(&rewritten)), changed("was rewritten"));
     }

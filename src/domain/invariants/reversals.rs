@@ -14,7 +14,10 @@ pub fn reversals_and_corrections_add_up(ledger: &MemoryLedger) -> Vec<Violation>
     found_by(Predicate::Reversals, ledger)
 }
 
-pub(super) fn find_shared_aliases<T: Tables>(tables: &T, found: &mut Findings) -> Result<(), T::Error> {
+pub(super) fn find_shared_aliases<T: Tables>(
+    tables: &T,
+    found: &mut Findings,
+) -> Result<(), T::Error> {
     let mut previous = None;
     for row in tables.aliases() {
         let (alias, payment) = row?;
@@ -27,29 +30,63 @@ pub(super) fn find_shared_aliases<T: Tables>(tables: &T, found: &mut Findings) -
     Ok(())
 }
 
-pub(super) fn check_payment(payment: &Payment, refund: Option<&Refund>, is_corrected: bool) -> Option<Violation> {
-    conflict(payment, refund, is_corrected).map(|changed| Violation::PaymentChanged { payment: payment.name.clone(), changed })
+pub(super) fn check_payment(
+    payment: &Payment,
+    refund: Option<&Refund>,
+    is_corrected: bool,
+) -> Option<Violation> {
+    conflict(payment, refund, is_corrected)
+        .map(|changed| Violation::PaymentChanged { payment: payment.name.clone(), changed })
 }
 
-pub(super) fn check_order(order: &Order, issuing: Option<&Payment>, correction: Option<&Correction>) -> Option<Violation> {
-    revocation_conflict(order, issuing, correction).map(|strayed| Violation::OrderStrayed { order: order.id, strayed })
+pub(super) fn check_order(
+    order: &Order,
+    issuing: Option<&Payment>,
+    correction: Option<&Correction>,
+) -> Option<Violation> {
+    revocation_conflict(order, issuing, correction)
+        .map(|strayed| Violation::OrderStrayed { order: order.id, strayed })
 }
 
-fn conflict(payment: &Payment, refund: Option<&Refund>, is_corrected: bool) -> Option<&'static str> {
-    let refund_parts: u128 = payment.reversals.iter().map(|reversal| idr(reversal.refund_part)).sum();
+fn conflict(
+    payment: &Payment,
+    refund: Option<&Refund>,
+    is_corrected: bool,
+) -> Option<&'static str> {
+    let refund_parts: u128 =
+        payment.reversals.iter().map(|reversal| idr(reversal.refund_part)).sum();
     let (returned, paid_out) = refund.map_or((0, 0), |refund| {
-        (idr(refund.returned), if refund.settled.is_some() { idr(refund.total()) } else { idr(refund.returned) })
+        (
+            idr(refund.returned),
+            if refund.settled.is_some() { idr(refund.total()) } else { idr(refund.returned) },
+        )
     });
-    let by_hand: u128 = refund.iter().flat_map(|refund| &refund.payout.parts).map(|part| idr(part.amount)).sum();
+    let by_hand: u128 =
+        refund.iter().flat_map(|refund| &refund.payout.parts).map(|part| idr(part.amount)).sum();
     let is_due = refund.is_some_and(|refund| refund.settled.is_none());
-    let withdrew_from_due =
-        |due| payment.reversals.iter().any(|reversal| reversal.place > due && reversal.refund_part < reversal.amount);
-    let sum_of = |kind| payment.gateway_reversals().filter(|it| it.kind == kind).map(|it| idr(it.amount)).sum::<u128>();
+    let withdrew_from_due = |due| {
+        payment
+            .reversals
+            .iter()
+            .any(|reversal| reversal.place > due && reversal.refund_part < reversal.amount)
+    };
+    let sum_of = |kind| {
+        payment
+            .gateway_reversals()
+            .filter(|it| it.kind == kind)
+            .map(|it| idr(it.amount))
+            .sum::<u128>()
+    };
     if is_corrected {
         Some("was corrected, but is still recorded")
-    } else if [ReversalKind::Refund, ReversalKind::Chargeback].into_iter().any(|kind| sum_of(kind) > idr(payment.amount)) {
+    } else if [ReversalKind::Refund, ReversalKind::Chargeback]
+        .into_iter()
+        .any(|kind| sum_of(kind) > idr(payment.amount))
+    {
         Some("is reversed by more than its amount")
-    } else if !(returned.saturating_sub(by_hand)..=paid_out).contains(&refund_parts) || by_hand > paid_out {
+    } else if !(returned.saturating_sub(by_hand)..=paid_out).contains(&refund_parts)
+        || by_hand > paid_out
+    {
         Some("has reversals that disagree with its refund")
     } else if payment.failures.iter().any(|failure| payment.has_reversal(&failure.reference)) {
         Some("has a reversal that is known to have failed")
@@ -60,7 +97,11 @@ fn conflict(payment: &Payment, refund: Option<&Refund>, is_corrected: bool) -> O
     }
 }
 
-fn revocation_conflict(order: &Order, issuing: Option<&Payment>, correction: Option<&Correction>) -> Option<&'static str> {
+fn revocation_conflict(
+    order: &Order,
+    issuing: Option<&Payment>,
+    correction: Option<&Correction>,
+) -> Option<&'static str> {
     if order.issue().is_none() {
         return order.revoked.map(|_| "has revoked stamps, but was never issued");
     }
@@ -69,21 +110,32 @@ fn revocation_conflict(order: &Order, issuing: Option<&Payment>, correction: Opt
     let unused = quantity.saturating_sub(order.stamped().into());
     let face_value = (idr(order.amount) / quantity).max(1);
     if let Some(correction) = correction {
-        let is_right = revoked == unused && idr(correction.loss) == (quantity - unused) * face_value;
-        return (!is_right).then_some("has a corrected payment, but its unused stamps are not void or its used ones not lost");
+        let is_right =
+            revoked == unused && idr(correction.loss) == (quantity - unused) * face_value;
+        return (!is_right).then_some(
+            "has a corrected payment, but its unused stamps are not void or its used ones not lost",
+        );
     }
     let issuing = issuing?;
     if issuing.undone_reversals().next().is_some() {
-        let stamps: u128 =
-            issuing.reversals.iter().chain(issuing.undone_reversals()).map(|it| u128::from(it.stamps_voided)).sum();
-        let is_short = order.is_issued() && revoked < (idr(issuing.reversed()) / face_value).min(unused);
-        return (revoked != stamps || is_short).then_some("has not as many revoked stamps as its reversals paid for");
+        let stamps: u128 = issuing
+            .reversals
+            .iter()
+            .chain(issuing.undone_reversals())
+            .map(|it| u128::from(it.stamps_voided))
+            .sum();
+        let is_short =
+            order.is_issued() && revoked < (idr(issuing.reversed()) / face_value).min(unused);
+        return (revoked != stamps || is_short)
+            .then_some("has not as many revoked stamps as its reversals paid for");
     }
     // Reversals after a void have no stamps left to revoke.
     let voided = order.settled().filter(|_| !order.is_issued()).map(|(place, _)| place);
-    let reversals = issuing.reversals.iter().filter(|reversal| voided.is_none_or(|at| reversal.place <= at));
-    let (money, stamps) = reversals
-        .fold((0, 0), |(money, stamps), reversal| (money + idr(reversal.amount), stamps + u128::from(reversal.stamps_voided)));
+    let reversals =
+        issuing.reversals.iter().filter(|reversal| voided.is_none_or(|at| reversal.place <= at));
+    let (money, stamps) = reversals.fold((0, 0), |(money, stamps), reversal| {
+        (money + idr(reversal.amount), stamps + u128::from(reversal.stamps_voided))
+    });
     (revoked != (money / face_value).min(unused) || revoked != stamps)
         .then_some("has not as many revoked stamps as its reversals paid for")
 }
@@ -94,7 +146,8 @@ mod tests {
     use super::super::violations;
     use super::*;
     use crate::domain::{
-        Change, Command, CorrectionReason, LedgerTime, Place, ReversedAmount, Rupiah, SettlementReference, apply,
+        Change, Command, CorrectionReason, LedgerTime, Place, ReversedAmount, Rupiah,
+        SettlementReference, apply,
     };
 
     /// The fixture, after a partial reversal of p1 and p4 and a correction of p2.
@@ -107,10 +160,14 @@ mod tests {
             amount: ReversedAmount::Part(Rupiah::from_idr(15_000)),
         };
         let entry = ledger.peek_payment(&payment("p2")).expect("in the fixture").recorded;
-        let correct =
-            Command::CorrectEntry { payment: payment("p2"), entry, reason: CorrectionReason::new("typo").expect("valid") };
+        let correct = Command::CorrectEntry {
+            payment: payment("p2"),
+            entry,
+            reason: CorrectionReason::new("typo").expect("valid"),
+        };
         for (log_index, command) in (90..).zip([reverse("p1"), reverse("p4"), correct]) {
-            let Ok(decision) = apply(&ledger, Place { log_index, offset: 0 }, LedgerTime(2_600), &command);
+            let Ok(decision) =
+                apply(&ledger, Place { log_index, offset: 0 }, LedgerTime(2_600), &command);
             assert!(!decision.changes.is_empty(), "{decision:?}");
             ledger.absorb_all(decision.changes);
         }
@@ -128,16 +185,24 @@ mod tests {
             let mut ledger = undone();
             ledger.damage_order(id, |order| order.revoked = None);
             let found = reversals_and_corrections_add_up(&ledger);
-            assert!(matches!(found[..], [Violation::OrderStrayed { order, .. }] if order == id), "{found:?}");
+            assert!(
+                matches!(found[..], [Violation::OrderStrayed { order, .. }] if order == id),
+                "{found:?}"
+            );
         }
     }
 
     #[test]
     fn refund_that_ignores_a_reversal_is_detected() {
         let mut ledger = undone();
-        ledger.absorb(Change::Refund(clean().peek_refund(&payment("p4")).expect("in the fixture").clone()));
+        ledger.absorb(Change::Refund(
+            clean().peek_refund(&payment("p4")).expect("in the fixture").clone(),
+        ));
         let changed = "has reversals that disagree with its refund";
-        assert_eq!(reversals_and_corrections_add_up(&ledger), [Violation::PaymentChanged { payment: payment("p4"), changed }]);
+        assert_eq!(
+            reversals_and_corrections_add_up(&ledger),
+            [Violation::PaymentChanged { payment: payment("p4"), changed }]
+        );
     }
 
     #[test]
@@ -146,10 +211,16 @@ mod tests {
             let mut ledger = clean();
             for (id, alias) in [("p1", "x"), ("p3", "y"), ("p5", alias)] {
                 let record = ledger.peek_payment(&payment(id)).expect("in the fixture").clone();
-                ledger.absorb(Change::Payment(Payment { aliases: vec![payment(alias).payment_id], ..record }));
+                ledger.absorb(Change::Payment(Payment {
+                    aliases: vec![payment(alias).payment_id],
+                    ..record
+                }));
             }
             let changed = "has an alias that names another payment";
-            assert_eq!(violations(&ledger), [Violation::PaymentChanged { payment: payment("p5"), changed }]);
+            assert_eq!(
+                violations(&ledger),
+                [Violation::PaymentChanged { payment: payment("p5"), changed }]
+            );
         }
     }
 

@@ -11,14 +11,19 @@ const fn wrong(seals: &Seals, conflict: &'static str) -> Violation {
     Violation::SealsWrong { series: seals.series, number: seals.number.get(), conflict }
 }
 
-pub(super) fn find_wrong_seals<T: Tables>(tables: &T, is_restored: bool, found: &mut Findings) -> Result<(), T::Error> {
+pub(super) fn find_wrong_seals<T: Tables>(
+    tables: &T,
+    is_restored: bool,
+    found: &mut Findings,
+) -> Result<(), T::Error> {
     let mut all_seals = tables.seals_by_stamp().peekable();
     // A ledger without seals needs no sort of its stampings.
     if all_seals.peek().is_none() {
         return Ok(());
     }
     let files_max = if is_restored { limits::SEALS_RESTORED_MAX } else { limits::SEALS_MAX };
-    let serial = |stamping: &Stamping| -> (SeriesCode, StampNumber) { (stamping.series, stamping.number) };
+    let serial =
+        |stamping: &Stamping| -> (SeriesCode, StampNumber) { (stamping.series, stamping.number) };
     let mut stampings = tables.stampings_by_stamp();
     let mut next = stampings.next().transpose()?;
     for seals in all_seals {
@@ -27,18 +32,27 @@ pub(super) fn find_wrong_seals<T: Tables>(tables: &T, is_restored: bool, found: 
         while next.as_ref().is_some_and(|stamping| serial(stamping) < stamp) {
             next = stampings.next().transpose()?;
         }
-        let conflict = conflict(&seals, next.as_ref().filter(|stamping| serial(stamping) == stamp), files_max);
+        let conflict =
+            conflict(&seals, next.as_ref().filter(|stamping| serial(stamping) == stamp), files_max);
         found.add(Predicate::Seals, conflict.map(|conflict| wrong(&seals, conflict)));
     }
     Ok(())
 }
 
-fn conflict(Seals { files, .. }: &Seals, stamping: Option<&Stamping>, files_max: u32) -> Option<&'static str> {
+fn conflict(
+    Seals { files, .. }: &Seals,
+    stamping: Option<&Stamping>,
+    files_max: u32,
+) -> Option<&'static str> {
     let Some(stamping) = stamping else { return Some("belong to no stamping") };
     let places = std::iter::once(stamping.place).chain(files.iter().map(|seal| seal.place));
     if !(1..=files_max as usize).contains(&files.len()) {
         Some("are none, or more than is allowed")
-    } else if files.iter().enumerate().any(|(nth, seal)| files[..nth].iter().any(|earlier| earlier.file == seal.file)) {
+    } else if files
+        .iter()
+        .enumerate()
+        .any(|(nth, seal)| files[..nth].iter().any(|earlier| earlier.file == seal.file))
+    {
         Some("have one file twice")
     } else if !places.is_sorted_by(|earlier, later| earlier < later) {
         Some("are out of order, or older than the stamping")
@@ -105,7 +119,11 @@ mod tests {
         ] {
             let mut ledger = clean();
             ledger.absorb(Change::Seals(seals.clone()));
-            assert_eq!(violations(&ledger), Vec::from_iter(conflict.map(|conflict| wrong(&seals, conflict))), "{seals:?}");
+            assert_eq!(
+                violations(&ledger),
+                Vec::from_iter(conflict.map(|conflict| wrong(&seals, conflict))),
+                "{seals:?}"
+            );
         }
     }
 
@@ -125,11 +143,16 @@ mod tests {
         let one = first_files(1);
         let two = first_files(2);
         let other = seals(STAMPED, [(7, 20), (1, 21)]);
-        for (before, after) in [(None, None), (None, Some(&one)), (Some(&one), Some(&one)), (Some(&one), Some(&two))] {
+        for (before, after) in
+            [(None, None), (None, Some(&one)), (Some(&one), Some(&one)), (Some(&one), Some(&two))]
+        {
             assert_eq!(seals_only_grew(before, after), Ok(()));
         }
         for after in [None, Some(&one), Some(&other)] {
-            assert_eq!(seals_only_grew(Some(&two), after), Err(wrong(&two, "lost a file, or were rewritten")));
+            assert_eq!(
+                seals_only_grew(Some(&two), after),
+                Err(wrong(&two, "lost a file, or were rewritten"))
+            );
         }
     }
 }

@@ -25,7 +25,8 @@ pub(super) fn find_overlaps<T: Tables>(tables: &T, found: &mut Findings) -> Resu
         if let Some((series, reach, holder)) = held
             && first < reach
         {
-            let duplicate = Violation::DuplicateSerial { series, number: first, first: holder, second: order };
+            let duplicate =
+                Violation::DuplicateSerial { series, number: first, first: holder, second: order };
             found.add(Predicate::SerialsUnique, [duplicate]);
         }
         if held.is_none_or(|(_, reach, _)| reach < past_last) {
@@ -47,13 +48,15 @@ pub(super) fn check_range(order: &Order, series: Option<&Series>) -> Option<Viol
     let range = order.serials()?;
     let is_outside = series.is_none_or(|series| {
         let skipped: u64 = series.gaps.iter().map(|gap| gap.end - gap.first).sum();
-        let taken =
-            (series.issued + series.voided + skipped + series.recovery.replacements).saturating_sub(series.recovery.restored);
+        let taken = (series.issued + series.voided + skipped + series.recovery.replacements)
+            .saturating_sub(series.recovery.restored);
         let run = series.first_number.get()..series.first_number.get() + taken;
         let past_last = range.first.get() + u64::from(range.quantity.get());
-        let is_in_gap = series.gaps.iter().any(|gap| range.first.get() < gap.end && gap.first < past_last);
+        let is_in_gap =
+            series.gaps.iter().any(|gap| range.first.get() < gap.end && gap.first < past_last);
         // The stock invariant counts the ranges that receipts have put back.
-        let is_put_back = series.recovery.restored > 0 && range.numbers().all(|number| series.is_skipped(number));
+        let is_put_back =
+            series.recovery.restored > 0 && range.numbers().all(|number| series.is_skipped(number));
         range.first.get() < run.start || past_last > run.end || (is_in_gap && !is_put_back)
     });
     is_outside.then_some(Violation::SerialOutsideRange { order: order.id })
@@ -68,7 +71,9 @@ mod tests {
     fn with_first(at: u64) -> MemoryLedger {
         let mut ledger = clean();
         ledger.damage_order(ALSO_ISSUED, |order| {
-            let OrderState::Issued { issue, .. } = &mut order.state else { panic!("issued in the fixture") };
+            let OrderState::Issued { issue, .. } = &mut order.state else {
+                panic!("issued in the fixture")
+            };
             issue.first = StampNumber::new(at).expect("valid");
         });
         ledger
@@ -82,7 +87,12 @@ mod tests {
 
     #[test]
     fn overlapping_ranges_are_detected() {
-        let duplicate = Violation::DuplicateSerial { series: series(), number: 102, first: ISSUED, second: ALSO_ISSUED };
+        let duplicate = Violation::DuplicateSerial {
+            series: series(),
+            number: 102,
+            first: ISSUED,
+            second: ALSO_ISSUED,
+        };
         assert_eq!(no_serial_twice(&with_first(102)), [duplicate]);
     }
 
@@ -98,16 +108,30 @@ mod tests {
             let OrderState::Issued { issue, .. } = &mut order.state else { panic!("issued above") };
             issue.first = StampNumber::new(107).expect("valid");
         });
-        let shared = |number, second| Violation::DuplicateSerial { series: series(), number, first: ISSUED, second };
-        assert_eq!(no_serial_twice(&ledger), [shared(103, ALSO_ISSUED), shared(106, VOIDED), shared(107, AWAITING)]);
+        let shared = |number, second| Violation::DuplicateSerial {
+            series: series(),
+            number,
+            first: ISSUED,
+            second,
+        };
+        assert_eq!(
+            no_serial_twice(&ledger),
+            [shared(103, ALSO_ISSUED), shared(106, VOIDED), shared(107, AWAITING)]
+        );
     }
 
     #[test]
     fn serials_in_a_gap_are_detected() {
         let mut ledger = clean();
         let gaps = vec![SerialGap { first: 105, end: 106 }];
-        ledger.absorb(Change::Series(Series { gaps, ..ledger.peek_series(series()).expect("in the fixture").clone() }));
-        assert_eq!(serials_within_their_series(&ledger), [Violation::SerialOutsideRange { order: ALSO_ISSUED }]);
+        ledger.absorb(Change::Series(Series {
+            gaps,
+            ..ledger.peek_series(series()).expect("in the fixture").clone()
+        }));
+        assert_eq!(
+            serials_within_their_series(&ledger),
+            [Violation::SerialOutsideRange { order: ALSO_ISSUED }]
+        );
     }
 
     #[test]

@@ -20,7 +20,10 @@ const fn misplaced(stamping: &Stamping, conflict: &'static str) -> Violation {
     Violation::StampMisplaced { order: stamping.order, document: stamping.document, conflict }
 }
 
-pub(super) fn find_reused_stamps<T: Tables>(tables: &T, found: &mut Findings) -> Result<(), T::Error> {
+pub(super) fn find_reused_stamps<T: Tables>(
+    tables: &T,
+    found: &mut Findings,
+) -> Result<(), T::Error> {
     let mut previous = None;
     for stamping in tables.stampings_by_stamp() {
         let stamping = stamping?;
@@ -33,13 +36,20 @@ pub(super) fn find_reused_stamps<T: Tables>(tables: &T, found: &mut Findings) ->
 }
 
 /// Only a receipt adds a stamping whose reference the account already has.
-pub(super) fn find_reused_references<T: Tables>(tables: &T, found: &mut Findings) -> Result<(), T::Error> {
+pub(super) fn find_reused_references<T: Tables>(
+    tables: &T,
+    found: &mut Findings,
+) -> Result<(), T::Error> {
     let mut previous = None;
     for row in tables.stampings_by_reference() {
         let (account, stamping) = row?;
         let name = Some((account, stamping.reference));
-        if previous == name && matches!(stamping.recovery.origin, Origin::Own | Origin::Replacement) {
-            found.add(Predicate::Stampings, [misplaced(&stamping, "has the reference of an earlier stamp of its account")]);
+        if previous == name && matches!(stamping.recovery.origin, Origin::Own | Origin::Replacement)
+        {
+            found.add(
+                Predicate::Stampings,
+                [misplaced(&stamping, "has the reference of an earlier stamp of its account")],
+            );
         }
         previous = name;
     }
@@ -48,18 +58,28 @@ pub(super) fn find_reused_references<T: Tables>(tables: &T, found: &mut Findings
 
 /// Finds serials that are on a document by one order, and in the range of another. Only after a
 /// restore can [`check_owner`] not see that.
-pub(super) fn find_foreign_serials<T: Tables>(tables: &T, found: &mut Findings) -> Result<(), T::Error> {
+pub(super) fn find_foreign_serials<T: Tables>(
+    tables: &T,
+    found: &mut Findings,
+) -> Result<(), T::Error> {
     let mut ranges = tables.serial_ranges();
     let mut range = ranges.next().transpose()?;
     for stamping in tables.stampings_by_stamp() {
         let stamping = stamping?;
         let stamp = (stamping.series, stamping.number.get());
         // The end of a range is exclusive.
-        while range.is_some_and(|(it, _)| (it.series, it.first.get() + u64::from(it.quantity.get())) <= stamp) {
+        while range.is_some_and(|(it, _)| {
+            (it.series, it.first.get() + u64::from(it.quantity.get())) <= stamp
+        }) {
             range = ranges.next().transpose()?;
         }
-        if range.is_some_and(|(it, order)| it.contains(stamping.series, stamping.number) && order != stamping.order) {
-            found.add(Predicate::Stampings, [misplaced(&stamping, "is in the range of another order")]);
+        if range.is_some_and(|(it, order)| {
+            it.contains(stamping.series, stamping.number) && order != stamping.order
+        }) {
+            found.add(
+                Predicate::Stampings,
+                [misplaced(&stamping, "is in the range of another order")],
+            );
         }
     }
     Ok(())
@@ -72,12 +92,17 @@ pub(super) fn check_owner(
 ) -> Option<Violation> {
     let is_its_own = order.is_some_and(|order| {
         let is_from_lost_history = |(code, number): (SeriesCode, StampNumber)| {
-            order.holds(code, number) || series.get(&code).is_some_and(|series| series.is_skipped(number.get()))
+            order.holds(code, number)
+                || series.get(&code).is_some_and(|series| series.is_skipped(number.get()))
         };
         let is_first_right = match stamping.recovery.origin {
             Origin::Own => is_used(stamping, order),
-            Origin::Replacement => series.get(&stamping.series).is_some_and(|series| is_replacement(stamping, order, series)),
-            Origin::Restored | Origin::Surplus => is_from_lost_history((stamping.series, stamping.number)),
+            Origin::Replacement => series
+                .get(&stamping.series)
+                .is_some_and(|series| is_replacement(stamping, order, series)),
+            Origin::Restored | Origin::Surplus => {
+                is_from_lost_history((stamping.series, stamping.number))
+            }
         };
         is_first_right && stamping.serials().skip(1).all(is_from_lost_history)
     });
@@ -87,26 +112,38 @@ pub(super) fn check_owner(
 fn is_used(stamping: &Stamping, order: &Order) -> bool {
     let OrderState::Issued { issue, stamped } = &order.state else { return false };
     // The used ones are the first of the range: the end is exclusive, because `stamped` counts.
-    let used = issue.first.get()..issue.first.get() + u64::from((*stamped).min(order.valid_stamps()));
+    let used =
+        issue.first.get()..issue.first.get() + u64::from((*stamped).min(order.valid_stamps()));
     order.series == stamping.series && used.contains(&stamping.number.get())
 }
 
 fn is_replacement(stamping: &Stamping, order: &Order, series: &Series) -> bool {
     let number = stamping.number.get();
-    let is_issued = (series.first_number.get()..series.next_number()).contains(&number) && !series.is_skipped(number);
-    is_issued && series.face_value == order.value_of(1) && !order.holds(stamping.series, stamping.number)
+    let is_issued = (series.first_number.get()..series.next_number()).contains(&number)
+        && !series.is_skipped(number);
+    is_issued
+        && series.face_value == order.value_of(1)
+        && !order.holds(stamping.series, stamping.number)
 }
 
 pub(super) fn check_count(order: &Order, counted: u64) -> Option<Violation> {
     let kept = u64::from(order.stamped());
-    (kept != counted).then_some(Violation::StockUnaccounted { series: order.series, what: "stamped", kept, counted })
+    (kept != counted).then_some(Violation::StockUnaccounted {
+        series: order.series,
+        what: "stamped",
+        kept,
+        counted,
+    })
 }
 
 /// Checks one stamping between two states of the ledger, however far apart.
 ///
 /// # Errors
 /// It vanished or was rewritten.
-pub fn stamping_never_changed(before: Option<&Stamping>, after: Option<&Stamping>) -> Result<(), Violation> {
+pub fn stamping_never_changed(
+    before: Option<&Stamping>,
+    after: Option<&Stamping>,
+) -> Result<(), Violation> {
     let Some(before) = before else { return Ok(()) };
     let changed = match after {
         Some(after) if only_gained_serials(before, after) => return Ok(()),
@@ -117,8 +154,14 @@ pub fn stamping_never_changed(before: Option<&Stamping>, after: Option<&Stamping
 }
 
 fn only_gained_serials(before: &Stamping, after: &Stamping) -> bool {
-    let kept = before.recovery.others.iter().zip(&after.recovery.others).all(|(was, is)| was.is_none() || was == is);
-    kept && before.recovery.origin == after.recovery.origin && *before == Stamping { recovery: before.recovery, ..*after }
+    let kept = before
+        .recovery
+        .others
+        .iter()
+        .zip(&after.recovery.others)
+        .all(|(was, is)| was.is_none() || was == is);
+    kept && before.recovery.origin == after.recovery.origin
+        && *before == Stamping { recovery: before.recovery, ..*after }
 }
 
 #[cfg(test)]
@@ -147,8 +190,13 @@ mod tests {
     #[test]
     fn stamp_on_two_documents_is_detected() {
         let document = DocumentDigest::from_bytes([9; 32]);
-        let twice = Violation::StampMisplaced { order: ALSO_ISSUED, document, conflict: "is also on another document" };
-        let count = Violation::StockUnaccounted { series: series(), what: "stamped", kept: 1, counted: 2 };
+        let twice = Violation::StampMisplaced {
+            order: ALSO_ISSUED,
+            document,
+            conflict: "is also on another document",
+        };
+        let count =
+            Violation::StockUnaccounted { series: series(), what: "stamped", kept: 1, counted: 2 };
         assert_eq!(with(Stamping { document, ..stamping() }), [twice, count]);
     }
 
@@ -157,11 +205,24 @@ mod tests {
         let conflict = "is not one of the order's used stamps";
         let beyond = StampNumber::new(stamping().number.get() + 1).expect("valid");
         let found = with(Stamping { number: beyond, ..stamping() });
-        assert_eq!(found, [Violation::StampMisplaced { order: ALSO_ISSUED, document: DOCUMENT, conflict }]);
-        let found =
-            with(Stamping { order: ISSUED, document: DocumentDigest::from_bytes([9; 32]), number: beyond, ..stamping() });
+        assert_eq!(
+            found,
+            [Violation::StampMisplaced { order: ALSO_ISSUED, document: DOCUMENT, conflict }]
+        );
+        let found = with(Stamping {
+            order: ISSUED,
+            document: DocumentDigest::from_bytes([9; 32]),
+            number: beyond,
+            ..stamping()
+        });
         assert!(
-            matches!(found[..], [Violation::StampMisplaced { order: ISSUED, .. }, Violation::StockUnaccounted { .. }]),
+            matches!(
+                found[..],
+                [
+                    Violation::StampMisplaced { order: ISSUED, .. },
+                    Violation::StockUnaccounted { .. }
+                ]
+            ),
             "{found:?}"
         );
     }
@@ -179,7 +240,9 @@ mod tests {
             };
             let mut ledger = clean();
             let mut found = Findings::new(usize::MAX);
-            ledger.damage_order(ISSUED, |order| order.account = AccountId::new(account).expect("valid"));
+            ledger.damage_order(ISSUED, |order| {
+                order.account = AccountId::new(account).expect("valid")
+            });
             ledger.absorb_all([first, later].map(Change::Stamping));
             let Ok(()) = find_reused_references(&ledger, &mut found);
             found.all()
@@ -208,7 +271,9 @@ mod tests {
         for (before, after) in [(None, None), (None, Some(&there)), (Some(&there), Some(&there))] {
             assert_eq!(stamping_never_changed(before, after), Ok(()));
         }
-        let changed = |changed| Err(Violation::StampingChanged { order: ALSO_ISSUED, document: DOCUMENT, changed });
+        let changed = |changed| {
+            Err(Violation::StampingChanged { order: ALSO_ISSUED, document: DOCUMENT, changed })
+        };
         assert_eq!(stamping_never_changed(Some(&there), None), changed("vanished"));
         assert_eq!(stamping_never_changed(Some(&there), Some(&other)), changed("was rewritten"));
     }

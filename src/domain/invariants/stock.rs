@@ -37,8 +37,13 @@ impl StockCounts {
     }
 
     pub(super) fn add_order(&mut self, order: &Order, series: Option<&Series>) {
-        let Counts { issued, voided, reserved, restored, .. } = self.0.entry(order.series).or_default();
-        if order.issue().zip(series).is_some_and(|(issue, series)| series.is_skipped(issue.first.get())) {
+        let Counts { issued, voided, reserved, restored, .. } =
+            self.0.entry(order.series).or_default();
+        if order
+            .issue()
+            .zip(series)
+            .is_some_and(|(issue, series)| series.is_skipped(issue.first.get()))
+        {
             *restored += u64::from(order.quantity.get());
         }
         match order.state {
@@ -52,13 +57,22 @@ impl StockCounts {
         }
     }
 
-    pub(super) fn check<'a>(mut self, all_series: impl Iterator<Item = &'a Series>) -> Vec<Violation> {
+    pub(super) fn check<'a>(
+        mut self,
+        all_series: impl Iterator<Item = &'a Series>,
+    ) -> Vec<Violation> {
         let mut found = Vec::new();
         for series in all_series {
-            let Counts { issued, voided, reserved, restored, replacements } = self.0.remove(&series.code).unwrap_or_default();
+            let Counts { issued, voided, reserved, restored, replacements } =
+                self.0.remove(&series.code).unwrap_or_default();
             let mut compare = |what, kept, counted| {
                 if kept != counted {
-                    found.push(Violation::StockUnaccounted { series: series.code, what, kept, counted });
+                    found.push(Violation::StockUnaccounted {
+                        series: series.code,
+                        what,
+                        kept,
+                        counted,
+                    });
                 }
             };
             compare("issued", series.issued, issued);
@@ -72,7 +86,9 @@ impl StockCounts {
             compare(
                 "capacity",
                 series.capacity,
-                series.capacity.max(issued + voided + replacements - restored + reserved.max(skipped)),
+                series
+                    .capacity
+                    .max(issued + voided + replacements - restored + reserved.max(skipped)),
             );
         }
         // Orders of series that do not exist.

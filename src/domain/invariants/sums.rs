@@ -31,21 +31,33 @@ impl Contradiction {
         match self {
             Self::Money => {
                 let received = totals.received.as_idr();
-                let parts =
-                    [totals.issued_value(), totals.fees, totals.held, totals.refund_due(), totals.refunded, totals.reversed];
+                let parts = [
+                    totals.issued_value(),
+                    totals.fees,
+                    totals.held,
+                    totals.refund_due(),
+                    totals.refunded,
+                    totals.reversed,
+                ];
                 let sum: u128 = parts.iter().map(|part| u128::from(part.as_idr())).sum();
                 // A saturated sum can no longer be compared.
-                received != u64::MAX && sum != u128::from(received) + u128::from(totals.lost.as_idr())
+                received != u64::MAX
+                    && sum != u128::from(received) + u128::from(totals.lost.as_idr())
             }
-            Self::IssuedWithoutPayment => totals.payments.applied != totals.orders_issued + totals.orders_voided,
+            Self::IssuedWithoutPayment => {
+                totals.payments.applied != totals.orders_issued + totals.orders_voided
+            }
             Self::Stock => {
-                let sum = |of: fn(&Series) -> u64| series.iter().map(|series| u128::from(of(series))).sum::<u128>();
+                let sum = |of: fn(&Series) -> u64| {
+                    series.iter().map(|series| u128::from(of(series))).sum::<u128>()
+                };
                 let is_over = |series: &Series| {
                     let withheld = series.reserved.max(series.skipped());
-                    let promised = [series.issued, series.voided, series.recovery.replacements, withheld]
-                        .map(u128::from)
-                        .iter()
-                        .sum::<u128>();
+                    let promised =
+                        [series.issued, series.voided, series.recovery.replacements, withheld]
+                            .map(u128::from)
+                            .iter()
+                            .sum::<u128>();
                     promised > u128::from(series.capacity) + u128::from(series.recovery.restored)
                 };
                 sum(|series| series.issued) != u128::from(totals.serials_issued)

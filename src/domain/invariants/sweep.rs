@@ -12,16 +12,25 @@ use super::tables::{Rows, Tables};
 use super::totals::Counted;
 use super::{money, quotas, refunds, reversals, seals, serials, stampings};
 use crate::domain::stamping::Origin;
-use crate::domain::{Correction, LedgerView, Order, OrderId, Payment, Place, Policy, Refund, Series, SeriesCode, Stamping};
+use crate::domain::{
+    Correction, LedgerView, Order, OrderId, Payment, Place, Policy, Refund, Series, SeriesCode,
+    Stamping,
+};
 
 type WithRefund = (Payment, Option<Refund>);
 
 pub(super) fn run<T: Tables>(tables: &T, kept_max: usize) -> Result<Findings, T::Error> {
     let mut sweep = Sweep {
         tables,
-        series: tables.series_by_code().map(|row| row.map(|it| (it.code, it))).collect::<Result<_, _>>()?,
+        series: tables
+            .series_by_code()
+            .map(|row| row.map(|it| (it.code, it)))
+            .collect::<Result<_, _>>()?,
         policies: tables.policies_by_version().collect::<Result<_, _>>()?,
-        corrections: tables.corrections().map(|row| row.map(|it| (it.entry, it))).collect::<Result<_, _>>()?,
+        corrections: tables
+            .corrections()
+            .map(|row| row.map(|it| (it.entry, it)))
+            .collect::<Result<_, _>>()?,
         is_restored: tables.view().totals()?.recovery.has_begun(),
         stock: StockCounts::default(),
         money: MoneySums::default(),
@@ -58,9 +67,13 @@ impl<T: Tables> Sweep<'_, T> {
     /// Visits every order id that a record has, also if no such order exists.
     fn join_orders(&mut self) -> Result<(), T::Error> {
         let mut orders = ByOrder::new(self.tables.orders_by_id(), |order| order.id)?;
-        let mut payments = ByOrder::new(self.tables.payments_by_order(), |(payment, _)| payment.order)?;
-        let mut stampings = ByOrder::new(self.tables.stampings_by_order(), |stamping| stamping.order)?;
-        while let Some(id) = [orders.next_id(), payments.next_id(), stampings.next_id()].into_iter().flatten().min() {
+        let mut payments =
+            ByOrder::new(self.tables.payments_by_order(), |(payment, _)| payment.order)?;
+        let mut stampings =
+            ByOrder::new(self.tables.stampings_by_order(), |stamping| stamping.order)?;
+        while let Some(id) =
+            [orders.next_id(), payments.next_id(), stampings.next_id()].into_iter().flatten().min()
+        {
             let order = orders.take(id)?;
             let issuing = self.check_payments(id, order.as_ref(), &mut payments)?;
             self.check_stampings(id, order.as_ref(), &mut stampings)?;
@@ -84,12 +97,25 @@ impl<T: Tables> Sweep<'_, T> {
             self.money.add_payment(&payment);
             self.counted.add_payment(&payment);
             let is_corrected = self.corrections.contains_key(&payment.recorded);
-            self.found.add(Predicate::PaymentsCountOnce, money::check_applied(&payment, order, &mut last_applied));
-            self.found.add(Predicate::Refunds, refunds::check_payment(&self.policies, &payment, refund.as_ref(), order));
-            if let Some((refund, order)) = refund.as_ref().zip(order).filter(|_| !self.is_restored) {
-                self.found.add(Predicate::Refunds, refunds::check_void_window(&self.policies, &payment, refund, order));
+            self.found.add(
+                Predicate::PaymentsCountOnce,
+                money::check_applied(&payment, order, &mut last_applied),
+            );
+            self.found.add(
+                Predicate::Refunds,
+                refunds::check_payment(&self.policies, &payment, refund.as_ref(), order),
+            );
+            if let Some((refund, order)) = refund.as_ref().zip(order).filter(|_| !self.is_restored)
+            {
+                self.found.add(
+                    Predicate::Refunds,
+                    refunds::check_void_window(&self.policies, &payment, refund, order),
+                );
             }
-            self.found.add(Predicate::Reversals, reversals::check_payment(&payment, refund.as_ref(), is_corrected));
+            self.found.add(
+                Predicate::Reversals,
+                reversals::check_payment(&payment, refund.as_ref(), is_corrected),
+            );
             if order.and_then(Order::issue).is_some_and(|issue| issue.paid_by == payment.name) {
                 issuing = Some((payment, refund));
             }
@@ -108,9 +134,13 @@ impl<T: Tables> Sweep<'_, T> {
             count += u64::from(stamping.recovery.origin != Origin::Surplus);
             self.stock.add_stamping(&stamping);
             self.counted.add_stamping(&stamping);
-            self.found.add(Predicate::Stampings, stampings::check_owner(&stamping, order, &self.series));
+            self.found
+                .add(Predicate::Stampings, stampings::check_owner(&stamping, order, &self.series));
         }
-        self.found.add(Predicate::Stampings, order.and_then(|order| stampings::check_count(order, count)));
+        self.found.add(
+            Predicate::Stampings,
+            order.and_then(|order| stampings::check_count(order, count)),
+        );
         Ok(())
     }
 
@@ -121,7 +151,10 @@ impl<T: Tables> Sweep<'_, T> {
             (None, _) => (None, None),
             (Some(_), Some((payment, refund))) => (Some(payment), refund),
             // Only in a broken ledger: the payment is missing, or is for another order.
-            (Some(issue), None) => (self.tables.view().payment(&issue.paid_by)?, self.tables.view().refund(&issue.paid_by)?),
+            (Some(issue), None) => (
+                self.tables.view().payment(&issue.paid_by)?,
+                self.tables.view().refund(&issue.paid_by)?,
+            ),
         };
         let payment = payment.as_ref();
         let series = self.series.get(&order.series);
@@ -130,7 +163,8 @@ impl<T: Tables> Sweep<'_, T> {
         self.money.add_order(order, payment, refund.as_ref());
         self.found.add(Predicate::SerialsInRange, serials::check_range(order, series));
         self.found.add(Predicate::Prices, money::check_price(order, series, payment));
-        self.found.add(Predicate::PaymentsCountOnce, money::check_issue(order, payment, correction));
+        self.found
+            .add(Predicate::PaymentsCountOnce, money::check_issue(order, payment, correction));
         self.found.add(Predicate::Reversals, reversals::check_order(order, payment, correction));
         Ok(())
     }
@@ -155,7 +189,10 @@ impl<T: Tables> Sweep<'_, T> {
         self.found.add(Predicate::Policies, refunds::check_policies(&self.policies));
         self.found.add(Predicate::Stock, self.stock.check(self.series.values()));
         self.found.add(Predicate::Money, self.money.check());
-        self.found.add(Predicate::Totals, super::totals::check(&self.tables.view().totals()?, &self.counted, &self.money));
+        self.found.add(
+            Predicate::Totals,
+            super::totals::check(&self.tables.view().totals()?, &self.counted, &self.money),
+        );
         Ok(self.found)
     }
 }

@@ -9,7 +9,8 @@ use crate::domain::ledger::{LedgerView, MemoryLedger};
 use crate::domain::portal::{Quota, QuotaHolder};
 use crate::domain::stamping::{DocumentRef, Seals};
 use crate::domain::{
-    AccountId, Correction, Order, OrderId, Payment, PaymentName, Policy, Refund, SerialRange, Series, Stamping,
+    AccountId, Correction, Order, OrderId, Payment, PaymentName, Policy, Refund, SerialRange,
+    Series, Stamping,
 };
 
 /// A stream of rows. It is not read beyond its first error.
@@ -63,7 +64,10 @@ pub trait Tables {
     }
 }
 
-fn sorted<T, K: Ord>(rows: impl Iterator<Item = T>, key: impl Fn(&T) -> K) -> impl Iterator<Item = T> {
+fn sorted<T, K: Ord>(
+    rows: impl Iterator<Item = T>,
+    key: impl Fn(&T) -> K,
+) -> impl Iterator<Item = T> {
     let mut rows: Vec<T> = rows.collect();
     rows.sort_by_key(key);
     rows.into_iter()
@@ -98,7 +102,9 @@ impl Tables for MemoryLedger {
 
     fn payments_by_order(&self) -> Rows<'_, (Payment, Option<Refund>), Infallible> {
         let payments = sorted(self.all_payments(), |payment| payment.order);
-        Box::new(payments.map(|payment| Ok((payment.clone(), self.peek_refund(&payment.name).cloned()))))
+        Box::new(
+            payments.map(|payment| Ok((payment.clone(), self.peek_refund(&payment.name).cloned()))),
+        )
     }
 
     fn stampings_by_order(&self) -> Rows<'_, Stamping, Infallible> {
@@ -116,14 +122,23 @@ impl Tables for MemoryLedger {
     }
 
     fn aliases(&self) -> Rows<'_, (PaymentName, PaymentName), Infallible> {
-        let aliases = self.all_payments().flat_map(|payment| payment.alias_names().map(|alias| (alias, payment.name.clone())));
+        let aliases = self
+            .all_payments()
+            .flat_map(|payment| payment.alias_names().map(|alias| (alias, payment.name.clone())));
         Box::new(sorted(aliases, |(alias, _)| alias.clone()).map(Ok))
     }
 
     fn stampings_by_reference(&self) -> Rows<'_, (AccountId, Stamping), Infallible> {
         let referenced = self.all_stampings().filter(|stamping| stamping.reference.is_some());
-        let rows = referenced.filter_map(|stamping| Some((self.peek_order(stamping.order)?.account.clone(), *stamping)));
-        Box::new(sorted(rows, |(account, it)| (account.clone(), DocumentRef::text_of(it.reference), it.place)).map(Ok))
+        let rows = referenced.filter_map(|stamping| {
+            Some((self.peek_order(stamping.order)?.account.clone(), *stamping))
+        });
+        Box::new(
+            sorted(rows, |(account, it)| {
+                (account.clone(), DocumentRef::text_of(it.reference), it.place)
+            })
+            .map(Ok),
+        )
     }
 
     fn seals_by_stamp(&self) -> Rows<'_, Seals, Infallible> {
@@ -136,7 +151,9 @@ impl Tables for MemoryLedger {
 
     fn unpaid_by_holder(&self) -> Rows<'_, (QuotaHolder, u64), Infallible> {
         let unpaid = self.all_orders().filter(|order| order.is_awaiting_payment());
-        let rows = unpaid.flat_map(|order| order.quota_holders().map(|holder| (holder, order.quantity.get().into())));
+        let rows = unpaid.flat_map(|order| {
+            order.quota_holders().map(|holder| (holder, order.quantity.get().into()))
+        });
         Box::new(sorted(rows, |(holder, _)| holder.clone()).map(Ok))
     }
 }

@@ -57,7 +57,9 @@ pub(super) fn check(kept: &Totals, counted: &Counted, money: &MoneySums) -> Vec<
         ("ledger_time", kept.ledger_time.0, kept.ledger_time.0.max(counted.latest).into()),
     ];
     let wrong = fields.into_iter().filter(|(_, kept, counted)| u128::from(*kept) != *counted);
-    wrong.map(|(field, kept, counted)| Violation::TotalsWrong { field, kept: kept.into(), counted }).collect()
+    wrong
+        .map(|(field, kept, counted)| Violation::TotalsWrong { field, kept: kept.into(), counted })
+        .collect()
 }
 
 /// The sums computed from the records.
@@ -83,7 +85,9 @@ impl Counted {
     pub(super) fn add_payment(&mut self, payment: &Payment) {
         self.add_outcome(&payment.outcome);
         self.reversals += (payment.reversals.len() + payment.undone_reversals().count()) as u128;
-        self.latest = self.latest.max(payment.reversals.last().map_or(payment.recorded_at, |reversal| reversal.at).0);
+        self.latest = self
+            .latest
+            .max(payment.reversals.last().map_or(payment.recorded_at, |reversal| reversal.at).0);
     }
 
     pub(super) fn add_refund(&mut self, refund: &Refund) {
@@ -101,7 +105,9 @@ impl Counted {
         self.latest = self.latest.max(correction.at.0);
         match &correction.undone {
             Undone::Payment(outcome) => self.add_outcome(outcome),
-            Undone::Settlement => (self.refunds, self.refunds_settled) = (self.refunds + 1, self.refunds_settled + 1),
+            Undone::Settlement => {
+                (self.refunds, self.refunds_settled) = (self.refunds + 1, self.refunds_settled + 1)
+            }
         }
     }
 
@@ -130,7 +136,8 @@ impl Counted {
             self.serials_voided += u128::from(order.quantity.get() - order.valid_stamps());
             self.latest = self.latest.max(issue.at.0);
         }
-        self.latest = self.latest.max(order.placed_at.0).max(order.settled().map_or(0, |(_, at)| at.0));
+        self.latest =
+            self.latest.max(order.placed_at.0).max(order.settled().map_or(0, |(_, at)| at.0));
     }
 
     fn add_outcome(&mut self, outcome: &PaymentOutcome) {
@@ -173,13 +180,20 @@ mod tests {
             totals.due_ever = Rupiah::from_idr(1);
         });
         let expired = Violation::TotalsWrong { field: "orders_expired", kept: 0, counted: 1 };
-        let due_ever = Violation::TotalsWrong { field: "due_ever", kept: 1, counted: 30_000 + 29_999 + 22_500 };
+        let due_ever = Violation::TotalsWrong {
+            field: "due_ever",
+            kept: 1,
+            counted: 30_000 + 29_999 + 22_500,
+        };
         assert_eq!(found, [expired, due_ever]);
     }
 
     #[test]
     fn record_later_than_ledger_time_is_detected() {
         let found = damaged(|totals| totals.ledger_time = LedgerTime(2_599));
-        assert_eq!(found, [Violation::TotalsWrong { field: "ledger_time", kept: 2_599, counted: 2_600 }]);
+        assert_eq!(
+            found,
+            [Violation::TotalsWrong { field: "ledger_time", kept: 2_599, counted: 2_600 }]
+        );
     }
 }

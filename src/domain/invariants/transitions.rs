@@ -9,19 +9,28 @@ use crate::domain::order::{Order, OrderState};
 ///
 /// # Errors
 /// The order made an invalid transition.
-pub fn order_transition_is_valid(before: Option<&Order>, after: Option<&Order>) -> Result<(), Violation> {
+pub fn order_transition_is_valid(
+    before: Option<&Order>,
+    after: Option<&Order>,
+) -> Result<(), Violation> {
     let strayed = match (before, after) {
         (None, None) => return Ok(()),
         (None, Some(after)) if after.is_awaiting_payment() => return Ok(()),
         // A receipt places and pays a lost order in one step.
-        (None, Some(after)) if after.settled().is_some_and(|(place, _)| place == after.placed) => return Ok(()),
+        (None, Some(after)) if after.settled().is_some_and(|(place, _)| place == after.placed) => {
+            return Ok(());
+        }
         (None, Some(after)) => (after.id, "did not start out awaiting payment"),
         (Some(before), None) => (before.id, "vanished"),
         (Some(before), Some(after)) if !same_body(before, after) => (before.id, "was rewritten"),
         (Some(before), Some(after)) if before.revoked_stamps() > after.revoked_stamps() => {
             (before.id, "regained a revoked stamp")
         }
-        (Some(before), Some(after)) if before.state == after.state || leads_to(&before.state, &after.state) => return Ok(()),
+        (Some(before), Some(after))
+            if before.state == after.state || leads_to(&before.state, &after.state) =>
+        {
+            return Ok(());
+        }
         (Some(before), Some(_)) => (before.id, "made an invalid state transition"),
     };
     Err(Violation::OrderStrayed { order: strayed.0, strayed: strayed.1 })
@@ -32,7 +41,9 @@ fn leads_to(before: &OrderState, after: &OrderState) -> bool {
     use OrderState::{AwaitingPayment, Cancelled, Expired, Issued, Voided};
     match (before, after) {
         (AwaitingPayment, _) | (Expired { .. }, Issued { .. } | Voided { .. }) => true,
-        (Issued { issue, stamped }, Issued { issue: same, stamped: now }) => issue == same && stamped < now,
+        (Issued { issue, stamped }, Issued { issue: same, stamped: now }) => {
+            issue == same && stamped < now
+        }
         (Issued { issue, stamped: 0 }, Voided { issue: same, .. }) => issue == same,
         (Issued { .. } | Cancelled { .. } | Expired { .. } | Voided { .. }, _) => false,
     }
@@ -59,7 +70,9 @@ mod tests {
         let issued = ledger.peek_order(ISSUED).expect("in the fixture").state.clone();
         let place = Place { log_index: 90, offset: 0 };
         let at = LedgerTime(9_000);
-        let OrderState::Issued { issue, .. } = issued.clone() else { panic!("issued in the fixture") };
+        let OrderState::Issued { issue, .. } = issued.clone() else {
+            panic!("issued in the fixture")
+        };
         let states = [
             OrderState::AwaitingPayment,
             issued,
@@ -82,7 +95,11 @@ mod tests {
             for (to, allowed) in states.iter().zip(row) {
                 let before = Order { state: from.clone(), ..body.clone() };
                 let after = Order { state: to.clone(), ..body.clone() };
-                assert_eq!(strayed(Some(&before), Some(&after)), allowed == 0, "{from:?} to {to:?}");
+                assert_eq!(
+                    strayed(Some(&before), Some(&after)),
+                    allowed == 0,
+                    "{from:?} to {to:?}"
+                );
             }
         }
     }
@@ -95,7 +112,10 @@ mod tests {
         assert!(!strayed(None, awaiting) && !strayed(None, None));
         assert!(strayed(awaiting, None));
         assert!(strayed(None, issued));
-        let rewritten = Order { quantity: Quantity::new(9).expect("valid"), ..awaiting.expect("in the fixture").clone() };
+        let rewritten = Order {
+            quantity: Quantity::new(9).expect("valid"),
+            ..awaiting.expect("in the fixture").clone()
+        };
         assert!(strayed(awaiting, Some(&rewritten)));
     }
 }

@@ -5,7 +5,8 @@ use std::marker::PhantomData;
 use super::{DrillView, LedgerView, MemoryLedger};
 use crate::domain::drill::DrillId;
 use crate::domain::names::{
-    AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber,
+    AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode,
+    StampNumber,
 };
 use crate::domain::order::Order;
 use crate::domain::payment::approval::Approval;

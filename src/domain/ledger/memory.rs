@@ -8,7 +8,8 @@ use super::{DrillView, LedgerView};
 use crate::domain::decision::Change;
 use crate::domain::drill::DrillId;
 use crate::domain::names::{
-    AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber,
+    AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode,
+    StampNumber,
 };
 use crate::domain::order::Order;
 use crate::domain::payment::approval::Approval;
@@ -59,7 +60,9 @@ impl MemoryLedger {
             Change::Order(order) => self.absorb_order(order),
             Change::Payment(payment) => {
                 self.remove_payment(&payment.name);
-                self.aliases.extend(payment.alias_names().map(|alias| (alias, payment.name.payment_id.clone())));
+                self.aliases.extend(
+                    payment.alias_names().map(|alias| (alias, payment.name.payment_id.clone())),
+                );
                 self.payments.insert(payment.name.clone(), payment);
             }
             Change::Drill(drill) => self.drills.entry(drill.0).or_default().absorb(drill.1),
@@ -121,7 +124,10 @@ impl MemoryLedger {
         if let Some(order) = self.orders.get(&stamping.order) {
             let this = (stamping.place, order.id, key);
             for account_key in stamping.account_keys() {
-                let first = self.first_stampings.entry((order.account.clone(), account_key)).or_insert(this);
+                let first = self
+                    .first_stampings
+                    .entry((order.account.clone(), account_key))
+                    .or_insert(this);
                 *first = this.min(*first);
             }
         }
@@ -240,15 +246,25 @@ impl MemoryLedger {
         let totals = self.totals.map(Change::Totals);
         let corrections = self.corrections.into_values().map(Box::new).map(Change::Correction);
         let approvals = self.approvals.into_values().map(Box::new).map(Change::Approval);
-        let of_drill = |(id, ledger): (DrillId, Self)| ledger.into_changes().into_iter().map(move |change| change.in_drill(id));
-        let real = series.chain(orders).chain(payments).chain(refunds).chain(stampings).chain(policies).chain(totals);
+        let of_drill = |(id, ledger): (DrillId, Self)| {
+            ledger.into_changes().into_iter().map(move |change| change.in_drill(id))
+        };
+        let real = series
+            .chain(orders)
+            .chain(payments)
+            .chain(refunds)
+            .chain(stampings)
+            .chain(policies)
+            .chain(totals);
         let seals = self.seals.into_values().map(Change::Seals);
         let quotas = self.quotas.into_values().map(Change::Quota);
         real.chain(corrections)
             .chain(approvals)
             .chain(seals)
             .chain(quotas)
-            .chain(self.endpoints.into_values().map(|endpoint| Change::Endpoint(Box::new(endpoint))))
+            .chain(
+                self.endpoints.into_values().map(|endpoint| Change::Endpoint(Box::new(endpoint))),
+            )
             .chain(self.drills.into_iter().flat_map(of_drill))
             .collect()
     }
@@ -289,7 +305,11 @@ impl LedgerView for MemoryLedger {
         Ok(self.peek_refund(payment).cloned())
     }
 
-    fn stamping(&self, order: OrderId, document: DocumentDigest) -> Result<Option<Stamping>, Infallible> {
+    fn stamping(
+        &self,
+        order: OrderId,
+        document: DocumentDigest,
+    ) -> Result<Option<Stamping>, Infallible> {
         Ok(self.stampings.get(&(order, document)).copied())
     }
 
@@ -307,13 +327,22 @@ impl LedgerView for MemoryLedger {
         Ok(due.take(limit).map(|(_, id)| self.orders[id].clone()).collect())
     }
 
-    fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, Infallible> {
-        let nearest = self.issued.range(..=(series, number)).next_back().map(|(_, id)| &self.orders[id]);
+    fn holder(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<OrderId>, Infallible> {
+        let nearest =
+            self.issued.range(..=(series, number)).next_back().map(|(_, id)| &self.orders[id]);
         let of_range = nearest.filter(|order| order.holds(series, number)).map(|order| order.id);
         Ok(of_range.or_else(|| self.documents.get(&(series, number)).map(|(order, _)| *order)))
     }
 
-    fn document(&self, series: SeriesCode, number: StampNumber) -> Result<Option<DocumentDigest>, Infallible> {
+    fn document(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<DocumentDigest>, Infallible> {
         Ok(self.documents.get(&(series, number)).map(|(_, document)| *document))
     }
 
@@ -347,16 +376,28 @@ impl LedgerView for MemoryLedger {
         Ok(self.approvals.get(payment).cloned())
     }
 
-    fn next_unused(&self, account: &AccountId, after: Option<Place>) -> Result<Option<Order>, Infallible> {
+    fn next_unused(
+        &self,
+        account: &AccountId,
+        after: Option<Place>,
+    ) -> Result<Option<Order>, Infallible> {
         let start = match after {
             Some(after) => Bound::Excluded((account.clone(), after)),
             None => Bound::Included((account.clone(), Place { log_index: 0, offset: 0 })),
         };
-        let next = self.unused.range((start, Bound::Unbounded)).next().filter(|((owner, _), _)| owner == account);
+        let next = self
+            .unused
+            .range((start, Bound::Unbounded))
+            .next()
+            .filter(|((owner, _), _)| owner == account);
         Ok(next.map(|(_, id)| self.orders[id].clone()))
     }
 
-    fn account_stamping(&self, account: &AccountId, document: DocumentDigest) -> Result<Option<Stamping>, Infallible> {
+    fn account_stamping(
+        &self,
+        account: &AccountId,
+        document: DocumentDigest,
+    ) -> Result<Option<Stamping>, Infallible> {
         let first = self.first_stampings.get(&(account.clone(), document));
         Ok(first.map(|(_, order, key)| self.stampings[&(*order, *key)]))
     }

@@ -16,7 +16,10 @@ pub use memory::MemoryLedger;
 pub use overlay::{Edit, Overlay};
 
 use super::drill::DrillId;
-use super::names::{AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber};
+use super::names::{
+    AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode,
+    StampNumber,
+};
 use super::order::Order;
 use super::payment::approval::Approval;
 use super::payment::{Correction, Payment};
@@ -41,7 +44,11 @@ pub trait LedgerView {
     fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, Self::Error>;
     /// The stamp of an order on a document. One that was requested with a reference has the key
     /// that [`Self::document`] returns, in place of the digest.
-    fn stamping(&self, order: OrderId, document: DocumentDigest) -> Result<Option<Stamping>, Self::Error>;
+    fn stamping(
+        &self,
+        order: OrderId,
+        document: DocumentDigest,
+    ) -> Result<Option<Stamping>, Self::Error>;
     /// By version, from 1: also those that are no longer in force.
     fn policy(&self, version: u32) -> Result<Option<Policy>, Self::Error>;
     fn totals(&self) -> Result<Totals, Self::Error>;
@@ -49,9 +56,17 @@ pub trait LedgerView {
     /// id), at most `limit`.
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, Self::Error>;
     /// The order that a stamp is issued to, or whose stamping it is.
-    fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, Self::Error>;
+    fn holder(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<OrderId>, Self::Error>;
     /// The document that a stamp is on, as the key for [`Self::stamping`].
-    fn document(&self, series: SeriesCode, number: StampNumber) -> Result<Option<DocumentDigest>, Self::Error>;
+    fn document(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<DocumentDigest>, Self::Error>;
     /// Refunds that are not settled and fell due after `after`, oldest first, at most `limit`.
     fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, Self::Error>;
 
@@ -68,13 +83,21 @@ pub trait LedgerView {
 
     /// The account's first order that has unused stamps and was issued after `after`. The
     /// default is for a ledger at feature level 0, where no command asks.
-    fn next_unused(&self, _account: &AccountId, _after: Option<Place>) -> Result<Option<Order>, Self::Error> {
+    fn next_unused(
+        &self,
+        _account: &AccountId,
+        _after: Option<Place>,
+    ) -> Result<Option<Order>, Self::Error> {
         Ok(None)
     }
 
     /// The earliest stamping of a document by any order of the account. The default is as for
     /// [`Self::next_unused`].
-    fn account_stamping(&self, _account: &AccountId, _document: DocumentDigest) -> Result<Option<Stamping>, Self::Error> {
+    fn account_stamping(
+        &self,
+        _account: &AccountId,
+        _document: DocumentDigest,
+    ) -> Result<Option<Stamping>, Self::Error> {
         Ok(None)
     }
 
@@ -93,7 +116,11 @@ pub trait LedgerView {
 
     /// The files that were sealed with a stamp. The default is as for [`Self::series_list`].
     #[doc(hidden)]
-    fn seals(&self, _series: SeriesCode, _number: StampNumber) -> Result<Option<Seals>, Self::Error> {
+    fn seals(
+        &self,
+        _series: SeriesCode,
+        _number: StampNumber,
+    ) -> Result<Option<Seals>, Self::Error> {
         Ok(None)
     }
 
@@ -116,7 +143,11 @@ pub trait LedgerView {
 
     /// The stamping that has this serial.
     #[doc(hidden)]
-    fn stamping_with(&self, series: SeriesCode, number: StampNumber) -> Result<Option<Stamping>, Self::Error> {
+    fn stamping_with(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<Stamping>, Self::Error> {
         let found = self.holder(series, number)?.zip(self.document(series, number)?);
         found.map_or(Ok(None), |(order, key)| self.stamping(order, key))
     }

@@ -13,7 +13,8 @@ use super::{DrillView, LedgerView};
 use crate::domain::decision::Change;
 use crate::domain::drill::DrillId;
 use crate::domain::names::{
-    AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode, StampNumber,
+    AccountId, DocumentDigest, LedgerTime, OrderId, PaymentId, PaymentName, Place, SeriesCode,
+    StampNumber,
 };
 use crate::domain::order::Order;
 use crate::domain::payment::approval::Approval;
@@ -74,7 +75,9 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
     /// What the record was before could not be read; nothing is changed.
     pub fn absorb(&mut self, change: Change) -> Result<(), V::Error> {
         match change {
-            Change::Drill(drill) => self.drills.entry(drill.0).or_default().absorb(&self.base.drill(drill.0)?, drill.1),
+            Change::Drill(drill) => {
+                self.drills.entry(drill.0).or_default().absorb(&self.base.drill(drill.0)?, drill.1)
+            }
             change => self.real.absorb(self.base, change),
         }
     }
@@ -95,8 +98,12 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
     fn visit_edits(&mut self, is_last_use: bool, mut visit: impl FnMut(Edit)) {
         self.real.take_edits(is_last_use, &mut visit);
         for (id, tables) in &mut self.drills {
-            let mut in_drill =
-                |edit: Edit| visit(Edit { before: edit.before.map(|it| it.in_drill(*id)), after: edit.after.in_drill(*id) });
+            let mut in_drill = |edit: Edit| {
+                visit(Edit {
+                    before: edit.before.map(|it| it.in_drill(*id)),
+                    after: edit.after.in_drill(*id),
+                })
+            };
             tables.take_edits(is_last_use, &mut in_drill);
         }
     }
@@ -106,8 +113,12 @@ impl<'a, V: LedgerView> Overlay<'a, V> {
         &self,
         mut visit: impl FnMut(Option<DrillId>, &Order) -> Result<(), E>,
     ) -> Result<(), E> {
-        let mut ledgers = [(None, &self.real)].into_iter().chain(self.drills.iter().map(|(id, tables)| (Some(*id), tables)));
-        ledgers.try_for_each(|(drill, tables)| tables.orders.borrow().differing().try_for_each(|order| visit(drill, order)))
+        let mut ledgers = [(None, &self.real)]
+            .into_iter()
+            .chain(self.drills.iter().map(|(id, tables)| (Some(*id), tables)));
+        ledgers.try_for_each(|(drill, tables)| {
+            tables.orders.borrow().differing().try_for_each(|order| visit(drill, order))
+        })
     }
 
     /// Allocates for the records of so many commands at once.
@@ -134,44 +145,82 @@ impl<V: LedgerView> LedgerView for Overlay<'_, V> {
 impl Tables {
     fn absorb<V: LedgerView>(&mut self, base: &V, change: Change) -> Result<(), V::Error> {
         match change {
-            Change::Series(series) => self.series.get_mut().put(series.code, series, |code| base.series(*code)),
-            Change::Order(order) => self.orders.get_mut().put(order.id, order, |id| base.order(*id)),
+            Change::Series(series) => {
+                self.series.get_mut().put(series.code, series, |code| base.series(*code))
+            }
+            Change::Order(order) => {
+                self.orders.get_mut().put(order.id, order, |id| base.order(*id))
+            }
             Change::Payment(payment) => {
-                self.aliases.extend(payment.alias_names().map(|alias| (alias, Some(payment.name.payment_id.clone()))));
-                self.payments.get_mut().put(payment.name.clone(), payment, |name| base.payment(name))
+                self.aliases.extend(
+                    payment
+                        .alias_names()
+                        .map(|alias| (alias, Some(payment.name.payment_id.clone()))),
+                );
+                self.payments
+                    .get_mut()
+                    .put(payment.name.clone(), payment, |name| base.payment(name))
             }
             Change::PaymentRemoved(name) => {
                 let removed = self.payments.get_mut().get(&name, |name| base.payment(name))?;
-                self.aliases.extend(removed.iter().flat_map(Payment::alias_names).map(|alias| (alias, None)));
+                self.aliases.extend(
+                    removed.iter().flat_map(Payment::alias_names).map(|alias| (alias, None)),
+                );
                 self.payments.get_mut().set(name, None, |name| base.payment(name))
             }
-            Change::RefundRemoved(name) => self.refunds.get_mut().set(name, None, |name| base.refund(name)),
+            Change::RefundRemoved(name) => {
+                self.refunds.get_mut().set(name, None, |name| base.refund(name))
+            }
             Change::Correction(correction) => {
-                self.corrections.get_mut().put(correction.entry, *correction, |entry| base.correction(*entry))
+                self.corrections
+                    .get_mut()
+                    .put(correction.entry, *correction, |entry| base.correction(*entry))
             }
             Change::Approval(approval) => {
-                self.approvals.get_mut().put(approval.payment.clone(), *approval, |name| base.approval(name))
+                self.approvals
+                    .get_mut()
+                    .put(approval.payment.clone(), *approval, |name| base.approval(name))
             }
             Change::Seals(seals) => {
-                self.seals.get_mut().put((seals.series, seals.number), seals, |(series, number)| base.seals(*series, *number))
+                self.seals.get_mut().put((seals.series, seals.number), seals, |(series, number)| {
+                    base.seals(*series, *number)
+                })
             }
-            Change::Quota(quota) => self.quotas.get_mut().put(quota.holder.clone(), quota, |holder| base.quota(holder)),
-            Change::Endpoint(it) => self.endpoints.get_mut().put(it.portal, *it, |portal| base.endpoint(*portal)),
-            Change::QuotaRemoved(holder) => self.quotas.get_mut().set(holder, None, |holder| base.quota(holder)),
-            Change::Refund(refund) => self.refunds.get_mut().put(refund.payment.clone(), refund, |name| base.refund(name)),
+            Change::Quota(quota) => {
+                self.quotas.get_mut().put(quota.holder.clone(), quota, |holder| base.quota(holder))
+            }
+            Change::Endpoint(it) => {
+                self.endpoints.get_mut().put(it.portal, *it, |portal| base.endpoint(*portal))
+            }
+            Change::QuotaRemoved(holder) => {
+                self.quotas.get_mut().set(holder, None, |holder| base.quota(holder))
+            }
+            Change::Refund(refund) => {
+                self.refunds.get_mut().put(refund.payment.clone(), refund, |name| base.refund(name))
+            }
             Change::Stamping(stamping) => {
-                if let Some(order) = self.orders.get_mut().get(&stamping.order, |id| base.order(*id))? {
+                if let Some(order) =
+                    self.orders.get_mut().get(&stamping.order, |id| base.order(*id))?
+                {
                     for key in stamping.account_keys() {
-                        self.first_stampings.entry((order.account.clone(), key)).or_insert(stamping);
+                        self.first_stampings
+                            .entry((order.account.clone(), key))
+                            .or_insert(stamping);
                     }
                 }
                 let key = (stamping.order, stamping.key());
-                self.stampings.get_mut().put(key, stamping, |(order, document)| base.stamping(*order, *document))
+                self.stampings
+                    .get_mut()
+                    .put(key, stamping, |(order, document)| base.stamping(*order, *document))
             }
             Change::Policy(policy) => {
-                self.policies.get_mut().put(policy.terms.version(), policy, |version| base.policy(*version))
+                self.policies
+                    .get_mut()
+                    .put(policy.terms.version(), policy, |version| base.policy(*version))
             }
-            Change::Totals(totals) => self.totals.get_mut().put((), totals, |()| base.totals().map(Some)),
+            Change::Totals(totals) => {
+                self.totals.get_mut().put((), totals, |()| base.totals().map(Some))
+            }
             Change::Drill(_) => unreachable!("a drill ledger has no drills"),
         }
     }
@@ -188,16 +237,37 @@ impl Tables {
     fn take_edits(&mut self, is_last_use: bool, visit: &mut impl FnMut(Edit)) {
         self.series.get_mut().take_edits(is_last_use, visit, Change::Series);
         self.orders.get_mut().take_edits(is_last_use, visit, Change::Order);
-        self.payments.get_mut().take_edits_and_removals(is_last_use, visit, Change::Payment, Change::PaymentRemoved);
-        self.refunds.get_mut().take_edits_and_removals(is_last_use, visit, Change::Refund, Change::RefundRemoved);
+        self.payments.get_mut().take_edits_and_removals(
+            is_last_use,
+            visit,
+            Change::Payment,
+            Change::PaymentRemoved,
+        );
+        self.refunds.get_mut().take_edits_and_removals(
+            is_last_use,
+            visit,
+            Change::Refund,
+            Change::RefundRemoved,
+        );
         self.stampings.get_mut().take_edits(is_last_use, visit, Change::Stamping);
         self.policies.get_mut().take_edits(is_last_use, visit, Change::Policy);
         self.totals.get_mut().take_edits(is_last_use, visit, Change::Totals);
-        self.corrections.get_mut().take_edits(is_last_use, visit, |correction| Change::Correction(Box::new(correction)));
-        self.approvals.get_mut().take_edits(is_last_use, visit, |approval| Change::Approval(Box::new(approval)));
+        self.corrections
+            .get_mut()
+            .take_edits(is_last_use, visit, |correction| Change::Correction(Box::new(correction)));
+        self.approvals
+            .get_mut()
+            .take_edits(is_last_use, visit, |approval| Change::Approval(Box::new(approval)));
         self.seals.get_mut().take_edits(is_last_use, visit, Change::Seals);
-        self.quotas.get_mut().take_edits_and_removals(is_last_use, visit, Change::Quota, Change::QuotaRemoved);
-        self.endpoints.get_mut().take_edits(is_last_use, visit, |endpoint| Change::Endpoint(Box::new(endpoint)));
+        self.quotas.get_mut().take_edits_and_removals(
+            is_last_use,
+            visit,
+            Change::Quota,
+            Change::QuotaRemoved,
+        );
+        self.endpoints
+            .get_mut()
+            .take_edits(is_last_use, visit, |endpoint| Change::Endpoint(Box::new(endpoint)));
     }
 }
 
@@ -216,13 +286,15 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
 
     fn first_series(&self) -> Result<Option<Series>, V::Error> {
         let of_base = self.base.first_series()?.map(|series| series.code);
-        let first = self.tables.series.borrow().differing().map(|series| series.code).chain(of_base).min();
+        let first =
+            self.tables.series.borrow().differing().map(|series| series.code).chain(of_base).min();
         first.map_or(Ok(None), |code| self.series(code))
     }
 
     fn series_list(&self) -> Result<Vec<Series>, V::Error> {
         let changed: Vec<_> = self.tables.series.borrow().differing().cloned().collect();
-        let by_code: BTreeMap<_, _> = self.base.series_list()?.into_iter().chain(changed).map(|it| (it.code, it)).collect();
+        let by_code: BTreeMap<_, _> =
+            self.base.series_list()?.into_iter().chain(changed).map(|it| (it.code, it)).collect();
         Ok(by_code.into_values().collect())
     }
 
@@ -238,8 +310,13 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
         self.tables.refunds.borrow_mut().get(payment, |name| self.base.refund(name))
     }
 
-    fn stamping(&self, order: OrderId, document: DocumentDigest) -> Result<Option<Stamping>, V::Error> {
-        let read = |(order, document): &(OrderId, DocumentDigest)| self.base.stamping(*order, *document);
+    fn stamping(
+        &self,
+        order: OrderId,
+        document: DocumentDigest,
+    ) -> Result<Option<Stamping>, V::Error> {
+        let read =
+            |(order, document): &(OrderId, DocumentDigest)| self.base.stamping(*order, *document);
         self.tables.stampings.borrow_mut().get(&(order, document), read)
     }
 
@@ -256,7 +333,8 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, V::Error> {
         let orders = self.tables.orders.borrow();
         // An order's expiry never changes: only orders that expire by `until` can be listed.
-        let changed: Vec<_> = orders.differing().filter(|order| order.expires_at <= until).collect();
+        let changed: Vec<_> =
+            orders.differing().filter(|order| order.expires_at <= until).collect();
         // The base still lists those, so it is asked for as many more.
         let mut expiring = self.base.expiring(until, limit.saturating_add(changed.len()))?;
         expiring.retain(|order| !orders.differs(&order.id));
@@ -266,18 +344,26 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
         Ok(expiring)
     }
 
-    /// Scans every order and stamping in the batch. Only the commands of receipts and seals call this.
+    /// Scans every order and stamping in the batch. Only the commands of receipts and seals call
+    /// this.
     fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, V::Error> {
         let orders = self.tables.orders.borrow();
-        let of_range = orders.differing().find(|order| order.holds(series, number)).map(|order| order.id);
-        match of_range.or_else(|| self.tables.stamping_with(series, number).map(|stamping| stamping.order)) {
+        let of_range =
+            orders.differing().find(|order| order.holds(series, number)).map(|order| order.id);
+        match of_range
+            .or_else(|| self.tables.stamping_with(series, number).map(|stamping| stamping.order))
+        {
             Some(order) => Ok(Some(order)),
             None => self.base.holder(series, number),
         }
     }
 
     /// Scans every stamping in the batch. Only the commands of receipts and seals call this.
-    fn document(&self, series: SeriesCode, number: StampNumber) -> Result<Option<DocumentDigest>, V::Error> {
+    fn document(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<DocumentDigest>, V::Error> {
         match self.tables.stamping_with(series, number) {
             Some(stamping) => Ok(Some(stamping.key())),
             None => self.base.document(series, number),
@@ -287,7 +373,8 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
     /// Scans every refund in the batch. No command calls this.
     fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, V::Error> {
         let refunds = self.tables.refunds.borrow();
-        let changed: Vec<_> = refunds.differing().filter(|refund| Some(refund.due) > after).collect();
+        let changed: Vec<_> =
+            refunds.differing().filter(|refund| Some(refund.due) > after).collect();
         // The base still lists those that were settled or removed, so it is asked for enough more.
         let mut due = self.base.refunds_due(after, limit.saturating_add(refunds.len()))?;
         due.retain(|refund| !refunds.differs(&refund.payment));
@@ -310,7 +397,10 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
     }
 
     fn seals(&self, series: SeriesCode, number: StampNumber) -> Result<Option<Seals>, V::Error> {
-        self.tables.seals.borrow_mut().get(&(series, number), |(series, number)| self.base.seals(*series, *number))
+        self.tables
+            .seals
+            .borrow_mut()
+            .get(&(series, number), |(series, number)| self.base.seals(*series, *number))
     }
 
     fn endpoint(&self, portal: PortalName) -> Result<Option<Endpoint>, V::Error> {
@@ -322,17 +412,24 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
     }
 
     /// Scans every order in the batch, but only if the base has no unused stamp for the account.
-    fn next_unused(&self, account: &AccountId, after: Option<Place>) -> Result<Option<Order>, V::Error> {
+    fn next_unused(
+        &self,
+        account: &AccountId,
+        after: Option<Place>,
+    ) -> Result<Option<Order>, V::Error> {
         let issued = |order: &Order| order.issue().map(|issue| issue.place);
-        let known = self.tables.search_from.borrow().get(account).copied().filter(|_| after.is_none());
-        let mut next = known.map_or_else(|| self.base.next_unused(account, after), |id| self.order(id))?;
+        let known =
+            self.tables.search_from.borrow().get(account).copied().filter(|_| after.is_none());
+        let mut next =
+            known.map_or_else(|| self.base.next_unused(account, after), |id| self.order(id))?;
         while let Some(listed) = next {
             let id = listed.id;
             let place = issued(&listed);
             if after.is_none() {
                 self.tables.search_from.borrow_mut().insert(account.clone(), id);
             }
-            let current = self.tables.orders.borrow_mut().get(&id, |_| Ok::<_, V::Error>(Some(listed)))?;
+            let current =
+                self.tables.orders.borrow_mut().get(&id, |_| Ok::<_, V::Error>(Some(listed)))?;
             if let Some(order) = current.filter(|order| order.unused_stamps() > 0) {
                 return Ok(Some(order));
             }
@@ -340,11 +437,17 @@ impl<V: LedgerView> LedgerView for Layer<'_, V> {
         }
         // What was issued here is newer than everything in the base.
         let orders = self.tables.orders.borrow();
-        let is_next = |order: &&Order| order.unused_stamps() > 0 && issued(order) > after && order.account == *account;
+        let is_next = |order: &&Order| {
+            order.unused_stamps() > 0 && issued(order) > after && order.account == *account
+        };
         Ok(orders.differing().filter(is_next).min_by_key(|order| issued(order)).cloned())
     }
 
-    fn account_stamping(&self, account: &AccountId, document: DocumentDigest) -> Result<Option<Stamping>, V::Error> {
+    fn account_stamping(
+        &self,
+        account: &AccountId,
+        document: DocumentDigest,
+    ) -> Result<Option<Stamping>, V::Error> {
         let here = || self.tables.first_stampings.get(&(account.clone(), document)).copied();
         Ok(self.base.account_stamping(account, document)?.or_else(here))
     }

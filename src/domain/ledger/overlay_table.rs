@@ -32,7 +32,13 @@ struct Slot<R> {
 
 impl<K, R> Default for Table<K, R> {
     fn default() -> Self {
-        Self { ascending: Vec::new(), places: BTreeMap::new(), last_added: None, slots: Vec::new(), edited: Vec::new() }
+        Self {
+            ascending: Vec::new(),
+            places: BTreeMap::new(),
+            last_added: None,
+            slots: Vec::new(),
+            edited: Vec::new(),
+        }
     }
 }
 
@@ -52,7 +58,11 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
         }
     }
 
-    fn place<E>(&mut self, key: &K, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<usize, E> {
+    fn place<E>(
+        &mut self,
+        key: &K,
+        read: impl FnOnce(&K) -> Result<Option<R>, E>,
+    ) -> Result<usize, E> {
         if let Some(place) = self.find(key) {
             return Ok(place);
         }
@@ -67,16 +77,30 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
         Ok(place)
     }
 
-    pub(super) fn get<E>(&mut self, key: &K, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<Option<R>, E> {
+    pub(super) fn get<E>(
+        &mut self,
+        key: &K,
+        read: impl FnOnce(&K) -> Result<Option<R>, E>,
+    ) -> Result<Option<R>, E> {
         let place = self.place(key, read)?;
         Ok(self.slots[place].now.clone())
     }
 
-    pub(super) fn put<E>(&mut self, key: K, record: R, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<(), E> {
+    pub(super) fn put<E>(
+        &mut self,
+        key: K,
+        record: R,
+        read: impl FnOnce(&K) -> Result<Option<R>, E>,
+    ) -> Result<(), E> {
         self.set(key, Some(record), read)
     }
 
-    pub(super) fn set<E>(&mut self, key: K, record: Option<R>, read: impl FnOnce(&K) -> Result<Option<R>, E>) -> Result<(), E> {
+    pub(super) fn set<E>(
+        &mut self,
+        key: K,
+        record: Option<R>,
+        read: impl FnOnce(&K) -> Result<Option<R>, E>,
+    ) -> Result<(), E> {
         let place = self.place(&key, read)?;
         let slot = &mut self.slots[place];
         if slot.before.is_none() {
@@ -89,8 +113,15 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
     }
 
     /// For a table whose records are never removed.
-    pub(super) fn take_edits(&mut self, is_last_use: bool, visit: &mut impl FnMut(Edit), change: impl Fn(R) -> Change) {
-        self.take_edits_and_removals(is_last_use, visit, change, |_| unreachable!("these records are never removed"));
+    pub(super) fn take_edits(
+        &mut self,
+        is_last_use: bool,
+        visit: &mut impl FnMut(Edit),
+        change: impl Fn(R) -> Change,
+    ) {
+        self.take_edits_and_removals(is_last_use, visit, change, |_| {
+            unreachable!("these records are never removed")
+        });
     }
 
     /// By key, except on the table's last use, which also moves the records out. A record that was
@@ -110,7 +141,10 @@ impl<K: Ord + Clone, R: Clone> Table<K, R> {
             let before = slot.before.take().expect("what was edited has a value before");
             let now = if is_last_use { slot.now.take() } else { slot.now.clone() };
             if before.is_some() || now.is_some() {
-                visit(Edit { before: before.map(&change), after: now.map_or_else(|| removal(key), &change) });
+                visit(Edit {
+                    before: before.map(&change),
+                    after: now.map_or_else(|| removal(key), &change),
+                });
             }
         }
     }

@@ -21,8 +21,9 @@ fn split<'a>(of: &PaymentName, id: &'a PaymentId) -> Option<(&'a str, PaymentId)
     let id = Some(id.as_str()).filter(|_| of.gateway.as_str() == "xendit")?;
     let (prefix, uuid) = id.split_at(id.len().checked_sub(UUID_CHARS)?);
     let letters = prefix.strip_suffix(['_', '-']);
-    let is_prefix =
-        letters.is_some_and(|letters| (1..=5).contains(&letters.len()) && letters.bytes().all(|b| b.is_ascii_lowercase()));
+    let is_prefix = letters.is_some_and(|letters| {
+        (1..=5).contains(&letters.len()) && letters.bytes().all(|b| b.is_ascii_lowercase())
+    });
     OrderId::parse(uuid).ok().filter(|_| is_prefix || prefix.is_empty())?;
     Some((prefix, PaymentId::new(uuid).ok()?))
 }
@@ -30,17 +31,23 @@ fn split<'a>(of: &PaymentName, id: &'a PaymentId) -> Option<(&'a str, PaymentId)
 /// Returns the UUID of an id of `name` that a look-up of that UUID would not find.
 #[must_use]
 pub fn implied_alias(name: &PaymentName, id: &PaymentId) -> Option<PaymentId> {
-    split(name, id).filter(|(prefix, _)| !prefix.is_empty() && !XENDIT_PREFIXES.contains(prefix)).map(|(_, uuid)| uuid)
+    split(name, id)
+        .filter(|(prefix, _)| !prefix.is_empty() && !XENDIT_PREFIXES.contains(prefix))
+        .map(|(_, uuid)| uuid)
 }
 
 impl Payment {
     /// The details with which a new record of it gets the same fee and aliases.
     pub(crate) fn details(&self) -> PaymentDetails {
         let ids = || once(&self.name.payment_id).chain(&self.aliases);
-        let is_implied = |alias: &PaymentId| ids().any(|id| implied_alias(&self.name, id).as_ref() == Some(alias));
-        let mut other_ids: Vec<_> = self.aliases.iter().filter(|alias| !is_implied(alias)).cloned().collect();
+        let is_implied = |alias: &PaymentId| {
+            ids().any(|id| implied_alias(&self.name, id).as_ref() == Some(alias))
+        };
+        let mut other_ids: Vec<_> =
+            self.aliases.iter().filter(|alias| !is_implied(alias)).cloned().collect();
         // A request has room for one more id only as its exclusive one, which is recorded first.
-        let exclusive_id = (other_ids.len() > limits::PAYMENT_OTHER_IDS_MAX).then(|| other_ids.remove(0));
+        let exclusive_id =
+            (other_ids.len() > limits::PAYMENT_OTHER_IDS_MAX).then(|| other_ids.remove(0));
         other_ids.truncate(limits::PAYMENT_OTHER_IDS_MAX);
         PaymentDetails { fee: self.fee, other_ids, exclusive_id, method: self.method }
     }
@@ -48,8 +55,10 @@ impl Payment {
 
 /// Returns the other ways in which the gateway writes the id of `name`.
 fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
-    let prefixed =
-        |prefix| PaymentId::new(&format!("{prefix}{}", name.payment_id)).expect("a UUID with a short prefix is valid");
+    let prefixed = |prefix| {
+        PaymentId::new(&format!("{prefix}{}", name.payment_id))
+            .expect("a UUID with a short prefix is valid")
+    };
     match split(name, &name.payment_id) {
         Some(("", _)) => XENDIT_PREFIXES.map(|prefix| name.with_id(prefixed(prefix))).into(),
         Some((_, uuid)) => vec![name.with_id(uuid)],
@@ -60,15 +69,23 @@ fn other_spellings(name: &PaymentName) -> Vec<PaymentName> {
 /// Whether a look-up of `name` finds a payment that has the id `id`.
 pub(crate) fn is_spelling_of(name: &PaymentName, id: &PaymentId) -> bool {
     let implied = implied_alias(name, id);
-    once(name).chain(&other_spellings(name)).any(|name| name.payment_id == *id || Some(&name.payment_id) == implied.as_ref())
+    once(name)
+        .chain(&other_spellings(name))
+        .any(|name| name.payment_id == *id || Some(&name.payment_id) == implied.as_ref())
 }
 
 /// Returns the payment that was recorded under `name`, in any spelling.
 ///
 /// # Errors
 /// The view could not be read.
-pub fn recorded_as<V: LedgerView>(view: &V, name: &PaymentName) -> Result<Option<Payment>, V::Error> {
-    once(name).chain(&other_spellings(name)).find_map(|name| view.payment(name).transpose()).transpose()
+pub fn recorded_as<V: LedgerView>(
+    view: &V,
+    name: &PaymentName,
+) -> Result<Option<Payment>, V::Error> {
+    once(name)
+        .chain(&other_spellings(name))
+        .find_map(|name| view.payment(name).transpose())
+        .transpose()
 }
 
 /// Returns the payment that has `name` as its name or as an alias, in any spelling.
@@ -79,6 +96,11 @@ pub fn find<V: LedgerView>(view: &V, name: &PaymentName) -> Result<Option<Paymen
     if let Some(payment) = recorded_as(view, name)? {
         return Ok(Some(payment));
     }
-    let aliased = once(name).chain(&other_spellings(name)).find_map(|name| view.alias(name).transpose()).transpose()?;
-    aliased.filter(|_| !RepeatBug::IgnoreSecondId.is_active()).map_or(Ok(None), |id| view.payment(&name.with_id(id)))
+    let aliased = once(name)
+        .chain(&other_spellings(name))
+        .find_map(|name| view.alias(name).transpose())
+        .transpose()?;
+    aliased
+        .filter(|_| !RepeatBug::IgnoreSecondId.is_active())
+        .map_or(Ok(None), |id| view.payment(&name.with_id(id)))
 }

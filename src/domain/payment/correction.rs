@@ -43,8 +43,7 @@ impl CorrectionReason {
     /// Names the limit that `text` breaks.
     pub fn new(text: &str) -> Result<Self, InvalidValue> {
         // Fixed ranges, because the Unicode tables of two nodes may differ.
-        let changes_layout =
-            |c| matches!(c, '\0'..='\x1f' | '\x7f'..='\u{9f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+        let changes_layout = |c| matches!(c, '\0'..='\x1f' | '\x7f'..='\u{9f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
         if text.chars().any(changes_layout) {
             return Err(InvalidValue::Characters { allowed: "printable characters on one line" });
         }

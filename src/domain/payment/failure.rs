@@ -22,8 +22,20 @@ pub struct FailedTransfer {
 
 impl FailedTransfer {
     /// One that was never recorded as a success.
-    pub(in crate::domain) const fn unrecorded(reference: SettlementReference, place: Place, at: LedgerTime) -> Self {
-        Self { reference, reversal: None, amount: Rupiah::ZERO, made_due: Rupiah::ZERO, newly_owed: Rupiah::ZERO, place, at }
+    pub(in crate::domain) const fn unrecorded(
+        reference: SettlementReference,
+        place: Place,
+        at: LedgerTime,
+    ) -> Self {
+        Self {
+            reference,
+            reversal: None,
+            amount: Rupiah::ZERO,
+            made_due: Rupiah::ZERO,
+            newly_owed: Rupiah::ZERO,
+            place,
+            at,
+        }
     }
 }
 

@@ -12,7 +12,8 @@ const DIGEST_DIGITS: usize = 30;
 #[must_use]
 pub fn refund_key(payment: &PaymentName, number: u32) -> SettlementReference {
     let digest = blake3::hash(payment.to_string().as_bytes()).to_hex();
-    SettlementReference::new(&format!("{REFUND_PREFIX}{}-{number}", &digest[..DIGEST_DIGITS])).expect("short and ASCII")
+    SettlementReference::new(&format!("{REFUND_PREFIX}{}-{number}", &digest[..DIGEST_DIGITS]))
+        .expect("short and ASCII")
 }
 
 /// Returns the number of the attempt if `key` is a [`refund_key`] of this payment.
@@ -35,7 +36,8 @@ pub fn link_of_key(key: &str) -> Option<(PaymentName, u32)> {
     let (link, name) = key.strip_prefix(LINK_PREFIX)?.split_once('-')?;
     // A gateway's name has no underscore.
     let (gateway, id) = name.split_once('_')?;
-    let payment = PaymentName { gateway: Gateway::new(gateway).ok()?, payment_id: PaymentId::new(id).ok()? };
+    let payment =
+        PaymentName { gateway: Gateway::new(gateway).ok()?, payment_id: PaymentId::new(id).ok()? };
     Some((payment, link.parse().ok().filter(|link| *link > 0)?))
 }
 
@@ -44,7 +46,10 @@ mod tests {
     use super::*;
 
     fn name(gateway: &str, id: &str) -> PaymentName {
-        PaymentName { gateway: Gateway::new(gateway).expect("valid"), payment_id: PaymentId::new(id).expect("valid") }
+        PaymentName {
+            gateway: Gateway::new(gateway).expect("valid"),
+            payment_id: PaymentId::new(id).expect("valid"),
+        }
     }
 
     /// Gateways keep these keys, so a later release must derive the same.
@@ -61,7 +66,10 @@ mod tests {
         let other = name("gateway-a", "p_2");
         let key = refund_key(&payment, u32::MAX);
         assert!(key.as_str().len() <= 46);
-        assert_eq!((attempt_of_key(&payment, key.as_str()), attempt_of_key(&other, key.as_str())), (Some(u32::MAX), None));
+        assert_eq!(
+            (attempt_of_key(&payment, key.as_str()), attempt_of_key(&other, key.as_str())),
+            (Some(u32::MAX), None)
+        );
         assert_eq!(link_of_key(&link_key(&payment, 7)), Some((payment, 7)));
         assert_eq!(link_of_key("payroll-7-xendit_p"), None);
     }

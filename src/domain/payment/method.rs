@@ -83,8 +83,11 @@ impl PaymentMethod {
     #[must_use]
     pub fn refund_support(self, gateway: &Gateway) -> RefundSupport {
         match (self, gateway.as_str()) {
-            (Self::VirtualAccount | Self::RetailOutlet, _) | (Self::Astrapay, "xendit") => RefundSupport::Never,
-            (Self::Shopeepay | Self::Ovo, "midtrans") | (Self::Linkaja | Self::Kredivo, "xendit") => RefundSupport::WholeOnly,
+            (Self::VirtualAccount | Self::RetailOutlet, _) | (Self::Astrapay, "xendit") => {
+                RefundSupport::Never
+            }
+            (Self::Shopeepay | Self::Ovo, "midtrans")
+            | (Self::Linkaja | Self::Kredivo, "xendit") => RefundSupport::WholeOnly,
             _ => RefundSupport::AnyPart,
         }
     }

@@ -26,7 +26,8 @@ use failure::FailedTransfer;
 use method::PaymentMethod;
 
 use super::names::{
-    InvalidValue, LedgerTime, OrderId, PaymentId, PaymentName, Place, Rupiah, SettlementReference, checked_range,
+    InvalidValue, LedgerTime, OrderId, PaymentId, PaymentName, Place, Rupiah, SettlementReference,
+    checked_range,
 };
 use super::series::SerialRange;
 use crate::limits;
@@ -82,9 +83,12 @@ impl Payment {
         self.failures.iter().filter_map(|failure| failure.reversal.as_ref())
     }
 
-    /// The disputes that are neither lost, which is a reversal, nor won, which is a failed transfer.
+    /// The disputes that are neither lost, which is a reversal, nor won, which is a failed
+    /// transfer.
     pub(crate) fn open_disputes(&self) -> impl Iterator<Item = &SettlementReference> {
-        self.disputes.iter().filter(|dispute| !self.has_reversal(dispute) && self.failure(dispute).is_none())
+        self.disputes
+            .iter()
+            .filter(|dispute| !self.has_reversal(dispute) && self.failure(dispute).is_none())
     }
 
     pub(crate) fn is_disputed(&self) -> bool {
@@ -100,7 +104,9 @@ impl Payment {
     /// The part of the reversals that was not owed as a refund.
     #[must_use]
     pub fn withdrawn(&self) -> Rupiah {
-        self.reversals.iter().fold(self.reversed(), |rest, reversal| rest.minus(reversal.refund_part))
+        self.reversals
+            .iter()
+            .fold(self.reversed(), |rest, reversal| rest.minus(reversal.refund_part))
     }
 
     /// The aliases, as names.
@@ -128,7 +134,8 @@ impl PaymentDetails {
     /// # Errors
     /// The first field that breaks its limit, by its name in the request.
     pub fn check(&self, amount: Rupiah) -> Result<(), (&'static str, InvalidValue)> {
-        checked_range(self.fee.as_idr().into(), 0, amount.as_idr().saturating_sub(1)).map_err(|limit| ("fee_idr", limit))?;
+        checked_range(self.fee.as_idr().into(), 0, amount.as_idr().saturating_sub(1))
+            .map_err(|limit| ("fee_idr", limit))?;
         let count = self.other_ids.len() as i128;
         let max = limits::PAYMENT_OTHER_IDS_MAX as u64;
         checked_range(count, 0, max).map(drop).map_err(|limit| ("other_ids", limit))

@@ -45,7 +45,11 @@ impl Payout {
 
     /// Ends the open attempt, if there is one.
     pub(in crate::domain) fn end_attempt(&mut self, state: AttemptState) {
-        let Some(attempt) = self.attempt.as_mut().filter(|attempt| attempt.state == AttemptState::Open) else { return };
+        let Some(attempt) =
+            self.attempt.as_mut().filter(|attempt| attempt.state == AttemptState::Open)
+        else {
+            return;
+        };
         attempt.state = state;
         // A key that the gateway never saw is used again. So a restored ledger cannot find an
         // unused key below one that its lost history has paid.
@@ -62,19 +66,29 @@ impl Payout {
         let Some(attempt) = &self.attempt else { return };
         self.failures += u32::from(attempt.reference.is_some());
         self.obstacle = match (obstacle.remedy(), attempt.channel) {
-            (Remedy::Retry | Remedy::Destination, Channel::Link(_)) if self.failures >= 2 * limits::REFUND_FAILURES_MAX => {
+            (Remedy::Retry | Remedy::Destination, Channel::Link(_))
+                if self.failures >= 2 * limits::REFUND_FAILURES_MAX =>
+            {
                 Some(Obstacle::PayoutBounced)
             }
             // The refund API has not become able to pay it.
-            (Remedy::Retry, Channel::Link(_)) if attempt.reference.is_none() => self.obstacle.or(Some(Obstacle::LinkFailed)),
+            (Remedy::Retry, Channel::Link(_)) if attempt.reference.is_none() => {
+                self.obstacle.or(Some(Obstacle::LinkFailed))
+            }
             (Remedy::Retry, Channel::Link(_)) => Some(Obstacle::LinkFailed),
-            (Remedy::Retry, Channel::Refund) if self.failures >= limits::REFUND_FAILURES_MAX => Some(Obstacle::TooManyFailures),
+            (Remedy::Retry, Channel::Refund) if self.failures >= limits::REFUND_FAILURES_MAX => {
+                Some(Obstacle::TooManyFailures)
+            }
             _ => Some(obstacle),
         };
     }
 
     /// Notes that the refund is due again after the transfer with this reference failed.
-    pub(in crate::domain) fn note_bounce(&mut self, reference: &SettlementReference, was_payout: bool) {
+    pub(in crate::domain) fn note_bounce(
+        &mut self,
+        reference: &SettlementReference,
+        was_payout: bool,
+    ) {
         self.has_bounced |= was_payout;
         let is_its = |attempt: &&mut Attempt| attempt.reference.as_ref() == Some(reference);
         if let Some(attempt) = self.attempt.as_mut().filter(is_its) {

@@ -22,7 +22,8 @@ pub struct Refund {
     pub due_at: LedgerTime,
     /// None as long as it is due.
     pub settled: Option<Settlement>,
-    /// What was paid of it before, such as by partial reversals. That is no longer part of `amount`.
+    /// What was paid of it before, such as by partial reversals. That is no longer part of
+    /// `amount`.
     pub returned: Rupiah,
     pub payout: Payout,
 }
@@ -37,7 +38,17 @@ impl Refund {
     ) -> Self {
         let order = payment.order;
         let payment = payment.name.clone();
-        Self { payment, order, amount, reason, due, due_at, settled: None, returned: Rupiah::ZERO, payout: Payout::default() }
+        Self {
+            payment,
+            order,
+            amount,
+            reason,
+            due,
+            due_at,
+            settled: None,
+            returned: Rupiah::ZERO,
+            payout: Payout::default(),
+        }
     }
 
     /// The amount that is due now.
@@ -60,7 +71,13 @@ impl Refund {
     }
 
     /// Makes `amount` due. A refund that was settled joins the end of the list, and keeps its age.
-    pub(in crate::domain) fn reopen(&mut self, amount: Rupiah, returned: Rupiah, parts: Vec<PaidPart>, place: Place) {
+    pub(in crate::domain) fn reopen(
+        &mut self,
+        amount: Rupiah,
+        returned: Rupiah,
+        parts: Vec<PaidPart>,
+        place: Place,
+    ) {
         if self.settled.take().is_some() {
             self.due = place;
         }
@@ -72,8 +89,13 @@ impl Refund {
 
     /// The settlements that are not reversals of `payment`, oldest first.
     pub(crate) fn payouts_by_hand(&self, payment: &Payment) -> Vec<PaidPart> {
-        let is_by_hand = |it: &Settlement| payment.reversals.iter().all(|reversal| reversal.place != it.place);
-        let last = self.settled.clone().filter(is_by_hand).map(|settlement| PaidPart { settlement, amount: self.amount });
+        let is_by_hand =
+            |it: &Settlement| payment.reversals.iter().all(|reversal| reversal.place != it.place);
+        let last = self
+            .settled
+            .clone()
+            .filter(is_by_hand)
+            .map(|settlement| PaidPart { settlement, amount: self.amount });
         self.payout.parts.iter().cloned().chain(last).collect()
     }
 

@@ -22,7 +22,8 @@ pub enum RefundState {
 
 impl RefundState {
     /// In the order of the variants.
-    pub const ALL: [Self; 5] = [Self::Due, Self::NeedsDestination, Self::InFlight, Self::Paid, Self::Bounced];
+    pub const ALL: [Self; 5] =
+        [Self::Due, Self::NeedsDestination, Self::InFlight, Self::Paid, Self::Bounced];
 
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -72,7 +73,9 @@ impl RefundStatus {
     /// Whether a list of refunds to pay by hand may offer it.
     #[must_use]
     pub fn is_payable_by_hand(&self) -> bool {
-        self.payer == Payer::Clerk && self.state != RefundState::InFlight && !self.obstacle.is_some_and(Obstacle::is_doubt)
+        self.payer == Payer::Clerk
+            && self.state != RefundState::InFlight
+            && !self.obstacle.is_some_and(Obstacle::is_doubt)
     }
 }
 
@@ -89,7 +92,10 @@ impl RefundContext {
     pub fn status(&self, refund: &Refund, payment: &Payment) -> RefundStatus {
         let status = self.status_without_dry_run(refund, payment);
         if !self.payouts.policy.is_dry_run {
-            return RefundStatus { obstacle: status.obstacle.filter(|it| *it != Obstacle::DryRun), ..status };
+            return RefundStatus {
+                obstacle: status.obstacle.filter(|it| *it != Obstacle::DryRun),
+                ..status
+            };
         }
         match (status.state, status.payer) {
             (RefundState::InFlight, _) | (_, Payer::Nobody) => status,
@@ -104,20 +110,33 @@ impl RefundContext {
             (RefundState::Paid, (Payer::Nobody, None))
         } else if let Some(attempt) = refund.payout.open_attempt() {
             // Only the portal has the address with which a link's request can be repeated.
-            let is_unanswered_link = attempt.channel != Channel::Refund && attempt.reference.is_none();
-            (RefundState::InFlight, (if is_unanswered_link { Payer::Portal } else { Payer::Leader }, None))
+            let is_unanswered_link =
+                attempt.channel != Channel::Refund && attempt.reference.is_none();
+            (
+                RefundState::InFlight,
+                (if is_unanswered_link { Payer::Portal } else { Payer::Leader }, None),
+            )
         } else if refund.payout.claim.is_some() {
             (RefundState::InFlight, (Payer::Clerk, Some(Obstacle::Claimed)))
         } else {
             let next = self.next_payer(refund, payment);
-            (if next.0 == Payer::Portal { RefundState::NeedsDestination } else { waiting_state(refund) }, next)
+            (
+                if next.0 == Payer::Portal {
+                    RefundState::NeedsDestination
+                } else {
+                    waiting_state(refund)
+                },
+                next,
+            )
         };
         RefundStatus { state, payer, obstacle }
     }
 
     /// Returns why nobody may send money for this payment now.
     pub(in crate::domain) fn hold(&self, payment: &Payment) -> Option<Obstacle> {
-        self.is_recovery_open.then_some(Obstacle::RecoveryOpen).or(payment.is_disputed().then_some(Obstacle::Disputed))
+        self.is_recovery_open
+            .then_some(Obstacle::RecoveryOpen)
+            .or(payment.is_disputed().then_some(Obstacle::Disputed))
     }
 
     /// Whether another attempt of `refund` would exceed today's cap. Reaching it is allowed.
@@ -135,10 +154,16 @@ impl RefundContext {
         }
         match stored.map(Obstacle::remedy) {
             Some(Remedy::Clerk) => (Payer::Clerk, stored),
-            _ if !policy.covers(&refund.payment.gateway) => (Payer::Clerk, Some(Obstacle::AutomaticOff)),
-            _ if !has_order && !refund.payout.is_released => (Payer::Clerk, Some(Obstacle::OrderUnknown)),
+            _ if !policy.covers(&refund.payment.gateway) => {
+                (Payer::Clerk, Some(Obstacle::AutomaticOff))
+            }
+            _ if !has_order && !refund.payout.is_released => {
+                (Payer::Clerk, Some(Obstacle::OrderUnknown))
+            }
             _ if refund.amount > policy.daily_cap => (Payer::Clerk, Some(Obstacle::AboveDailyCap)),
-            Some(Remedy::Destination) if policy.payout_links && has_order => (Payer::Portal, stored),
+            Some(Remedy::Destination) if policy.payout_links && has_order => {
+                (Payer::Portal, stored)
+            }
             Some(Remedy::Destination) => (Payer::Clerk, stored),
             _ if self.exceeds_cap(refund) => (Payer::Leader, Some(Obstacle::DailyCapReached)),
             _ => (Payer::Leader, stored),

@@ -35,13 +35,19 @@ impl PolicyTerms {
     ///
     /// # Errors
     /// Names the first term, in the order of the arguments, that breaks its limit.
-    pub fn new(version: u32, void_refund_percent: u32, void_window_ms: impl Into<i128>) -> Result<Self, InvalidPolicy> {
+    pub fn new(
+        version: u32,
+        void_refund_percent: u32,
+        void_window_ms: impl Into<i128>,
+    ) -> Result<Self, InvalidPolicy> {
         let named = |field| move |limit| InvalidPolicy { field, limit };
         checked_range(version.into(), 1, u32::MAX.into()).map_err(named("version"))?;
-        let void_refund_percent = Percent::new(void_refund_percent).map_err(named("void_refund_percent"))?;
+        let void_refund_percent =
+            Percent::new(void_refund_percent).map_err(named("void_refund_percent"))?;
         let min = limits::VOID_WINDOW_MS_MIN;
         let max = limits::VOID_WINDOW_MS_MAX;
-        let void_window_ms = checked_range(void_window_ms.into(), min, max).map_err(named("void_window_ms"))?;
+        let void_window_ms =
+            checked_range(void_window_ms.into(), min, max).map_err(named("void_window_ms"))?;
         Ok(Self { version, void_refund_percent, void_window_ms })
     }
 

@@ -13,9 +13,12 @@ pub struct Waits {
 }
 
 impl Waits {
-    /// Counts a refund that was just settled. One that had bounced counts again, from its first due.
+    /// Counts a refund that was just settled. One that had bounced counts again, from its first
+    /// due.
     pub(in crate::domain) fn count(&mut self, level: FeatureLevel, refund: &Refund) {
-        let Some(settled) = refund.settled.as_ref().filter(|_| level >= FeatureLevel::TWO) else { return };
+        let Some(settled) = refund.settled.as_ref().filter(|_| level >= FeatureLevel::TWO) else {
+            return;
+        };
         let wait_ms = settled.at.0.saturating_sub(refund.due_at.0);
         self.counts[REFUND_WAIT_BOUNDS_MS.partition_point(|bound| *bound < wait_ms)] += 1;
         self.sum_ms = self.sum_ms.saturating_add(wait_ms);
@@ -25,13 +28,19 @@ impl Waits {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::domain::{Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Place, RefundReason, Rupiah, Settlement};
+    use crate::domain::{
+        Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Place, RefundReason, Rupiah,
+        Settlement,
+    };
 
     fn paid_after(wait_ms: u64) -> Refund {
         let place = Place { log_index: 1, offset: 0 };
         let reference = crate::domain::SettlementReference::new("t").unwrap();
         Refund {
-            payment: PaymentName { gateway: Gateway::new("bank").unwrap(), payment_id: PaymentId::new("p").unwrap() },
+            payment: PaymentName {
+                gateway: Gateway::new("bank").unwrap(),
+                payment_id: PaymentId::new("p").unwrap(),
+            },
             order: OrderId::from_bytes([1; 16]),
             amount: Rupiah::from_idr(1),
             reason: RefundReason::Void,
@@ -51,6 +60,9 @@ mod tests {
         for wait_ms in [0, 10_000, 10_001, 1 << 40] {
             waits.count(FeatureLevel::TWO, &paid_after(wait_ms));
         }
-        assert_eq!(waits, Waits { counts: [2, 1, 0, 0, 0, 0, 0, 0, 0, 0, 1], sum_ms: 20_001 + (1 << 40) });
+        assert_eq!(
+            waits,
+            Waits { counts: [2, 1, 0, 0, 0, 0, 0, 0, 0, 0, 1], sum_ms: 20_001 + (1 << 40) }
+        );
     }
 }

@@ -1,6 +1,8 @@
 //! Commands that configure portals.
 
-use super::endpoint::{DeliveryProblem, EndpointState, EndpointTarget, FailedDelivery, FeedPosition, SecretSeed};
+use super::endpoint::{
+    DeliveryProblem, EndpointState, EndpointTarget, FailedDelivery, FeedPosition, SecretSeed,
+};
 use super::name::PortalName;
 use super::quota::QuotaTerms;
 

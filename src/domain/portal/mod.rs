@@ -7,7 +7,8 @@ pub(crate) mod quota;
 
 pub(crate) use command::{DeliveryReport, EndpointChange, PortalCommand};
 pub(crate) use endpoint::{
-    DeliveryProblem, DeliveryProgress, Endpoint, EndpointState, EndpointTarget, FailedDelivery, FeedPosition, SecretSeed,
+    DeliveryProblem, DeliveryProgress, Endpoint, EndpointState, EndpointTarget, FailedDelivery,
+    FeedPosition, SecretSeed,
 };
 pub(crate) use name::PortalName;
 pub(crate) use quota::{Limit, Quota, QuotaHolder, QuotaSetting, QuotaTerms};

@@ -45,8 +45,10 @@ impl PortalName {
     }
 
     fn checked(text: &str) -> Option<Self> {
-        let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
-        ((1..=limits::GATEWAY_CHARS_MAX).contains(&text.len()) && text.bytes().all(is_allowed)).then(|| Self::padded(text))
+        let is_allowed =
+            |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
+        ((1..=limits::GATEWAY_CHARS_MAX).contains(&text.len()) && text.bytes().all(is_allowed))
+            .then(|| Self::padded(text))
     }
 
     const fn padded(text: &str) -> Self {
@@ -74,10 +76,16 @@ mod tests {
 
     #[test]
     fn name_has_the_limits_of_a_caller_name() {
-        for text in ["shop", "a-1", &"a".repeat(32), "", "Shop", "a.b", "a_b", "é", "a\0", &"a".repeat(33)] {
+        for text in
+            ["shop", "a-1", &"a".repeat(32), "", "Shop", "a.b", "a_b", "é", "a\0", &"a".repeat(33)]
+        {
             let name = PortalName::new(text);
             let like = Gateway::new(text);
-            assert_eq!(name.map(|name| name.to_string()), like.map(|like| like.to_string()), "{text:?}");
+            assert_eq!(
+                name.map(|name| name.to_string()),
+                like.map(|like| like.to_string()),
+                "{text:?}"
+            );
         }
         assert_eq!(PortalName::new("_none"), Ok(PortalName::NONE));
     }

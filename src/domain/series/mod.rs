@@ -4,7 +4,9 @@ pub(crate) mod recovery;
 
 pub(crate) use recovery::SeriesRecovery;
 
-use super::names::{InvalidValue, LedgerTime, Place, Quantity, Rupiah, SeriesCode, StampNumber, checked_range};
+use super::names::{
+    InvalidValue, LedgerTime, Place, Quantity, Rupiah, SeriesCode, StampNumber, checked_range,
+};
 use crate::limits;
 
 /// Fingerprint of the serial key of a series, which does not reveal the key. Two nodes with
@@ -46,7 +48,15 @@ impl Series {
     /// A series as it is when it is new: nothing issued, nothing reserved.
     #[must_use]
     pub const fn opened(terms: &SeriesTerms, opened: Place) -> Self {
-        let SeriesTerms { code, first_number, capacity, face_value, payment_window_ms, key_check, floor: _ } = *terms;
+        let SeriesTerms {
+            code,
+            first_number,
+            capacity,
+            face_value,
+            payment_window_ms,
+            key_check,
+            floor: _,
+        } = *terms;
         Self {
             code,
             first_number,
@@ -84,7 +94,8 @@ impl Series {
     /// The number of the next stamp, or [`Self::end_number`] if none is left.
     #[must_use]
     pub fn next_number(&self) -> u64 {
-        self.first_number.get() + self.given_out() + self.skipped() + self.recovery.replacements - self.recovery.restored
+        self.first_number.get() + self.given_out() + self.skipped() + self.recovery.replacements
+            - self.recovery.restored
     }
 
     /// Whether the number is in a gap.
@@ -132,7 +143,8 @@ impl Series {
 
     /// Issues the next free stamps. The caller has seen that there are enough.
     pub(super) fn issue(&mut self, quantity: Quantity) -> SerialRange {
-        let first = StampNumber::new(self.next_number()).expect("SeriesTerms ensures that the last number is valid");
+        let first = StampNumber::new(self.next_number())
+            .expect("SeriesTerms ensures that the last number is valid");
         self.issued += u64::from(quantity.get());
         SerialRange { series: self.code, first, quantity }
     }
@@ -158,7 +170,8 @@ impl Series {
 
     /// Takes the next free serial for a document. The caller has seen that there is one.
     pub(super) fn issue_replacement(&mut self) -> StampNumber {
-        let number = StampNumber::new(self.next_number()).expect("SeriesTerms ensures that the last number is valid");
+        let number = StampNumber::new(self.next_number())
+            .expect("SeriesTerms ensures that the last number is valid");
         self.recovery.replacements += 1;
         number
     }
@@ -232,18 +245,29 @@ impl SeriesTerms {
         payment_window_ms: impl Into<i128>,
         key_check: KeyCheck,
     ) -> Result<Self, InvalidTerm> {
-        let within = |field, got, min, max| checked_range(got, min, max).map_err(|limit| InvalidTerm { field, limit });
+        let within = |field, got, min, max| {
+            checked_range(got, min, max).map_err(|limit| InvalidTerm { field, limit })
+        };
         let capacity = within("capacity", capacity.into(), 1, limits::SERIES_CAPACITY_MAX)?;
         // The last number is first + capacity - 1: without the 1 here the highest number could
         // never be issued.
         let numbers_left = limits::STAMP_NUMBER_MAX - first_number.get() + 1;
         within("capacity", capacity.into(), 1, numbers_left)?;
-        let face_value = within("face_value_idr", face_value_idr.into(), 1, limits::FACE_VALUE_IDR_MAX)?;
+        let face_value =
+            within("face_value_idr", face_value_idr.into(), 1, limits::FACE_VALUE_IDR_MAX)?;
         let min = limits::PAYMENT_WINDOW_MS_MIN;
         let max = limits::PAYMENT_WINDOW_MS_MAX;
         let payment_window_ms = within("payment_window_ms", payment_window_ms.into(), min, max)?;
         let face_value = Rupiah::from_idr(face_value);
-        Ok(Self { code, first_number, capacity, face_value, payment_window_ms, key_check, floor: None })
+        Ok(Self {
+            code,
+            first_number,
+            capacity,
+            face_value,
+            payment_window_ms,
+            key_check,
+            floor: None,
+        })
     }
 
     /// Sets the first number to issue. The numbers below it become a gap.
@@ -251,8 +275,10 @@ impl SeriesTerms {
     /// # Errors
     /// The floor is neither a number of the series nor its end.
     pub fn with_floor(self, floor: Option<u64>) -> Result<Self, InvalidTerm> {
-        let within = |floor: u64| checked_range(floor.into(), self.first_number.get(), self.end_number());
-        let floor = floor.map(within).transpose().map_err(|limit| InvalidTerm { field: "floor", limit })?;
+        let within =
+            |floor: u64| checked_range(floor.into(), self.first_number.get(), self.end_number());
+        let floor =
+            floor.map(within).transpose().map_err(|limit| InvalidTerm { field: "floor", limit })?;
         Ok(Self { floor, ..self })
     }
 

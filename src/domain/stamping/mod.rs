@@ -33,7 +33,9 @@ impl Stamping {
 
     /// The keys under which its account's index has it.
     pub(crate) fn account_keys(&self) -> impl Iterator<Item = DocumentDigest> + use<> {
-        let of_reference = self.reference.map(|it| [it.index_key(), reference::order_index_key(self.order, self.document)]);
+        let of_reference = self
+            .reference
+            .map(|it| [it.index_key(), reference::order_index_key(self.order, self.document)]);
         // Only a receipt adds a stamping that is not the first under its reference.
         let is_put_back = matches!(self.recovery.origin, Origin::Restored | Origin::Surplus);
         let own = self.reference.filter(|_| is_put_back).map(|_| self.key());
@@ -42,7 +44,8 @@ impl Stamping {
 
     /// Every serial that is on the document. Only a restore leads to more than one.
     pub(crate) fn serials(&self) -> impl Iterator<Item = (SeriesCode, StampNumber)> + use<> {
-        std::iter::once((self.series, self.number)).chain(self.recovery.others.into_iter().flatten())
+        std::iter::once((self.series, self.number))
+            .chain(self.recovery.others.into_iter().flatten())
     }
 
     /// One copy for each of [`Self::serials`].

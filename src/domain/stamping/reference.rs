@@ -21,7 +21,8 @@ impl DocumentRef {
     /// # Errors
     /// Names the limit that `text` breaks.
     pub fn new(text: &str) -> Result<Self, InvalidValue> {
-        let is_allowed = |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-' | b':' | b'/');
+        let is_allowed =
+            |b: u8| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-' | b':' | b'/');
         checked_text(text, limits::DOCUMENT_REF_CHARS_MAX, "A-Z a-z 0-9 . _ - : /", is_allowed)?;
         ShortText::new(text).map(Self)
     }
@@ -54,9 +55,15 @@ impl fmt::Display for DocumentRef {
 }
 
 /// The key of a stamping within its order.
-pub(crate) fn stamping_key(document: DocumentDigest, reference: Option<DocumentRef>) -> DocumentDigest {
+pub(crate) fn stamping_key(
+    document: DocumentDigest,
+    reference: Option<DocumentRef>,
+) -> DocumentDigest {
     reference.map_or(document, |reference| {
-        derived_key("stampede referenced stamping", &[document.as_bytes(), reference.as_str().as_bytes()])
+        derived_key(
+            "stampede referenced stamping",
+            &[document.as_bytes(), reference.as_str().as_bytes()],
+        )
     })
 }
 

@@ -11,11 +11,13 @@ use std::rc::Rc;
 use zip::ZipArchive;
 
 use crate::limits::{
-    WORKBOOK_BYTES_MAX, WORKBOOK_EXPANSION_MAX, WORKBOOK_METADATA_BYTES_MAX, WORKBOOK_PARTS_MAX, WORKBOOK_STRINGS_BYTES_MAX,
+    WORKBOOK_BYTES_MAX, WORKBOOK_EXPANSION_MAX, WORKBOOK_METADATA_BYTES_MAX, WORKBOOK_PARTS_MAX,
+    WORKBOOK_STRINGS_BYTES_MAX,
 };
 
 /// The readers' own errors may quote the file.
-pub(super) const DAMAGED: &str = "the workbook is damaged or incomplete: download it again, or save it as CSV";
+pub(super) const DAMAGED: &str =
+    "the workbook is damaged or incomplete: download it again, or save it as CSV";
 /// Endings of the parts that are held in memory, besides the shared strings.
 const METADATA: [&str; 4] = ["workbook.xml", "styles.xml", "theme1.xml", ".rels"];
 /// Parts that identify other formats.
@@ -46,7 +48,9 @@ impl Seek for Counted {
 
 /// Returns the file if it is an xlsx workbook within the limits.
 pub(super) fn open(mut file: File) -> Result<Counted, String> {
-    let bytes = file.seek(SeekFrom::End(0)).map_err(|_| "a workbook cannot be read from a pipe: save it as a file")?;
+    let bytes = file
+        .seek(SeekFrom::End(0))
+        .map_err(|_| "a workbook cannot be read from a pipe: save it as a file")?;
     if bytes > WORKBOOK_BYTES_MAX {
         return Err(too_large("it has", WORKBOOK_BYTES_MAX));
     }
@@ -74,8 +78,13 @@ fn check(archive: &ZipArchive<impl Read + Seek>, packed_bytes: u64) -> Result<()
         if name.ends_with("sharedstrings.xml") && bytes > WORKBOOK_STRINGS_BYTES_MAX {
             return Err(too_large("its shared strings have", WORKBOOK_STRINGS_BYTES_MAX));
         }
-        if METADATA.iter().any(|ending| name.ends_with(ending)) && bytes > WORKBOOK_METADATA_BYTES_MAX {
-            return Err(too_large("its styles or its list of sheets have", WORKBOOK_METADATA_BYTES_MAX));
+        if METADATA.iter().any(|ending| name.ends_with(ending))
+            && bytes > WORKBOOK_METADATA_BYTES_MAX
+        {
+            return Err(too_large(
+                "its styles or its list of sheets have",
+                WORKBOOK_METADATA_BYTES_MAX,
+            ));
         }
         unpacked_bytes = unpacked_bytes.saturating_add(bytes);
         is_workbook |= name.ends_with(".rels");
@@ -87,7 +96,9 @@ fn check(archive: &ZipArchive<impl Read + Seek>, packed_bytes: u64) -> Result<()
         return Err(too_large("it unpacks to", WORKBOOK_BYTES_MAX));
     }
     if unpacked_bytes > packed_bytes * WORKBOOK_EXPANSION_MAX {
-        return Err(format!("it unpacks to more than {WORKBOOK_EXPANSION_MAX} times its size: save it as CSV"));
+        return Err(format!(
+            "it unpacks to more than {WORKBOOK_EXPANSION_MAX} times its size: save it as CSV"
+        ));
     }
     Ok(())
 }

@@ -56,15 +56,34 @@ pub(super) struct Delimited {
 
 impl Delimited {
     /// Finds the separator with which a row in `head` is the header, and reads up to that row.
-    pub(super) fn open(head: Vec<u8>, rest: impl Read + 'static, search: &mut Search) -> Option<(Self, Row, Header)> {
-        let fits = |separator: &u8| Self::after_header(Box::new(Cursor::new(head.clone())), *separator, search).is_some();
+    pub(super) fn open(
+        head: Vec<u8>,
+        rest: impl Read + 'static,
+        search: &mut Search,
+    ) -> Option<(Self, Row, Header)> {
+        let fits = |separator: &u8| {
+            Self::after_header(Box::new(Cursor::new(head.clone())), *separator, search).is_some()
+        };
         let separator = SEPARATORS.into_iter().find(fits)?;
         Self::after_header(Box::new(Cursor::new(head).chain(rest)), separator, search)
     }
 
-    fn after_header(text: Box<dyn Read>, separator: u8, search: &mut Search) -> Option<(Self, Row, Header)> {
-        let lines = Lines { bytes: BufReader::new(text).bytes(), previous: b'\n', owes_newline: false, row_bytes: 0 };
-        let reader = ReaderBuilder::new().delimiter(separator).has_headers(false).flexible(true).from_reader(lines);
+    fn after_header(
+        text: Box<dyn Read>,
+        separator: u8,
+        search: &mut Search,
+    ) -> Option<(Self, Row, Header)> {
+        let lines = Lines {
+            bytes: BufReader::new(text).bytes(),
+            previous: b'\n',
+            owes_newline: false,
+            row_bytes: 0,
+        };
+        let reader = ReaderBuilder::new()
+            .delimiter(separator)
+            .has_headers(false)
+            .flexible(true)
+            .from_reader(lines);
         let mut file = Self { reader, separator };
         let mut row = Row::default();
         loop {
@@ -79,7 +98,9 @@ impl Delimited {
     pub(super) fn read(&mut self, row: &mut Row) -> Result<bool, String> {
         row.number = row.number + 1;
         self.reader.get_mut().row_bytes = 0;
-        self.reader.read_byte_record(&mut row.cells).map_err(|error| format!("row {} cannot be read: {error}", row.number))
+        self.reader
+            .read_byte_record(&mut row.cells)
+            .map_err(|error| format!("row {} cannot be read: {error}", row.number))
     }
 
     pub(super) fn bytes_read(&self) -> u64 {

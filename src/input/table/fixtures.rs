@@ -26,11 +26,15 @@ pub(crate) fn sheet(csv: &str) -> Worksheet {
         let mut reader = csv::ReaderBuilder::new().has_headers(false).from_reader(line.as_bytes());
         let cells = reader.records().next().transpose().unwrap().unwrap_or_default();
         for (column, text) in (0..).zip(&cells) {
-            let time = ExcelDateTime::parse_from_str(text).ok().filter(|_| text.find('-') == Some(4) && text.len() <= 19);
+            let time = ExcelDateTime::parse_from_str(text)
+                .ok()
+                .filter(|_| text.find('-') == Some(4) && text.len() <= 19);
             match (text.parse::<f64>(), time, text.rsplit_once('=')) {
                 (Ok(number), ..) => sheet.write_with_format(row, column, number, &rupiah),
                 (_, Some(time), _) => sheet.write_with_format(row, column, &time, &date),
-                (.., Some((formula, result))) => sheet.write(row, column, Formula::new(formula).set_result(result)),
+                (.., Some((formula, result))) => {
+                    sheet.write(row, column, Formula::new(formula).set_result(result))
+                }
                 _ if text.is_empty() => sheet.write_blank(row, column, &date),
                 _ => sheet.write(row, column, text.strip_prefix('\'').unwrap_or(text)),
             }
@@ -65,10 +69,15 @@ pub(crate) fn unpack(archive: &[u8]) -> Parts {
     names.into_iter().map(read).collect()
 }
 
-pub(crate) fn pack(parts: &[(impl AsRef<str>, impl AsRef<[u8]>)], method: CompressionMethod) -> Vec<u8> {
+pub(crate) fn pack(
+    parts: &[(impl AsRef<str>, impl AsRef<[u8]>)],
+    method: CompressionMethod,
+) -> Vec<u8> {
     let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
     for (name, content) in parts {
-        archive.start_file(name.as_ref(), SimpleFileOptions::default().compression_method(method)).unwrap();
+        archive
+            .start_file(name.as_ref(), SimpleFileOptions::default().compression_method(method))
+            .unwrap();
         archive.write_all(content.as_ref()).unwrap();
     }
     archive.finish().unwrap().into_inner()
@@ -97,19 +106,29 @@ pub(crate) fn fuzz_seeds(csv: &str) -> [Vec<u8>; 3] {
     [csv.into(), workbook, joined]
 }
 
-const FUZZED_PARTS: [&str; 6] =
-    [SHEET, "xl/sharedStrings.xml", "xl/styles.xml", "xl/workbook.xml", "xl/_rels/workbook.xml.rels", "_rels/.rels"];
+const FUZZED_PARTS: [&str; 6] = [
+    SHEET,
+    "xl/sharedStrings.xml",
+    "xl/styles.xml",
+    "xl/workbook.xml",
+    "xl/_rels/workbook.xml.rels",
+    "_rels/.rels",
+];
 
 /// Returns the file for a fuzz input. If that begins with a zero byte, it is a workbook's parts,
 /// each after a zero byte.
 pub(crate) fn fuzzed_file(input: &[u8]) -> Vec<u8> {
     let Some(joined) = input.strip_prefix(&[0]) else { return input.to_vec() };
-    pack(&FUZZED_PARTS.into_iter().zip(joined.split(|byte| *byte == 0)).collect::<Vec<_>>(), CompressionMethod::Stored)
+    pack(
+        &FUZZED_PARTS.into_iter().zip(joined.split(|byte| *byte == 0)).collect::<Vec<_>>(),
+        CompressionMethod::Stored,
+    )
 }
 
 /// Returns the other forms of a CSV file that must give the same rows.
 pub(crate) fn resaved(csv: &[u8]) -> Vec<Vec<u8>> {
-    let is_plain = |text: &&str| !text.contains(['\r', '\0', '\u{feff}']) && !text.starts_with("PK");
+    let is_plain =
+        |text: &&str| !text.contains(['\r', '\0', '\u{feff}']) && !text.starts_with("PK");
     let Some(text) = str::from_utf8(csv).ok().filter(is_plain) else { return Vec::new() };
     let windows = format!("\u{feff}{}", text.replace('\n', "\r\n"));
     vec![windows.encode_utf16().flat_map(u16::to_le_bytes).collect(), windows.into_bytes()]

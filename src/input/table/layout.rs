@@ -67,11 +67,14 @@ impl Header {
     /// Returns the index of the column, and of a second one that has the same heading.
     pub(super) fn places(&self, column: Column) -> Option<(usize, Option<usize>)> {
         let find = |is_it: &dyn Fn(&Heading) -> bool| {
-            let mut places = self.0.iter().enumerate().filter(|(_, heading)| is_it(heading)).map(|(at, _)| at);
+            let mut places =
+                self.0.iter().enumerate().filter(|(_, heading)| is_it(heading)).map(|(at, _)| at);
             Some((places.next()?, places.next()))
         };
-        let known = |name: &&str| find(&|heading| heading.mapped.is_none() && heading.word == *name);
-        find(&|heading| heading.mapped == Some(column.name)).or_else(|| column.headings.iter().find_map(known))
+        let known =
+            |name: &&str| find(&|heading| heading.mapped.is_none() && heading.word == *name);
+        find(&|heading| heading.mapped == Some(column.name))
+            .or_else(|| column.headings.iter().find_map(known))
     }
 }
 
@@ -98,8 +101,13 @@ impl Search {
         for Mapping { name, heading } in mappings {
             let names = || columns().map(|column| column.name).collect::<Vec<_>>().join(", ");
             let column = columns().find(|column| word(column.name.as_bytes()) == *name);
-            let name = column.ok_or_else(|| format!("--column {name} is not one of {}", names()))?.name;
-            if search.mappings.iter().any(|(other, its_heading)| *other == name || its_heading == heading) {
+            let name =
+                column.ok_or_else(|| format!("--column {name} is not one of {}", names()))?.name;
+            if search
+                .mappings
+                .iter()
+                .any(|(other, its_heading)| *other == name || its_heading == heading)
+            {
                 return Err(format!("--column {name} repeats a name or a heading: give each once"));
             }
             search.mappings.push((name, heading.clone()));
@@ -113,9 +121,17 @@ impl Search {
     }
 
     fn heading(&self, cell: &[u8]) -> Heading {
-        let mapped = self.mappings.iter().find(|(_, heading)| *heading == spelling(cell)).map(|(name, _)| *name);
+        let mapped = self
+            .mappings
+            .iter()
+            .find(|(_, heading)| *heading == spelling(cell))
+            .map(|(name, _)| *name);
         let text = String::from_utf8_lossy(cell);
-        let (bare, remark) = text.trim().strip_suffix(')').and_then(|text| text.rsplit_once('(')).unwrap_or_default();
+        let (bare, remark) = text
+            .trim()
+            .strip_suffix(')')
+            .and_then(|text| text.rsplit_once('('))
+            .unwrap_or_default();
         let zone = (!remark.is_empty()).then(|| Zone::parse_label(remark).ok()).flatten();
         // Any other remark changes the meaning, as in `Amount (net)`.
         let is_unit = zone.is_some() || ["idr", "rp"].contains(&word(remark.as_bytes()).as_str());
@@ -125,11 +141,14 @@ impl Search {
     /// Returns the row's headings if it has every required and every mapped column.
     pub(super) fn header(&mut self, row: &Row) -> Option<Header> {
         let header = Header(row.cells.iter().map(|cell| self.heading(cell)).collect());
-        let is_absent = |group: &&&[Column]| group.iter().all(|column| header.places(*column).is_none());
-        let mut lacks: Vec<_> = self.layout.required.iter().filter(is_absent).map(|group| group[0].name).collect();
+        let is_absent =
+            |group: &&&[Column]| group.iter().all(|column| header.places(*column).is_none());
+        let mut lacks: Vec<_> =
+            self.layout.required.iter().filter(is_absent).map(|group| group[0].name).collect();
         let found = self.layout.required.len() - lacks.len();
         for (name, _) in &self.mappings {
-            if !lacks.contains(name) && header.0.iter().all(|heading| heading.mapped != Some(*name)) {
+            if !lacks.contains(name) && header.0.iter().all(|heading| heading.mapped != Some(*name))
+            {
                 lacks.push(name);
             }
         }
@@ -142,7 +161,8 @@ impl Search {
         None
     }
 
-    /// Whether the row is probably the header of such a table: it has the key, and lacks one column.
+    /// Whether the row is probably the header of such a table: it has the key, and lacks one
+    /// column.
     pub(super) fn is_close(&self, miss: &Miss) -> bool {
         miss.lacks.len() == 1 && miss.lacks[0] != self.keys()[0].name
     }
@@ -150,14 +170,32 @@ impl Search {
     /// Says why no header was found.
     pub(super) fn failure(&self) -> String {
         let Some(Miss { row, lacks, .. }) = &self.nearest else {
-            let names = self.layout.required.iter().map(|group| group[0].name).collect::<Vec<_>>().join(", ");
-            return format!("no row names the columns {names}, each in a cell of its own: map them with --column NAME=HEADING");
+            let names = self
+                .layout
+                .required
+                .iter()
+                .map(|group| group[0].name)
+                .collect::<Vec<_>>()
+                .join(", ");
+            return format!(
+                "no row names the columns {names}, each in a cell of its own: map them with \
+                 --column NAME=HEADING"
+            );
         };
         if let Some((name, _)) = self.mappings.iter().find(|(name, _)| lacks.contains(name)) {
-            return format!("row {row} lacks the heading that --column {name} gives: check its spelling");
+            return format!(
+                "row {row} lacks the heading that --column {name} gives: check its spelling"
+            );
         }
-        let flags = lacks.iter().map(|name| format!("--column {name}=HEADING")).collect::<Vec<_>>().join(" ");
-        format!("the header in row {row} has no column for {}: name it with {flags}", lacks.join(" or "))
+        let flags = lacks
+            .iter()
+            .map(|name| format!("--column {name}=HEADING"))
+            .collect::<Vec<_>>()
+            .join(" ");
+        format!(
+            "the header in row {row} has no column for {}: name it with {flags}",
+            lacks.join(" or ")
+        )
     }
 }
 

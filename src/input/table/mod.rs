@@ -38,7 +38,10 @@ const ZIP: &[u8] = b"PK\x03\x04";
 /// The first bytes of the formats that are not read.
 const OTHER_FORMATS: [(&[u8], &str); 4] = [
     // Excel keeps an encrypted xlsx workbook in the container of the old format.
-    (b"\xd0\xcf\x11\xe0", "it is an old .xls workbook, or has a password: save it as xlsx or CSV, without a password"),
+    (
+        b"\xd0\xcf\x11\xe0",
+        "it is an old .xls workbook, or has a password: save it as xlsx or CSV, without a password",
+    ),
     (b"%PDF", "it is a PDF document: export the table as xlsx or CSV"),
     (b"\x1f\x8b", "it is compressed with gzip: unpack it"),
     (b"<", "it is a web page or XML: open it in a spreadsheet, and save it as xlsx or CSV"),
@@ -78,23 +81,35 @@ pub(crate) fn is_total(text: &str) -> bool {
 
 impl Table {
     /// Finds the first row that has the required columns of `layout`.
-    pub(crate) fn open(file: &Path, layout: Layout, mappings: &[Mapping], notify: Notify) -> Result<Self, String> {
+    pub(crate) fn open(
+        file: &Path,
+        layout: Layout,
+        mappings: &[Mapping],
+        notify: Notify,
+    ) -> Result<Self, String> {
         let mut search = Search::new(layout, mappings)?;
         let unreadable = |error| format!("cannot read it: {error}");
         let file = File::open(file).map_err(unreadable)?;
         // Excel saves CSV in the system's code page, but the columns that count are ASCII.
-        let mut text =
-            DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(file.try_clone().map_err(unreadable)?);
+        let mut text = DecodeReaderBytesBuilder::new()
+            .utf8_passthru(true)
+            .strip_bom(true)
+            .build(file.try_clone().map_err(unreadable)?);
         let mut head = Vec::new();
-        text.by_ref().take(TABLE_ROW_BYTES_MAX as u64).read_to_end(&mut head).map_err(unreadable)?;
+        text.by_ref()
+            .take(TABLE_ROW_BYTES_MAX as u64)
+            .read_to_end(&mut head)
+            .map_err(unreadable)?;
         let (rows, current, header) = if head.starts_with(ZIP) {
             let (sheets, row, header) = Sheets::open(file, &mut search, notify)?;
             (Rows::Sheets(sheets), row, header)
         } else {
-            let other = OTHER_FORMATS.iter().find(|(start, _)| head.trim_ascii_start().starts_with(start));
+            let other =
+                OTHER_FORMATS.iter().find(|(start, _)| head.trim_ascii_start().starts_with(start));
             let found = Delimited::open(head, text, &mut search);
-            let (file, row, header) =
-                found.ok_or_else(|| other.map_or_else(|| search.failure(), |(_, why)| (*why).to_owned()))?;
+            let (file, row, header) = found.ok_or_else(|| {
+                other.map_or_else(|| search.failure(), |(_, why)| (*why).to_owned())
+            })?;
             (Rows::Delimited(Box::new(file)), row, header)
         };
         Ok(Self { notify, rows, search, header, current, skipped: 0 })
@@ -128,13 +143,19 @@ impl Table {
                 continue;
             }
             // This only saves time: an id has a digit, and a heading hardly ever.
-            let has_id = self.search.keys().iter().any(|key| self.raw(*key).contains(|c: char| c.is_ascii_digit()));
+            let has_id = self
+                .search
+                .keys()
+                .iter()
+                .any(|key| self.raw(*key).contains(|c: char| c.is_ascii_digit()));
             match (!has_id).then(|| self.search.header(&self.current)).flatten() {
                 Some(header) => self.header = header,
                 None => return Ok(true),
             }
         }
-        if let Some(more @ 1..) = std::mem::take(&mut self.skipped).checked_sub(SKIPPED_ROWS_NAMED_MAX) {
+        if let Some(more @ 1..) =
+            std::mem::take(&mut self.skipped).checked_sub(SKIPPED_ROWS_NAMED_MAX)
+        {
             (self.notify)(&format!("further rows that were skipped: {more}"));
         }
         Ok(false)
@@ -150,10 +171,20 @@ impl Table {
 
     /// Refuses a row whose cells may have shifted.
     pub(crate) fn check_width(&self) -> Result<(), String> {
-        if self.current.cells.iter().skip(self.header.0.len()).all(|cell| cell.trim_ascii().is_empty()) {
+        if self
+            .current
+            .cells
+            .iter()
+            .skip(self.header.0.len())
+            .all(|cell| cell.trim_ascii().is_empty())
+        {
             return Ok(());
         }
-        Err(format!("{} has more cells than the header: put quotes around values that contain the separator", self.location()))
+        Err(format!(
+            "{} has more cells than the header: put quotes around values that contain the \
+             separator",
+            self.location()
+        ))
     }
 
     /// Refuses a cell that holds a whole row.
@@ -168,27 +199,45 @@ impl Table {
         };
         // Every row has an amount, so text without a digit is a remark.
         let has_digit = |cell: &[u8]| cell.iter().any(u8::is_ascii_digit);
-        let has_rows = |cell: &[u8], own| cell.contains(&b'\n') && parts(cell, own) >= width - 1 && has_digit(cell);
+        let has_rows = |cell: &[u8], own| {
+            cell.contains(&b'\n') && parts(cell, own) >= width - 1 && has_digit(cell)
+        };
         if own.is_some_and(|own| cells.iter().any(|cell| has_rows(cell, own))) {
             return Err(format!("{row} has a quote that is not closed"));
         }
-        let is_unsplit =
-            |cell| has_digit(cell) && SEPARATORS.into_iter().any(|other| Some(other) != own && parts(cell, other) >= width);
+        let is_unsplit = |cell| {
+            has_digit(cell)
+                && SEPARATORS
+                    .into_iter()
+                    .any(|other| Some(other) != own && parts(cell, other) >= width)
+        };
         if self.current.filled() == 1 && cells.get(0).is_some_and(is_unsplit) {
-            let why = if own.is_some() { "has another separator than the header" } else { "is in one cell: split it" };
+            let why = if own.is_some() {
+                "has another separator than the header"
+            } else {
+                "is in one cell: split it"
+            };
             return Err(format!("{row} {why}"));
         }
         Ok(())
     }
 
     /// Unless the header has `column`, makes it the one column whose heading `is_it`.
-    pub(crate) fn adopt(&mut self, column: Column, is_it: impl Fn(&str) -> bool) -> Result<(), String> {
+    pub(crate) fn adopt(
+        &mut self,
+        column: Column,
+        is_it: impl Fn(&str) -> bool,
+    ) -> Result<(), String> {
         if self.has(column) {
             return Ok(());
         }
-        let mut found = (1..).zip(&mut self.header.0).filter(|(_, heading)| heading.mapped.is_none() && is_it(&heading.word));
+        let mut found = (1..)
+            .zip(&mut self.header.0)
+            .filter(|(_, heading)| heading.mapped.is_none() && is_it(&heading.word));
         match (found.next(), found.next()) {
-            (Some((first, _)), Some((second, _))) => return Err(two_columns(first, second, column)),
+            (Some((first, _)), Some((second, _))) => {
+                return Err(two_columns(first, second, column));
+            }
             (Some((_, heading)), None) => column.headings[0].clone_into(&mut heading.word),
             (None, _) => {}
         }
@@ -224,7 +273,8 @@ impl Table {
     /// Returns the filled cells of the current row that are in none of the columns `used`.
     pub(crate) fn other_cells(&self, used: &[Column]) -> impl Iterator<Item = Cell<'_>> {
         let used: Vec<_> = used.iter().filter_map(|column| self.place(*column)).collect();
-        let filled = self.current.cells.iter().enumerate().filter(|(_, cell)| !cell.trim_ascii().is_empty());
+        let filled =
+            self.current.cells.iter().enumerate().filter(|(_, cell)| !cell.trim_ascii().is_empty());
         filled.filter(move |(index, _)| !used.contains(index)).map(|(index, cell)| {
             let heading = self.header.0.get(index).map_or("", |heading| heading.word.as_str());
             Cell { index, heading, text: String::from_utf8_lossy(cell.trim_ascii()) }
@@ -248,13 +298,16 @@ impl Table {
     /// Like [`Self::text`], but refuses an id such as 10-2026 that a spreadsheet took for a date.
     pub(crate) fn id(&self, column: Column) -> Result<&str, String> {
         match self.place(column).and_then(|at| self.current.mark(at)) {
-            Some(Mark::Date) => Err(self.bad(column, "is a date: format the column as text, and enter the value again")),
+            Some(Mark::Date) => {
+                Err(self
+                    .bad(column, "is a date: format the column as text, and enter the value again"))
+            }
             _ => self.text(column),
         }
     }
 
-    /// Like [`Self::text`], but never fails, and so only tells what kind of row this is. An unusable
-    /// number is `0`, and any other unusable cell is `#`.
+    /// Like [`Self::text`], but never fails, and so only tells what kind of row this is. An
+    /// unusable number is `0`, and any other unusable cell is `#`.
     pub(crate) fn raw(&self, column: Column) -> &str {
         let cell = self.place(column).and_then(|at| self.current.cells.get(at)).unwrap_or_default();
         str::from_utf8(cell).map_or("#", clean)
@@ -265,13 +318,15 @@ impl Table {
     }
 
     pub(crate) fn rupiah(&self, column: Column) -> Result<(Sign, i64), String> {
-        let amount = typed::signed_rupiah(self.text(column)?).filter(|(_, idr)| Rupiah::payment(*idr).is_ok());
+        let amount = typed::signed_rupiah(self.text(column)?)
+            .filter(|(_, idr)| Rupiah::payment(*idr).is_ok());
         amount.ok_or_else(|| self.bad(column, "must be whole rupiah, such as 20000 or Rp20.000,00"))
     }
 
     /// Names the cell of the current row that has a problem.
     pub(crate) fn bad(&self, column: Column, why: impl Display) -> String {
-        let (number, heading) = self.place(column).map_or((0, column.name), |at| (at + 1, &self.header.0[at].word));
+        let (number, heading) =
+            self.place(column).map_or((0, column.name), |at| (at + 1, &self.header.0[at].word));
         format!("{}, column {number} ({heading}) {why}", self.location())
     }
 }
@@ -282,5 +337,8 @@ fn clean(text: &str) -> &str {
 }
 
 fn two_columns(first: usize, second: usize, Column { name, .. }: Column) -> String {
-    format!("columns {first} and {second} are both the {name}: remove one, or choose with --column {name}=HEADING")
+    format!(
+        "columns {first} and {second} are both the {name}: remove one, or choose with --column \
+         {name}=HEADING"
+    )
 }

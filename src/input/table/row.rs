@@ -23,7 +23,10 @@ impl fmt::Display for Location {
 
 /// Reduces a heading or a status to its letters, in lower case.
 pub(crate) fn word(cell: &[u8]) -> String {
-    cell.iter().filter(|byte| byte.is_ascii_alphabetic()).map(|byte| char::from(byte.to_ascii_lowercase())).collect()
+    cell.iter()
+        .filter(|byte| byte.is_ascii_alphabetic())
+        .map(|byte| char::from(byte.to_ascii_lowercase()))
+        .collect()
 }
 
 /// Property of a workbook's cell that its text does not show.

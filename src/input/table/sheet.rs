@@ -9,7 +9,10 @@ use std::collections::VecDeque;
 use std::fs::File;
 use std::rc::Rc;
 
-use calamine::{DataRef, Reader as _, SheetType, SheetVisible, Xlsx, XlsxCellFormulaMetadataRecord, XlsxCellReader, XlsxError};
+use calamine::{
+    DataRef, Reader as _, SheetType, SheetVisible, Xlsx, XlsxCellFormulaMetadataRecord,
+    XlsxCellReader, XlsxError,
+};
 use self_cell::{MutBorrow, self_cell};
 
 use super::Notify;
@@ -20,11 +23,12 @@ use crate::limits::{TABLE_ROW_BYTES_MAX, WORKBOOK_SHEETS_MAX};
 
 /// The least number of 16 digits. A spreadsheet keeps 15, and replaces the others by zeros.
 const INEXACT_MIN: f64 = 1e15;
-const LOST_DIGITS: &str = "is a number of more than 15 digits, so a spreadsheet has rounded it: use the original file, or import \
-                           the column as text";
-const FRACTION: &str =
-    "is a number with a fraction: an amount must be whole rupiah, a time formatted as a date, and an id as text";
-const NOT_CALCULATED: &str = "is a formula without a saved result: open the workbook in a spreadsheet, and save it";
+const LOST_DIGITS: &str = "is a number of more than 15 digits, so a spreadsheet has rounded it: \
+                           use the original file, or import the column as text";
+const FRACTION: &str = "is a number with a fraction: an amount must be whole rupiah, a time \
+                        formatted as a date, and an id as text";
+const NOT_CALCULATED: &str =
+    "is a formula without a saved result: open the workbook in a spreadsheet, and save it";
 const FORMULA_ERROR: &str = "is an error such as #N/A: correct its formula";
 
 self_cell!(
@@ -48,7 +52,11 @@ pub(super) struct Sheets {
 
 impl Sheets {
     /// Opens the first sheet that has the header, and reads up to that row.
-    pub(super) fn open(file: File, search: &mut Search, notify: Notify) -> Result<(Self, Row, Header), String> {
+    pub(super) fn open(
+        file: File,
+        search: &mut Search,
+        notify: Notify,
+    ) -> Result<(Self, Row, Header), String> {
         let file = archive::open(file)?;
         let file_bytes = file.bytes;
         let bytes_read = file.bytes_read.clone();
@@ -64,8 +72,14 @@ impl Sheets {
 
     /// Replaces `row` by the first `width` cells of the next one. Returns false at a sheet's end.
     pub(super) fn read(&mut self, row: &mut Row, width: usize) -> Result<bool, String> {
-        let is_read = self.open.as_mut().map_or(Ok(false), |open| open.with_dependent_mut(|_, cells| cells.read(row, width)));
-        is_read.map_err(|why| self.position.map_or_else(|| why.clone(), |position| format!("in sheet {position}, {why}")))
+        let is_read = self
+            .open
+            .as_mut()
+            .map_or(Ok(false), |open| open.with_dependent_mut(|_, cells| cells.read(row, width)));
+        is_read.map_err(|why| {
+            self.position
+                .map_or_else(|| why.clone(), |position| format!("in sheet {position}, {why}"))
+        })
     }
 
     /// Moves to the header of the next sheet, if there is one.
@@ -86,16 +100,26 @@ impl Sheets {
     }
 }
 
-fn open_sheet(workbook: Xlsx<Counted>, name: &str, search: &mut Search) -> Result<(OpenSheet, Row, Header), String> {
-    let mut open = OpenSheet::try_new(MutBorrow::new(workbook), |workbook| Cells::open(workbook.borrow_mut(), name))
-        .map_err(|_| DAMAGED)?;
+fn open_sheet(
+    workbook: Xlsx<Counted>,
+    name: &str,
+    search: &mut Search,
+) -> Result<(OpenSheet, Row, Header), String> {
+    let mut open = OpenSheet::try_new(MutBorrow::new(workbook), |workbook| {
+        Cells::open(workbook.borrow_mut(), name)
+    })
+    .map_err(|_| DAMAGED)?;
     let (row, header) = open.with_dependent_mut(|_, cells| cells.header(search))?.ok_or(DAMAGED)?;
     Ok((open, row, header))
 }
 
 /// Returns the sheets that have the header. One with nothing below it gives way to others. Messages
 /// have the sheets' positions, because their names may be customers' names.
-fn choose(workbook: &mut Xlsx<Counted>, search: &mut Search, notify: Notify) -> Result<VecDeque<(u32, String)>, String> {
+fn choose(
+    workbook: &mut Xlsx<Counted>,
+    search: &mut Search,
+    notify: Notify,
+) -> Result<VecDeque<(u32, String)>, String> {
     let sheets = workbook.sheets_metadata().to_vec();
     if sheets.len() > WORKBOOK_SHEETS_MAX {
         return Err(format!("it has more than {WORKBOOK_SHEETS_MAX} sheets: save one as CSV"));
@@ -104,7 +128,9 @@ fn choose(workbook: &mut Xlsx<Counted>, search: &mut Search, notify: Notify) -> 
     let mut others = Vec::new();
     let mut empty = None;
     let mut hidden = None;
-    for (position, sheet) in (1..).zip(sheets).filter(|(_, sheet)| sheet.typ == SheetType::WorkSheet) {
+    for (position, sheet) in
+        (1..).zip(sheets).filter(|(_, sheet)| sheet.typ == SheetType::WorkSheet)
+    {
         let mut cells = Cells::open(workbook, &sheet.name).map_err(|_| DAMAGED)?;
         let is_blank = cells.ahead.is_none();
         search.nearest = None;
@@ -124,12 +150,17 @@ fn choose(workbook: &mut Xlsx<Counted>, search: &mut Search, notify: Notify) -> 
         return Ok(empty.into_iter().collect());
     }
     if let Some(position) = hidden.filter(|_| chosen.len() > 1) {
-        return Err(format!("sheet {position} is hidden, and has the header like another: show it, or delete it"));
+        return Err(format!(
+            "sheet {position} is hidden, and has the header like another: show it, or delete it"
+        ));
     }
     for (position, miss) in others {
         if let Some(Miss { row, lacks, .. }) = miss.filter(|miss| search.is_close(miss)) {
             let name = lacks[0];
-            return Err(format!("sheet {position}, row {row} has no column for {name}: head it like the others, or delete it"));
+            return Err(format!(
+                "sheet {position}, row {row} has no column for {name}: head it like the others, \
+                 or delete it"
+            ));
         }
         notify(&format!("sheet {position} does not have the header, and is not read"));
     }
@@ -190,7 +221,9 @@ impl<'a> Cells<'a> {
             let gap = at.checked_sub(row.cells.len()).ok_or_else(damaged)?;
             let (text, mark) = text_of(&cell.value);
             if at + row.cells.as_slice().len() + text.len() > TABLE_ROW_BYTES_MAX {
-                return Err(format!("row {number} cannot be read: it has more than {TABLE_ROW_BYTES_MAX} bytes"));
+                return Err(format!(
+                    "row {number} cannot be read: it has more than {TABLE_ROW_BYTES_MAX} bytes"
+                ));
             }
             row.cells.extend(std::iter::repeat_n("", gap).chain([&*text]));
             row.marks.extend(mark.map(|mark| (at, mark)));
@@ -224,7 +257,10 @@ fn text_of<'a>(value: &'a DataRef<'_>) -> (Cow<'a, str>, Option<Mark>) {
         DataRef::Error(_) => Err(("#", FORMULA_ERROR)),
         DataRef::Empty => Err(("#", NOT_CALCULATED)),
     };
-    number.map_or_else(|(placeholder, why)| (placeholder.into(), Some(Mark::Unusable(why))), |digits| (digits.into(), None))
+    number.map_or_else(
+        |(placeholder, why)| (placeholder.into(), Some(Mark::Unusable(why))),
+        |digits| (digits.into(), None),
+    )
 }
 
 /// A fraction never becomes text, in which 20.125 would be thousands of rupiah.

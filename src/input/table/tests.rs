@@ -6,7 +6,8 @@ use zip::CompressionMethod::{Deflated, Stored};
 use super::fixtures::{SHEET, edited, pack, saved, sheet, unpack, workbook, xlsx};
 use super::*;
 use crate::limits::{
-    WORKBOOK_BYTES_MAX, WORKBOOK_METADATA_BYTES_MAX, WORKBOOK_PARTS_MAX, WORKBOOK_SHEETS_MAX, WORKBOOK_STRINGS_BYTES_MAX,
+    WORKBOOK_BYTES_MAX, WORKBOOK_METADATA_BYTES_MAX, WORKBOOK_PARTS_MAX, WORKBOOK_SHEETS_MAX,
+    WORKBOOK_STRINGS_BYTES_MAX,
 };
 
 const ID: Column = Column::new("id", &["id"]);
@@ -20,7 +21,8 @@ fn read(bytes: &[u8]) -> Result<Vec<(u64, String)>, String> {
 }
 
 fn read_mapped(bytes: &[u8], mappings: &[&str]) -> Result<Vec<(Location, String)>, String> {
-    let mappings: Vec<_> = mappings.iter().map(|text| Mapping::parse(text)).collect::<Result<_, _>>()?;
+    let mappings: Vec<_> =
+        mappings.iter().map(|text| Mapping::parse(text)).collect::<Result<_, _>>()?;
     let mut table = Table::open(saved(bytes).path(), LAYOUT, &mappings, |_| {})?;
     let mut rows = Vec::new();
     while table.next()? {
@@ -41,7 +43,8 @@ fn assert_refused(bytes: &[u8], cause: &str) {
 
 /// Changes the unpacked size that the archive states for a part.
 fn declaring(mut archive: Vec<u8>, part: &str, bytes: u64) -> Vec<u8> {
-    let names: Vec<usize> = (0..archive.len()).filter(|at| archive[*at..].starts_with(part.as_bytes())).collect();
+    let names: Vec<usize> =
+        (0..archive.len()).filter(|at| archive[*at..].starts_with(part.as_bytes())).collect();
     let [local, central] = names[..] else { panic!("{names:?}") };
     for at in [local - 8, central - 22] {
         archive[at..at + 4].copy_from_slice(&u32::try_from(bytes).unwrap().to_le_bytes());
@@ -66,14 +69,27 @@ fn cell_gives_the_value_that_a_spreadsheet_shows() {
     ] {
         assert_eq!(read(&with_value(entered)), Ok(vec![(2, text.to_owned())]), "{entered}");
     }
-    let inline = edited(&with_value("7"), SHEET, r#"s="1"><v>7</v>"#, r#"t="inlineStr"><is><t>a &amp; b</t></is>"#);
+    let inline = edited(
+        &with_value("7"),
+        SHEET,
+        r#"s="1"><v>7</v>"#,
+        r#"t="inlineStr"><is><t>a &amp; b</t></is>"#,
+    );
     assert_eq!(read(&inline).unwrap()[0].1, "a & b");
 }
 
 #[test]
 fn dates_of_the_1904_system_are_the_same_days() {
-    let in_1904 = edited(&with_value("2026-10-05 12:00:00"), "xl/workbook.xml", "<workbookPr ", r#"<workbookPr date1904="1" "#);
-    assert_eq!(read(&edited(&in_1904, SHEET, "46300.5", "44838.5")).unwrap()[0].1, "2026-10-05 12:00:00.000");
+    let in_1904 = edited(
+        &with_value("2026-10-05 12:00:00"),
+        "xl/workbook.xml",
+        "<workbookPr ",
+        r#"<workbookPr date1904="1" "#,
+    );
+    assert_eq!(
+        read(&edited(&in_1904, SHEET, "46300.5", "44838.5")).unwrap()[0].1,
+        "2026-10-05 12:00:00.000"
+    );
 }
 
 #[test]
@@ -87,15 +103,25 @@ fn unusable_cell_is_named_only_if_it_is_used() {
         ("=1/0=#DIV/0!", "is an error"),
     ] {
         assert_refused(&with_value(entered), &format!("row 2, column 2 (value) {cause}"));
-        assert_eq!(read(&xlsx(&format!("Id,Other,Value\n{entered},{entered},1"))).unwrap().len(), 1);
+        assert_eq!(
+            read(&xlsx(&format!("Id,Other,Value\n{entered},{entered},1"))).unwrap().len(),
+            1
+        );
     }
-    assert_refused(&edited(&with_value("=3+4=7"), SHEET, "<v>7</v>", "<v></v>"), "(value) is a formula without a saved result");
+    assert_refused(
+        &edited(&with_value("=3+4=7"), SHEET, "<v>7</v>", "<v></v>"),
+        "(value) is a formula without a saved result",
+    );
 }
 
 #[test]
 fn rows_have_the_numbers_that_a_spreadsheet_shows() {
-    let table = "\nReport\n\n,Id,,Value\n,a,,1,note\n,,,\n\n,Id,,Value\n,b\n,,,,note\n,Value,Id\n,2,c";
-    assert_eq!(read(&xlsx(table)), Ok(vec![(5, "1".to_owned()), (9, String::new()), (12, "2".to_owned())]));
+    let table =
+        "\nReport\n\n,Id,,Value\n,a,,1,note\n,,,\n\n,Id,,Value\n,b\n,,,,note\n,Value,Id\n,2,c";
+    assert_eq!(
+        read(&xlsx(table)),
+        Ok(vec![(5, "1".to_owned()), (9, String::new()), (12, "2".to_owned())])
+    );
     assert_refused(&xlsx("Id,Value\na;1"), "row 2 is in one cell");
     assert_refused(&xlsx("Id;Value\na;1"), "each in a cell of its own");
 }
@@ -115,10 +141,16 @@ fn every_sheet_with_the_header_is_read() {
     hidden.set_hidden(true);
     assert_refused(&workbook([table(), summary(), hidden]), "sheet 3 is hidden");
     assert_refused(&workbook([summary()]), "no row names the columns id, value");
-    assert_refused(&workbook([table(), sheet("Id,Nilai\nb,2")]), "sheet 2, row 1 has no column for value");
-    let days = workbook([table(), summary(), sheet("Tuesday\nValue,Note,Id\n2,,b\n=1/0=#DIV/0!,,c")]);
+    assert_refused(
+        &workbook([table(), sheet("Id,Nilai\nb,2")]),
+        "sheet 2, row 1 has no column for value",
+    );
+    let days =
+        workbook([table(), summary(), sheet("Tuesday\nValue,Note,Id\n2,,b\n=1/0=#DIV/0!,,c")]);
     assert_refused(&days, "sheet 3, row 4, column 1 (value) is an error");
-    let rows = read_mapped(&workbook([table(), summary(), sheet("Tuesday\nValue,Note,Id\n2,,b")]), &[]).unwrap();
+    let rows =
+        read_mapped(&workbook([table(), summary(), sheet("Tuesday\nValue,Note,Id\n2,,b")]), &[])
+            .unwrap();
     let rows: Vec<_> = rows.iter().map(|(at, value)| format!("{at}: {value}")).collect();
     assert_eq!(rows, ["sheet 1, row 2: 1", "sheet 3, row 3: 2"]);
 }
@@ -126,9 +158,17 @@ fn every_sheet_with_the_header_is_read() {
 #[test]
 fn missing_column_is_named_and_can_be_mapped() {
     let csv = "Laporan\nId,Value (net),Nilai 1,Nilai 2\na,1,2,3";
-    for file in [csv.as_bytes().to_vec(), csv.replace(',', ";").into_bytes(), workbook([sheet("Ringkasan"), sheet(csv)])] {
-        assert_refused(&file, "the header in row 2 has no column for value: name it with --column value=HEADING");
-        let value = |mappings: &[&str]| read_mapped(&file, mappings).map(|mut rows| rows.remove(0).1);
+    for file in [
+        csv.as_bytes().to_vec(),
+        csv.replace(',', ";").into_bytes(),
+        workbook([sheet("Ringkasan"), sheet(csv)]),
+    ] {
+        assert_refused(
+            &file,
+            "the header in row 2 has no column for value: name it with --column value=HEADING",
+        );
+        let value =
+            |mappings: &[&str]| read_mapped(&file, mappings).map(|mut rows| rows.remove(0).1);
         assert_eq!(value(&["Value=nilai 2"]), Ok("3".to_owned()));
         assert_eq!(value(&["value=Id", "id=Nilai 1"]), Ok("a".to_owned()));
         for (mappings, cause) in [
@@ -149,7 +189,10 @@ fn missing_column_is_named_and_can_be_mapped() {
 fn other_formats_get_the_next_step() {
     let archive = |part: &str| pack(&[(part, "Id,Value")], Stored);
     for (bytes, cause) in [
-        (b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1".to_vec(), "old .xls workbook, or has a password: save it as xlsx"),
+        (
+            b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1".to_vec(),
+            "old .xls workbook, or has a password: save it as xlsx",
+        ),
         (archive("mimetype"), "OpenDocument file: save it as xlsx"),
         (archive("xl/workbook.bin"), ".xlsb workbook: save it as xlsx"),
         (archive("statement.csv"), "not an xlsx workbook: unpack it"),
@@ -165,7 +208,9 @@ fn other_formats_get_the_next_step() {
 fn damaged_workbook_is_refused_without_quoting_it() {
     let good = xlsx("Id,Value\na,1\nb,2\nc,3");
     assert_refused(&good[..good.len() / 2], "damaged or incomplete");
-    for (from, to) in [("</sheetData>", ""), ("A4", "A2"), ("B3", "A3"), (r#"r="B3""#, r#"r="B3" t="Siti""#)] {
+    for (from, to) in
+        [("</sheetData>", ""), ("A4", "A2"), ("B3", "A3"), (r#"r="B3""#, r#"r="B3" t="Siti""#)]
+    {
         let why = read(&edited(&good, SHEET, from, to)).unwrap_err();
         assert!(why.contains("damaged or incomplete") && !why.contains("Siti"), "{why}");
     }
@@ -176,12 +221,23 @@ fn damaged_workbook_is_refused_without_quoting_it() {
 fn workbook_past_a_limit_is_refused_before_it_is_unpacked() {
     let good = with_value("1");
     let huge = u64::from(u32::MAX) - 1;
-    assert_refused(&declaring(good.clone(), STRINGS, WORKBOOK_STRINGS_BYTES_MAX + 1), "shared strings have more than 512 MiB");
-    assert_refused(&declaring(good.clone(), "xl/styles.xml", WORKBOOK_METADATA_BYTES_MAX + 1), "more than 32 MiB");
+    assert_refused(
+        &declaring(good.clone(), STRINGS, WORKBOOK_STRINGS_BYTES_MAX + 1),
+        "shared strings have more than 512 MiB",
+    );
+    assert_refused(
+        &declaring(good.clone(), "xl/styles.xml", WORKBOOK_METADATA_BYTES_MAX + 1),
+        "more than 32 MiB",
+    );
     assert_refused(&declaring(good.clone(), SHEET, huge), "it unpacks to more than 4096 MiB");
     let file = saved(&good);
     file.as_file().set_len(WORKBOOK_BYTES_MAX + 1).unwrap();
-    assert!(Table::open(file.path(), LAYOUT, &[], |_| {}).err().unwrap().contains("it has more than 4096 MiB"));
+    assert!(
+        Table::open(file.path(), LAYOUT, &[], |_| {})
+            .err()
+            .unwrap()
+            .contains("it has more than 4096 MiB")
+    );
     let mut parts = unpack(&good);
     parts.extend((0..WORKBOOK_PARTS_MAX).map(|number| (number.to_string(), Vec::new())));
     assert_refused(&pack(&parts, Stored), "more than 10000 parts");
@@ -191,7 +247,12 @@ fn workbook_past_a_limit_is_refused_before_it_is_unpacked() {
 
 #[test]
 fn zip_bomb_is_refused_whatever_size_it_states() {
-    let bomb = edited(&with_value("1"), SHEET, "<sheetData>", &format!("<sheetData>{}", " ".repeat(8 << 20)));
+    let bomb = edited(
+        &with_value("1"),
+        SHEET,
+        "<sheetData>",
+        &format!("<sheetData>{}", " ".repeat(8 << 20)),
+    );
     assert_refused(&bomb, "more than 200 times its size");
     assert_refused(&declaring(bomb, SHEET, 2_000), "damaged");
 }
@@ -200,16 +261,23 @@ fn zip_bomb_is_refused_whatever_size_it_states() {
 fn long_row_late_header_and_deep_nesting_are_refused() {
     let long = edited(&with_value("long"), STRINGS, "long", &"x".repeat(TABLE_ROW_BYTES_MAX));
     assert_refused(&long, "row 2 cannot be read: it has more than");
-    let late = format!("{}Id,Value\na,1", format!("{}\n", "x".repeat(1_024)).repeat(TABLE_ROW_BYTES_MAX / 1_024));
+    let late = format!(
+        "{}Id,Value\na,1",
+        format!("{}\n", "x".repeat(1_024)).repeat(TABLE_ROW_BYTES_MAX / 1_024)
+    );
     assert_refused(&xlsx(&late), "no row names");
     assert_refused(late.as_bytes(), "no row names");
-    assert_refused(&edited(&with_value("1"), SHEET, "<v>1</v></c></row></sheetData>", &"<is>".repeat(100_000)), "damaged");
+    assert_refused(
+        &edited(&with_value("1"), SHEET, "<v>1</v></c></row></sheetData>", &"<is>".repeat(100_000)),
+        "damaged",
+    );
 }
 
 #[test]
 fn progress_follows_the_rows_to_the_size_of_the_file() {
     let rows: String = (0..10_000_u64).map(|row| format!("{row},{}\n", row.pow(3))).collect();
-    let bytes = pack(&unpack(&workbook([sheet("Summary"), sheet(&format!("Id,Value\n{rows}"))])), Deflated);
+    let bytes =
+        pack(&unpack(&workbook([sheet("Summary"), sheet(&format!("Id,Value\n{rows}"))])), Deflated);
     let mut table = Table::open(saved(&bytes).path(), LAYOUT, &[], |_| {}).unwrap();
     let mut progress = Vec::new();
     while table.next().unwrap() {

@@ -14,8 +14,20 @@ pub(crate) enum DateOrder {
 }
 
 /// The first letters of each month, in English and in Indonesian.
-const MONTHS: [&str; 12] =
-    ["jan", "feb peb", "mar", "apr", "may mei", "jun", "jul", "aug agu ags agt", "sep", "oct okt", "nov nop", "dec des"];
+const MONTHS: [&str; 12] = [
+    "jan",
+    "feb peb",
+    "mar",
+    "apr",
+    "may mei",
+    "jun",
+    "jul",
+    "aug agu ags agt",
+    "sep",
+    "oct okt",
+    "nov nop",
+    "dec des",
+];
 const MINUTE_MS: i64 = 60 * 1_000;
 const DAY_MS: i64 = 24 * 60 * MINUTE_MS;
 const UNKNOWN: &str = "must be a time such as 2026-10-05 10:14:51";
@@ -30,22 +42,33 @@ pub(crate) fn standardize(text: &str) -> Result<String, String> {
     let has_year = local.split(|c: char| !c.is_ascii_digit()).any(|number| number.len() == 4);
     match (has_year && local.matches('-').count() <= 2).then(|| rewrite(text, None)) {
         Some(Ok(rewritten)) if Time::parse(&rewritten).is_ok() => Ok(rewritten),
-        Some(Err(AMBIGUOUS)) => Err("has an ambiguous day and month: write 2024-09-02 or \"2 Sep 2024\"".to_owned()),
+        Some(Err(AMBIGUOUS)) => {
+            Err("has an ambiguous day and month: write 2024-09-02 or \"2 Sep 2024\"".to_owned())
+        }
         _ => Err(why),
     }
 }
 
 /// Returns a statement's time in Unix milliseconds. A time without an offset is in `zone`.
 pub(crate) fn parse(text: &str, zone: Zone, order: Option<DateOrder>) -> Result<i64, String> {
-    let time = Time::parse(text).or_else(|_| Time::parse(&rewrite(text, order)?).map_err(|_| UNKNOWN))?;
+    let time =
+        Time::parse(text).or_else(|_| Time::parse(&rewrite(text, order)?).map_err(|_| UNKNOWN))?;
     time.unix_ms(zone)
 }
 
 /// Like [`parse`], but a date without a time of day covers that whole day.
 pub(crate) fn span(text: &str, zone: Zone, order: Option<DateOrder>) -> Result<Range<i64>, String> {
     let start = parse(text, zone, order)?;
-    let standard = || if Time::parse(text).is_ok() { text.to_owned() } else { rewrite(text, order).unwrap_or_default() };
-    let is_day = start % MINUTE_MS == 0 && text.parse::<i64>().is_err() && !split_zone(&standard()).0.contains(':');
+    let standard = || {
+        if Time::parse(text).is_ok() {
+            text.to_owned()
+        } else {
+            rewrite(text, order).unwrap_or_default()
+        }
+    };
+    let is_day = start % MINUTE_MS == 0
+        && text.parse::<i64>().is_err()
+        && !split_zone(&standard()).0.contains(':');
     Ok(start..start + if is_day { DAY_MS } else { 1 })
 }
 
@@ -53,31 +76,43 @@ pub(crate) fn span(text: &str, zone: Zone, order: Option<DateOrder>) -> Result<R
 pub(crate) fn is_clock(text: &str) -> bool {
     let (clock, rest) = text.split_once(' ').unwrap_or((text, ""));
     let parts: Vec<_> = clock.split([':', '.']).collect();
-    let are_short = parts.iter().take(3).all(|part| (1..=2).contains(&part.len()) && part.parse::<u8>().is_ok());
+    let are_short = parts
+        .iter()
+        .take(3)
+        .all(|part| (1..=2).contains(&part.len()) && part.parse::<u8>().is_ok());
     // 05.10.26 can be either, and is a date only if a time follows.
     are_short && parts.len() >= 2 && !rest.starts_with(|c: char| c.is_ascii_digit())
 }
 
 /// Separates a last word that is a zone or an offset.
 fn split_zone(text: &str) -> (&str, &str) {
-    text.rsplit_once(char::is_whitespace).filter(|(_, zone)| Zone::parse(zone).is_ok()).unwrap_or((text, ""))
+    text.rsplit_once(char::is_whitespace)
+        .filter(|(_, zone)| Zone::parse(zone).is_ok())
+        .unwrap_or((text, ""))
 }
 
 /// Puts the year first, and the time on a 24-hour clock.
 fn rewrite(text: &str, order: Option<DateOrder>) -> Result<String, &'static str> {
     let (text, zone) = split_zone(text);
     let text = text.to_ascii_lowercase();
-    let parts: Vec<_> =
-        text.split(|c: char| c.is_whitespace() || "/-.,:".contains(c)).filter(|part| !["", "pukul"].contains(part)).collect();
+    let parts: Vec<_> = text
+        .split(|c: char| c.is_whitespace() || "/-.,:".contains(c))
+        .filter(|part| !["", "pukul"].contains(part))
+        .collect();
     let [first, second, third, rest @ ..] = &parts[..] else { return Err(UNKNOWN) };
     // After the date, only a dash that stands alone is a separator. Any other starts an offset.
     let after_date = &text[third.as_ptr().addr() - text.as_ptr().addr() + third.len()..];
     if after_date.strip_prefix(" - ").unwrap_or(after_date).contains('-') {
         return Err(UNKNOWN);
     }
-    let number = |part: &str| part.parse::<usize>().ok().filter(|_| !part.starts_with('+')).ok_or(UNKNOWN);
-    let named =
-        |part: &str| MONTHS.iter().position(|names| names.split(' ').any(|name| part.starts_with(name))).map(|at| at + 1);
+    let number =
+        |part: &str| part.parse::<usize>().ok().filter(|_| !part.starts_with('+')).ok_or(UNKNOWN);
+    let named = |part: &str| {
+        MONTHS
+            .iter()
+            .position(|names| names.split(' ').any(|name| part.starts_with(name)))
+            .map(|at| at + 1)
+    };
     let (year, month, day) = match (named(first), named(second)) {
         (Some(month), _) => (third, month, number(second)?),
         (_, Some(month)) => (third, month, number(first)?),
@@ -109,14 +144,26 @@ mod tests {
     fn date_without_a_time_covers_its_day() {
         let zone = Zone::parse("WIB").unwrap();
         let midnight = parse("2026-10-04T17:00:00Z", zone, None).unwrap();
-        for text in ["2026-10-05", "5 Okt 2026", "05/10/2026", "2026-10-05 +07:00", "5 Oct 2026 WIB"] {
-            assert_eq!(span(text, zone, Some(DateOrder::Dmy)), Ok(midnight..midnight + DAY_MS), "{text}");
+        for text in
+            ["2026-10-05", "5 Okt 2026", "05/10/2026", "2026-10-05 +07:00", "5 Oct 2026 WIB"]
+        {
+            assert_eq!(
+                span(text, zone, Some(DateOrder::Dmy)),
+                Ok(midnight..midnight + DAY_MS),
+                "{text}"
+            );
         }
-        for text in ["2026-10-05 00:00", "5 Okt 2026 00.00", "2026-10-04T17:00:00Z", &midnight.to_string()] {
+        for text in
+            ["2026-10-05 00:00", "5 Okt 2026 00.00", "2026-10-04T17:00:00Z", &midnight.to_string()]
+        {
             assert_eq!(span(text, zone, None), Ok(midnight..midnight + 1), "{text}");
         }
         assert!(["14:14:00.000", "14.14 WIB", "2:14 PM"].into_iter().all(is_clock));
-        assert!(!["", "14", "2026-10-05 14:14", "05.10.2026", "05.10.26 14.14", "5 Okt 2026"].into_iter().any(is_clock));
+        assert!(
+            !["", "14", "2026-10-05 14:14", "05.10.2026", "05.10.26 14.14", "5 Okt 2026"]
+                .into_iter()
+                .any(is_clock)
+        );
     }
 
     #[test]
@@ -143,7 +190,10 @@ mod tests {
             assert_eq!(parse(bad, None), Err(UNKNOWN.to_owned()), "{bad}");
         }
         for offset in ["2 Sep 2024 14:00 -07", "2024/09/02 14:00-07", "2 Sep 2024-07:00"] {
-            assert!(parse(offset, None).is_err() && standardize(offset).is_err(), "{offset} was read as a time of day");
+            assert!(
+                parse(offset, None).is_err() && standardize(offset).is_err(),
+                "{offset} was read as a time of day"
+            );
         }
     }
 }

@@ -23,17 +23,26 @@ pub(crate) enum Zone {
 impl Zone {
     pub(crate) fn parse(text: &str) -> Result<Self, String> {
         let text = input::unquote(text);
-        let mut names = INDONESIAN_ZONES.into_iter().chain([("Z", Tz::UTC)]).chain(TZ_VARIANTS.map(|zone| (zone.name(), zone)));
-        let named = names.find(|(name, _)| name.eq_ignore_ascii_case(text)).map(|(_, zone)| Self::Named(zone));
+        let mut names = INDONESIAN_ZONES
+            .into_iter()
+            .chain([("Z", Tz::UTC)])
+            .chain(TZ_VARIANTS.map(|zone| (zone.name(), zone)));
+        let named = names
+            .find(|(name, _)| name.eq_ignore_ascii_case(text))
+            .map(|(_, zone)| Self::Named(zone));
         // The parser ignores what follows an offset.
         let offset = text.parse().ok().filter(|_| text.len() <= "+07:00".len()).map(Self::Offset);
-        named.or(offset).ok_or_else(|| "must be a zone such as Asia/Jakarta or WIB, or an offset such as +07:00".to_owned())
+        named.or(offset).ok_or_else(|| {
+            "must be a zone such as Asia/Jakarta or WIB, or an offset such as +07:00".to_owned()
+        })
     }
 
     /// Also reads the forms that label a report's times: `+0700 UTC`, `UTC+7` and `GMT+07:00`.
     pub(crate) fn parse_label(text: &str) -> Result<Self, String> {
         let upper = input::unquote(text).to_ascii_uppercase();
-        let offset = ["UTC", "GMT"].into_iter().find_map(|base| upper.strip_prefix(base).or_else(|| upper.strip_suffix(base)));
+        let offset = ["UTC", "GMT"]
+            .into_iter()
+            .find_map(|base| upper.strip_prefix(base).or_else(|| upper.strip_suffix(base)));
         match offset.and_then(|offset| offset.trim().split_at_checked(1)) {
             Some((sign @ ("+" | "-"), hours)) if (1..=2).contains(&hours.len()) => {
                 Self::parse(&format!("{sign}{hours:0>2}:00"))
@@ -45,11 +54,18 @@ impl Zone {
 
     pub(crate) fn unix_ms(self, local: NaiveDateTime) -> Result<i64, String> {
         let exact = match self {
-            Self::Named(zone) => zone.from_local_datetime(&local).single().map(|time| time.timestamp_millis()),
-            Self::Offset(offset) => offset.from_local_datetime(&local).single().map(|time| time.timestamp_millis()),
+            Self::Named(zone) => {
+                zone.from_local_datetime(&local).single().map(|time| time.timestamp_millis())
+            }
+            Self::Offset(offset) => {
+                offset.from_local_datetime(&local).single().map(|time| time.timestamp_millis())
+            }
         };
         exact
-            .ok_or_else(|| "is skipped or repeated by that zone's daylight saving time: give an offset".to_owned())
+            .ok_or_else(|| {
+                "is skipped or repeated by that zone's daylight saving time: give an offset"
+                    .to_owned()
+            })
             .and_then(positive)
     }
 
@@ -92,22 +108,34 @@ impl Time {
         let text = input::unquote(text).to_ascii_uppercase();
         if let Ok(ms) = text.parse::<i64>() {
             let refused = "must be a date such as 2024-09-02, or Unix milliseconds of 13 digits";
-            return if PLAUSIBLE_UNIX_MS.contains(&ms) { Ok(Self::UnixMs(ms)) } else { Err(refused.to_owned()) };
+            return if PLAUSIBLE_UNIX_MS.contains(&ms) {
+                Ok(Self::UnixMs(ms))
+            } else {
+                Err(refused.to_owned())
+            };
         }
         // Other orders of day, month and year are ambiguous.
-        let date = NaiveDate::parse_and_remainder(&text, "%Y-%m-%d").ok().filter(|_| text.find('-') == Some(4));
-        let (date, rest) =
-            date.ok_or("must be a time such as 2024-09-02, 2024-09-02T07:00:00Z or \"2024-09-02 14:00 Asia/Jakarta\"")?;
-        let clock = ["%H:%M:%S%.f", "%H:%M"]
-            .into_iter()
-            .find_map(|form| chrono::NaiveTime::parse_and_remainder(rest.strip_prefix(['T', ' '])?, form).ok());
+        let date = NaiveDate::parse_and_remainder(&text, "%Y-%m-%d")
+            .ok()
+            .filter(|_| text.find('-') == Some(4));
+        let (date, rest) = date.ok_or(
+            "must be a time such as 2024-09-02, 2024-09-02T07:00:00Z or \"2024-09-02 14:00 \
+             Asia/Jakarta\"",
+        )?;
+        let clock = ["%H:%M:%S%.f", "%H:%M"].into_iter().find_map(|form| {
+            chrono::NaiveTime::parse_and_remainder(rest.strip_prefix(['T', ' '])?, form).ok()
+        });
         let (clock, zone) = clock.unwrap_or((chrono::NaiveTime::MIN, rest));
         if zone == rest && !zone.is_empty() && !zone.starts_with(' ') {
             return Err("must have a T or a space after its date".to_owned());
         }
         match zone.trim() {
-            "" => positive(date.and_time(clock).and_utc().timestamp_millis()).map(|_| Self::Local(date.and_time(clock))),
-            zone => Zone::parse(zone).map_err(|why| format!("its end {why}"))?.unix_ms(date.and_time(clock)).map(Self::UnixMs),
+            "" => positive(date.and_time(clock).and_utc().timestamp_millis())
+                .map(|_| Self::Local(date.and_time(clock))),
+            zone => Zone::parse(zone)
+                .map_err(|why| format!("its end {why}"))?
+                .unix_ms(date.and_time(clock))
+                .map(Self::UnixMs),
         }
     }
 }
@@ -154,8 +182,15 @@ mod tests {
         for label in ["+0700 UTC", "UTC+7", "gmt+07:00", "GMT +0700", "+07:00"] {
             assert_eq!(Zone::parse_label(label), Zone::parse("+07:00"), "{label}");
         }
-        assert_eq!(["UTC", "WITA", "UTC-10"].map(Zone::parse_label), ["UTC", "WITA", "-10:00"].map(Zone::parse));
-        assert!(["", "UTC+", "7", "UTC+7.5", "Jakarta"].into_iter().all(|label| Zone::parse_label(label).is_err()));
+        assert_eq!(
+            ["UTC", "WITA", "UTC-10"].map(Zone::parse_label),
+            ["UTC", "WITA", "-10:00"].map(Zone::parse)
+        );
+        assert!(
+            ["", "UTC+", "7", "UTC+7.5", "Jakarta"]
+                .into_iter()
+                .all(|label| Zone::parse_label(label).is_err())
+        );
     }
 
     #[test]

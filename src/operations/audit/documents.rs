@@ -7,7 +7,9 @@ use crate::domain::stamping::{DocumentCommand, DocumentRef, SealedFile, StampSou
 
 pub(super) fn command(command: &DocumentCommand) -> Value {
     match command {
-        DocumentCommand::Stamp { source, document, reference } => with_reference(stamp(source, *document), Some(*reference)),
+        DocumentCommand::Stamp { source, document, reference } => {
+            with_reference(stamp(source, *document), Some(*reference))
+        }
         DocumentCommand::RecordSeal(sealed) => seal("RECORD_SEAL", sealed),
     }
 }

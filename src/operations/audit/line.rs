@@ -19,7 +19,8 @@ use crate::storage::{LogPosition, StorageError};
 /// Renders a record as one line, without the line break.
 pub(in crate::operations) fn render_line(record: &[u8]) -> Result<String, StorageError> {
     let decoded = decode_audit_record(record)?;
-    let AuditRecord { position: LogPosition { term, index }, previous, ledger_time, body } = &decoded;
+    let AuditRecord { position: LogPosition { term, index }, previous, ledger_time, body } =
+        &decoded;
     let mut line = json!({
         "index": index,
         "term": term,
@@ -57,8 +58,9 @@ pub(super) enum LineError {
 pub(super) fn parse_record(line: &[u8]) -> Result<Vec<u8>, LineError> {
     let parsed = serde_json::from_slice::<Value>(line);
     let is_begun = line.trim_ascii_start().starts_with(b"{");
-    let parsed =
-        parsed.map_err(|error| if error.is_eof() && is_begun { LineError::Truncated } else { LineError::Malformed })?;
+    let parsed = parsed.map_err(|error| {
+        if error.is_eof() && is_begun { LineError::Truncated } else { LineError::Malformed }
+    })?;
     let record = parsed.get("record").and_then(Value::as_str).ok_or(LineError::Malformed)?;
     hex::decode(record).map_err(|_| LineError::Malformed)
 }
@@ -73,9 +75,13 @@ fn cluster_fields(command: ClusterCommand, outcome: ClusterOutcome) -> Value {
         ClusterCommand::AdmitNode { token, joiner } => {
             json!({ "command": "ADMIT_NODE", "token": hex::encode(token), "joiner": hex::encode(joiner) })
         }
-        ClusterCommand::RaiseLevel { level } => json!({ "command": "RAISE_LEVEL", "level": level.0 }),
+        ClusterCommand::RaiseLevel { level } => {
+            json!({ "command": "RAISE_LEVEL", "level": level.0 })
+        }
         ClusterCommand::ChangeAccess { change, .. } => access_fields(&change),
-        ClusterCommand::RecordRequest { request, .. } => json!({ "command": "RECORD_REQUEST", "request": request.as_str() }),
+        ClusterCommand::RecordRequest { request, .. } => {
+            json!({ "command": "RECORD_REQUEST", "request": request.as_str() })
+        }
     };
     if let Some(caller) = command.caller() {
         fields["caller"] = caller_fields(caller);
@@ -95,11 +101,18 @@ fn access_fields(change: &AccessChange) -> Value {
         AccessChange::CreateKey { id, holder, .. } => {
             json!({ "command": "CREATE_KEY", "key_id": hex::encode(id), "holder": caller_fields(holder) })
         }
-        AccessChange::RevokeKey { id } => json!({ "command": "REVOKE_KEY", "key_id": hex::encode(id) }),
+        AccessChange::RevokeKey { id } => {
+            json!({ "command": "REVOKE_KEY", "key_id": hex::encode(id) })
+        }
         AccessChange::RevokeCertificate { public_key, revoked } => {
             json!({ "command": "REVOKE_CERTIFICATE", "public_key": hex::encode(public_key), "holder": caller_fields(&revoked.holder) })
         }
-        AccessChange::LifeCycle(LifeCycleChange::CreateExpiringKey { id, holder, expires_at, .. }) => {
+        AccessChange::LifeCycle(LifeCycleChange::CreateExpiringKey {
+            id,
+            holder,
+            expires_at,
+            ..
+        }) => {
             json!({ "command": "CREATE_KEY", "key_id": hex::encode(id), "holder": caller_fields(holder), "expires_at_ms": expires_at.0 })
         }
         AccessChange::LifeCycle(LifeCycleChange::RecordKeyUse { id, at }) => {
@@ -117,7 +130,9 @@ fn access_fields(change: &AccessChange) -> Value {
                 Some(node) => {
                     json!({ "command": "RECORD_NODE_KEY", "node_id": node, "public_key": public_key, "expires_at_ms": expires_at })
                 }
-                None => json!({ "command": "REVOKE_NODE_KEY", "public_key": public_key, "expires_at_ms": expires_at }),
+                None => {
+                    json!({ "command": "REVOKE_NODE_KEY", "public_key": public_key, "expires_at_ms": expires_at })
+                }
             }
         }
     }
@@ -138,7 +153,9 @@ fn command(offset: u32, audited: &AuditedCommand) -> Value {
     let mut fields = Map::new();
     fields.insert("offset".into(), json!(offset));
     fields.extend(command_fields(&audited.command));
-    fields.extend(audited.command.caller().map(|caller| ("caller".to_owned(), caller_fields(caller))));
+    fields.extend(
+        audited.command.caller().map(|caller| ("caller".to_owned(), caller_fields(caller))),
+    );
     let (outcome, more) = outcome_fields(&audited.reply.outcome);
     fields.insert("outcome".into(), json!(outcome));
     fields.extend(more);
@@ -146,7 +163,10 @@ fn command(offset: u32, audited: &AuditedCommand) -> Value {
         fields.insert("first_executed_at".into(), json!(audited.reply.place.to_string()));
     }
     if !audited.expired.is_empty() {
-        fields.insert("expired".into(), audited.expired.iter().map(|id| json!(id.to_string())).collect());
+        fields.insert(
+            "expired".into(),
+            audited.expired.iter().map(|id| json!(id.to_string())).collect(),
+        );
     }
     Value::Object(fields)
 }
@@ -154,9 +174,10 @@ fn command(offset: u32, audited: &AuditedCommand) -> Value {
 fn command_fields(command: &Command) -> Map<String, Value> {
     let mut fields = object(match command {
         Command::Attributed(attributed) => command_fields(&attributed.1).into(),
-        Command::Drill(drill) => {
-            command_fields(&drill.1).into_iter().chain([("drill".to_owned(), json!(drill.0.to_string()))]).collect()
-        }
+        Command::Drill(drill) => command_fields(&drill.1)
+            .into_iter()
+            .chain([("drill".to_owned(), json!(drill.0.to_string()))])
+            .collect(),
         Command::OpenSeries(terms) => json!({
             "command": "OPEN_SERIES",
             "series": terms.code().as_str(),
@@ -173,17 +194,31 @@ fn command_fields(command: &Command) -> Map<String, Value> {
             "series": series.as_str(),
             "quantity": quantity.get(),
         }),
-        Command::RecordPayment { payment, order, amount } => money::payment(payment, *order, *amount, None),
+        Command::RecordPayment { payment, order, amount } => {
+            money::payment(payment, *order, *amount, None)
+        }
         Command::RecordDetailedPayment { payment, order, amount, details } => {
             money::payment(payment, *order, *amount, Some(details))
         }
-        Command::ReversePayment { payment, reference, kind, amount } => money::reverse(payment, reference, *kind, *amount),
+        Command::ReversePayment { payment, reference, kind, amount } => {
+            money::reverse(payment, reference, *kind, *amount)
+        }
         Command::CorrectEntry { payment, entry, reason } => money::correct(payment, *entry, reason),
-        Command::VoidForSellerFault { order } => json!({"command": "VOID_FOR_SELLER_FAULT", "order_id": order.to_string()}),
-        Command::CancelOrder { order } => json!({"command": "CANCEL_ORDER", "order_id": order.to_string()}),
-        Command::VoidOrder { order } => json!({"command": "VOID_ORDER", "order_id": order.to_string()}),
-        Command::StampDocument { order, document } => documents::stamp(&StampSource::Order(*order), *document),
-        Command::StampFromAccount { account, document } => documents::stamp(&StampSource::Account(account.clone()), *document),
+        Command::VoidForSellerFault { order } => {
+            json!({"command": "VOID_FOR_SELLER_FAULT", "order_id": order.to_string()})
+        }
+        Command::CancelOrder { order } => {
+            json!({"command": "CANCEL_ORDER", "order_id": order.to_string()})
+        }
+        Command::VoidOrder { order } => {
+            json!({"command": "VOID_ORDER", "order_id": order.to_string()})
+        }
+        Command::StampDocument { order, document } => {
+            documents::stamp(&StampSource::Order(*order), *document)
+        }
+        Command::StampFromAccount { account, document } => {
+            documents::stamp(&StampSource::Account(account.clone()), *document)
+        }
         Command::Document(command) => documents::command(command),
         Command::SettleRefund { payment, amount, reference } => json!({
             "command": "SETTLE_REFUND",
@@ -206,7 +241,9 @@ fn command_fields(command: &Command) -> Map<String, Value> {
             "old_cluster_id": uuid::Uuid::from_bytes(*old_cluster).to_string(),
             "restored_at_ms": at_ms,
         }),
-        Command::SkipSerials { series, floor } => json!({"command": "SKIP_SERIALS", "series": series.as_str(), "floor": floor}),
+        Command::SkipSerials { series, floor } => {
+            json!({"command": "SKIP_SERIALS", "series": series.as_str(), "floor": floor})
+        }
         Command::RotateSerialKey { from, to } => {
             json!({"command": "ROTATE_SERIAL_KEY", "from_key_check": hex::encode(from), "to_key_check": hex::encode(to)})
         }
@@ -223,21 +260,36 @@ pub(super) fn outcome_fields(outcome: &Outcome) -> (&'static str, Map<String, Va
         Outcome::OrderPlaced { amount, expires_at } => {
             ("ORDER_PLACED", json!({"amount_idr": amount.as_idr(), "expires_at_ms": expires_at.0}))
         }
-        Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) => ("ISSUED", serial_fields(serials)),
-        Outcome::PaymentRecorded(PaymentOutcome::OrderUnknown) => ("REFUND_DUE_ORDER_UNKNOWN", json!({})),
-        Outcome::PaymentRecorded(PaymentOutcome::OrderCancelled) => ("REFUND_DUE_ORDER_CANCELLED", json!({})),
-        Outcome::PaymentRecorded(PaymentOutcome::OrderVoided) => ("REFUND_DUE_ORDER_VOIDED", json!({})),
-        Outcome::PaymentRecorded(PaymentOutcome::AlreadyPaid) => ("REFUND_DUE_ALREADY_PAID", json!({})),
-        Outcome::PaymentRecorded(PaymentOutcome::WrongAmount) => ("REFUND_DUE_WRONG_AMOUNT", json!({})),
+        Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) => {
+            ("ISSUED", serial_fields(serials))
+        }
+        Outcome::PaymentRecorded(PaymentOutcome::OrderUnknown) => {
+            ("REFUND_DUE_ORDER_UNKNOWN", json!({}))
+        }
+        Outcome::PaymentRecorded(PaymentOutcome::OrderCancelled) => {
+            ("REFUND_DUE_ORDER_CANCELLED", json!({}))
+        }
+        Outcome::PaymentRecorded(PaymentOutcome::OrderVoided) => {
+            ("REFUND_DUE_ORDER_VOIDED", json!({}))
+        }
+        Outcome::PaymentRecorded(PaymentOutcome::AlreadyPaid) => {
+            ("REFUND_DUE_ALREADY_PAID", json!({}))
+        }
+        Outcome::PaymentRecorded(PaymentOutcome::WrongAmount) => {
+            ("REFUND_DUE_WRONG_AMOUNT", json!({}))
+        }
         Outcome::PaymentRecorded(PaymentOutcome::NoStock) => ("REFUND_DUE_NO_STOCK", json!({})),
         Outcome::OrderCancelled => ("ORDER_CANCELLED", json!({})),
-        Outcome::OrderVoided { refund } => ("ORDER_VOIDED", json!({"refund_due_idr": refund.as_idr()})),
+        Outcome::OrderVoided { refund } => {
+            ("ORDER_VOIDED", json!({"refund_due_idr": refund.as_idr()}))
+        }
         Outcome::DocumentStamped { series, number } => {
             ("DOCUMENT_STAMPED", json!({"series": series.as_str(), "number": number.get()}))
         }
-        Outcome::StampedFromAccount { order, series, number } => {
-            ("DOCUMENT_STAMPED", json!({"order_id": order.to_string(), "series": series.as_str(), "number": number.get()}))
-        }
+        Outcome::StampedFromAccount { order, series, number } => (
+            "DOCUMENT_STAMPED",
+            json!({"order_id": order.to_string(), "series": series.as_str(), "number": number.get()}),
+        ),
         Outcome::SealRecorded { count } => ("SEAL_RECORDED", json!({"count": count})),
         Outcome::PortalUpdated => ("PORTAL_UPDATED", json!({})),
         Outcome::RefundSettled => ("REFUND_SETTLED", json!({})),
@@ -248,10 +300,13 @@ pub(super) fn outcome_fields(outcome: &Outcome) -> (&'static str, Map<String, Va
         Outcome::PolicySet => ("POLICY_SET", json!({})),
         Outcome::OrdersExpired { count } => ("ORDERS_EXPIRED", json!({"count": count})),
         Outcome::RestoreRecorded => ("RESTORE_RECORDED", json!({})),
-        Outcome::SerialsSkipped(gap) => ("SERIALS_SKIPPED", json!({"first_number": gap.first, "end_number": gap.end})),
+        Outcome::SerialsSkipped(gap) => {
+            ("SERIALS_SKIPPED", json!({"first_number": gap.first, "end_number": gap.end}))
+        }
         Outcome::SerialKeyRotated => ("SERIAL_KEY_ROTATED", json!({})),
         Outcome::Refused(refusal) => {
-            let field = refusal.field().map_or(json!({}), |field| json!({"differing_field": field}));
+            let field =
+                refusal.field().map_or(json!({}), |field| json!({"differing_field": field}));
             (refusal.reason(), field)
         }
     };

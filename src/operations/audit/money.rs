@@ -3,11 +3,16 @@
 use serde_json::{Value, json};
 
 use crate::domain::{
-    Correction, CorrectionReason, OrderId, PaymentDetails, PaymentId, PaymentName, Place, ReversalKind, ReversedAmount,
-    ReversedPayment, Rupiah, SettlementReference, Undone,
+    Correction, CorrectionReason, OrderId, PaymentDetails, PaymentId, PaymentName, Place,
+    ReversalKind, ReversedAmount, ReversedPayment, Rupiah, SettlementReference, Undone,
 };
 
-pub(super) fn payment(payment: &PaymentName, order: OrderId, amount: Rupiah, details: Option<&PaymentDetails>) -> Value {
+pub(super) fn payment(
+    payment: &PaymentName,
+    order: OrderId,
+    amount: Rupiah,
+    details: Option<&PaymentDetails>,
+) -> Value {
     let mut fields = json!({"command": "RECORD_PAYMENT", "payment": payment.to_string(), "order_id": order.to_string(), "paid_idr": amount.as_idr()});
     if let Some(details) = details {
         fields["fee_idr"] = json!(details.fee.as_idr());
@@ -58,7 +63,11 @@ pub(super) fn reversed(reversed: &ReversedPayment) -> Value {
 
 /// Returns the name of the outcome, and its fields.
 pub(super) fn corrected(correction: &Correction) -> (&'static str, Value) {
-    let name = if correction.undone == Undone::Settlement { "SETTLEMENT_CORRECTED" } else { "PAYMENT_CORRECTED" };
+    let name = if correction.undone == Undone::Settlement {
+        "SETTLEMENT_CORRECTED"
+    } else {
+        "PAYMENT_CORRECTED"
+    };
     let fields = json!({
         "order_id": correction.order.to_string(),
         "corrected_idr": correction.amount.as_idr(),

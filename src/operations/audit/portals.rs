@@ -2,7 +2,9 @@
 
 use serde_json::{Value, json};
 
-use crate::domain::portal::{DeliveryReport, EndpointChange, FailedDelivery, FeedPosition, Limit, PortalCommand, SecretSeed};
+use crate::domain::portal::{
+    DeliveryReport, EndpointChange, FailedDelivery, FeedPosition, Limit, PortalCommand, SecretSeed,
+};
 
 pub(super) fn command(command: &PortalCommand) -> Value {
     let mut fields = match command {
@@ -18,7 +20,11 @@ pub(super) fn command(command: &PortalCommand) -> Value {
             fields["version"] = json!(version);
             fields
         }
-        PortalCommand::RecordDeliveries { portal, revision, report: DeliveryReport { cursor, failures, problem } } => {
+        PortalCommand::RecordDeliveries {
+            portal,
+            revision,
+            report: DeliveryReport { cursor, failures, problem },
+        } => {
             let failure = |failure: &FailedDelivery| position(failure.position);
             json!({
                 "portal": portal.as_str(),

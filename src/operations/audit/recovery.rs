@@ -19,7 +19,8 @@ pub(super) fn command(command: &RecoveryCommand) -> Value {
         RecoveryCommand::Resume => json!({"command": "RESUME_TRAFFIC"}),
         RecoveryCommand::Finish => json!({"command": "FINISH_RECOVERY"}),
         RecoveryCommand::RestoreSale(sale) => {
-            let mut fields = money::payment(&sale.payment, sale.order, sale.amount, Some(&sale.details));
+            let mut fields =
+                money::payment(&sale.payment, sale.order, sale.amount, Some(&sale.details));
             fields["command"] = json!("RESTORE_SALE");
             fields["account_id"] = json!(sale.account.as_ref().map(AccountId::as_str));
             fields["lost_serials"] = serial_fields(&sale.serials);
@@ -37,7 +38,9 @@ pub(super) fn command(command: &RecoveryCommand) -> Value {
             documents::with_reference(fields, stamping.reference)
         }
         RecoveryCommand::RestoreSeal(sealed) => documents::seal("RESTORE_SEAL", sealed),
-        RecoveryCommand::ReapplyPayment { payment } => json!({"command": "REAPPLY_PAYMENT", "payment": payment.to_string()}),
+        RecoveryCommand::ReapplyPayment { payment } => {
+            json!({"command": "REAPPLY_PAYMENT", "payment": payment.to_string()})
+        }
         RecoveryCommand::RecordLostPayout { payment, amount, reference } => json!({
             "command": "RECORD_LOST_PAYOUT",
             "payment": payment.to_string(),
@@ -58,16 +61,22 @@ pub(super) fn command(command: &RecoveryCommand) -> Value {
 pub(super) fn outcome(outcome: &RecoveryOutcome) -> (&'static str, Value) {
     match outcome {
         RecoveryOutcome::Done => ("DONE", json!({})),
-        RecoveryOutcome::VoidedAndSettled { order } => ("VOIDED_AND_SETTLED", json!({"order_id": order.to_string()})),
+        RecoveryOutcome::VoidedAndSettled { order } => {
+            ("VOIDED_AND_SETTLED", json!({"order_id": order.to_string()}))
+        }
         RecoveryOutcome::Sold(sale) => {
-            let of_payment =
-                sale.recorded.as_ref().map(|(.., outcome)| outcome_fields(&Outcome::PaymentRecorded(outcome.clone())));
+            let of_payment = sale
+                .recorded
+                .as_ref()
+                .map(|(.., outcome)| outcome_fields(&Outcome::PaymentRecorded(outcome.clone())));
             let (name, fields) = of_payment.unwrap_or(("ORDER_PLACED", Map::new()));
             let mut fields = Value::Object(fields);
             fields["order_id"] = json!(sale.order.to_string());
             fields["placed_idr"] = json!(sale.placed.map(Rupiah::as_idr));
-            fields["corrected_entry"] = json!(sale.corrected.as_ref().map(|correction| correction.entry.to_string()));
-            fields["corrected_idr"] = json!(sale.corrected.as_ref().map(|correction| correction.amount.as_idr()));
+            fields["corrected_entry"] =
+                json!(sale.corrected.as_ref().map(|correction| correction.entry.to_string()));
+            fields["corrected_idr"] =
+                json!(sale.corrected.as_ref().map(|correction| correction.amount.as_idr()));
             if let Some((payment, amount, fee, _)) = &sale.recorded {
                 fields["recorded_as"] = json!(payment.to_string());
                 fields["paid_idr"] = json!(amount.as_idr());

@@ -29,20 +29,30 @@ pub(super) fn command(command: &RefundCommand) -> Value {
 
 fn step(step: &RefundStep) -> Value {
     match step {
-        RefundStep::Approve(entry) => json!({"command": "APPROVE_ENTRY", "approved": manual_entry(entry)}),
+        RefundStep::Approve(entry) => {
+            json!({"command": "APPROVE_ENTRY", "approved": manual_entry(entry)})
+        }
         RefundStep::Claim { batch } => json!({"command": "CLAIM_REFUND", "batch": batch.as_str()}),
-        RefundStep::Unclaim { batch } => json!({"command": "UNCLAIM_REFUND", "batch": batch.as_str()}),
+        RefundStep::Unclaim { batch } => {
+            json!({"command": "UNCLAIM_REFUND", "batch": batch.as_str()})
+        }
         RefundStep::Retry => json!({"command": "RETRY_REFUND"}),
         RefundStep::Abandon { number } => json!({"command": "ABANDON_ATTEMPT", "attempt": number}),
-        RefundStep::OpenDispute { reference } => json!({"command": "OPEN_DISPUTE", "reference": reference.as_str()}),
-        RefundStep::FailTransfer { reference } => json!({"command": "FAIL_TRANSFER", "reference": reference.as_str()}),
+        RefundStep::OpenDispute { reference } => {
+            json!({"command": "OPEN_DISPUTE", "reference": reference.as_str()})
+        }
+        RefundStep::FailTransfer { reference } => {
+            json!({"command": "FAIL_TRANSFER", "reference": reference.as_str()})
+        }
         RefundStep::Defer { attempts, obstacle } => {
             json!({"command": "DEFER_REFUND", "attempts": attempts, "obstacle": obstacle.name()})
         }
         RefundStep::Start { number, channel, amount } => {
             json!({"command": "START_ATTEMPT", "attempt": number, "link": channel.link(), "amount_idr": amount.as_idr()})
         }
-        RefundStep::Resend { number, sends } => json!({"command": "RESEND_ATTEMPT", "attempt": number, "sends": sends}),
+        RefundStep::Resend { number, sends } => {
+            json!({"command": "RESEND_ATTEMPT", "attempt": number, "sends": sends})
+        }
         RefundStep::Accept { number, channel, amount, reference } => json!({
             "command": "ACCEPT_ATTEMPT",
             "attempt": number,
@@ -76,12 +86,19 @@ fn manual_entry(entry: &ManualEntry) -> Value {
         ManualEntry::Settlement { amount, reference } => {
             json!({"command": "SETTLE_REFUND", "paid_out_idr": amount.as_idr(), "reference": reference.as_str()})
         }
-        ManualEntry::Correction { entry } => json!({"command": "CORRECT_ENTRY", "entry": entry.to_string()}),
-        ManualEntry::Reversal { reference, kind, amount } => {
-            with_amount(json!({"command": "REVERSE_PAYMENT", "reference": reference.as_str(), "kind": kind.name()}), *amount)
+        ManualEntry::Correction { entry } => {
+            json!({"command": "CORRECT_ENTRY", "entry": entry.to_string()})
         }
-        ManualEntry::FailedTransfer { reference } => json!({"command": "FAIL_TRANSFER", "reference": reference.as_str()}),
-        ManualEntry::AbandonedAttempt { number } => json!({"command": "ABANDON_ATTEMPT", "attempt": number}),
+        ManualEntry::Reversal { reference, kind, amount } => with_amount(
+            json!({"command": "REVERSE_PAYMENT", "reference": reference.as_str(), "kind": kind.name()}),
+            *amount,
+        ),
+        ManualEntry::FailedTransfer { reference } => {
+            json!({"command": "FAIL_TRANSFER", "reference": reference.as_str()})
+        }
+        ManualEntry::AbandonedAttempt { number } => {
+            json!({"command": "ABANDON_ATTEMPT", "attempt": number})
+        }
     }
 }
 

@@ -39,13 +39,18 @@ impl<R: BufRead> Entries<R> {
             let length = match (text[start..].last(), buffer) {
                 (Some(b'\r'), [b'\n', ..]) => 1,
                 (Some(b'\r' | b'\n'), _) | (_, []) => return Ok(&text[start..]),
-                _ => buffer.iter().position(|byte| matches!(byte, b'\r' | b'\n')).map_or(buffer.len(), |at| at + 1),
+                _ => buffer
+                    .iter()
+                    .position(|byte| matches!(byte, b'\r' | b'\n'))
+                    .map_or(buffer.len(), |at| at + 1),
             };
             text.extend_from_slice(&buffer[..length]);
             self.file.consume(length);
             self.bytes += length as u64;
             if text.len() as u64 > AUDIT_LINE_BYTES_MAX {
-                return Err(io::Error::other(format!("it has more than {AUDIT_LINE_BYTES_MAX} bytes")));
+                return Err(io::Error::other(format!(
+                    "it has more than {AUDIT_LINE_BYTES_MAX} bytes"
+                )));
             }
         }
     }
@@ -89,7 +94,9 @@ pub(super) fn says_the_same(saved: &[u8], rendered: &str) -> bool {
     // first. So the members are also counted in the text.
     saved == rendered
         || count_members(saved) == count_members(rendered)
-            && parse(saved).zip(parse(rendered)).is_some_and(|(saved, rendered)| is_equal(&saved, &rendered))
+            && parse(saved)
+                .zip(parse(rendered))
+                .is_some_and(|(saved, rendered)| is_equal(&saved, &rendered))
 }
 
 /// Counts the colons outside strings.
@@ -113,13 +120,17 @@ fn is_equal(saved: &Value, rendered: &Value) -> bool {
     const EXACT_BELOW: u64 = 1 << f64::MANTISSA_DIGITS;
     match (saved, rendered) {
         (Value::Object(saved), Value::Object(rendered)) => {
-            let has = |(key, value)| saved.get::<String>(key).is_some_and(|saved| is_equal(saved, value));
+            let has =
+                |(key, value)| saved.get::<String>(key).is_some_and(|saved| is_equal(saved, value));
             saved.len() == rendered.len() && rendered.iter().all(has)
         }
         (Value::Array(saved), Value::Array(rendered)) => {
-            saved.len() == rendered.len() && saved.iter().zip(rendered).all(|(saved, rendered)| is_equal(saved, rendered))
+            saved.len() == rendered.len()
+                && saved.iter().zip(rendered).all(|(saved, rendered)| is_equal(saved, rendered))
         }
-        _ if rendered.as_u64().is_some_and(|number| number < EXACT_BELOW) => saved.as_f64() == rendered.as_f64(),
+        _ if rendered.as_u64().is_some_and(|number| number < EXACT_BELOW) => {
+            saved.as_f64() == rendered.as_f64()
+        }
         _ => saved == rendered,
     }
 }
@@ -132,12 +143,22 @@ mod tests {
 
     #[test]
     fn every_line_ending_gives_the_same_entries() {
-        for (ending, buffer_bytes) in ["\n", "\r\n", "\r"].into_iter().flat_map(|ending| [(ending, 1), (ending, 64)]) {
+        for (ending, buffer_bytes) in
+            ["\n", "\r\n", "\r"].into_iter().flat_map(|ending| [(ending, 1), (ending, 64)])
+        {
             let file = ["{}", "", "{", " \"a\": {", " }", "}", "{}"].join(ending);
-            let entries: Vec<_> = Entries::new(io::BufReader::with_capacity(buffer_bytes, file.as_bytes())).collect();
-            assert_eq!(entries.iter().map(|entry| entry.line).collect::<Vec<_>>(), [1, 3, 7], "{ending:?}");
+            let entries: Vec<_> =
+                Entries::new(io::BufReader::with_capacity(buffer_bytes, file.as_bytes())).collect();
+            assert_eq!(
+                entries.iter().map(|entry| entry.line).collect::<Vec<_>>(),
+                [1, 3, 7],
+                "{ending:?}"
+            );
             assert!(says_the_same(entries[1].text.as_ref().unwrap(), r#"{"a":{}}"#));
-            assert_eq!([entries[0].end, entries[2].end], [2 + ending.len() as u64, file.len() as u64]);
+            assert_eq!(
+                [entries[0].end, entries[2].end],
+                [2 + ending.len() as u64, file.len() as u64]
+            );
         }
     }
 

@@ -38,8 +38,13 @@ impl Verified {
 /// Describes what the file alone cannot prove.
 pub(crate) fn caveat(verified: &Verified) -> String {
     let vouched = match verified.known_index {
-        Some(index) => format!("--known-head authenticates entries up to {index}, but no later ones"),
-        None => format!("without --known-head, removal of entries after {} cannot be detected", verified.last_index),
+        Some(index) => {
+            format!("--known-head authenticates entries up to {index}, but no later ones")
+        }
+        None => format!(
+            "without --known-head, removal of entries after {} cannot be detected",
+            verified.last_index
+        ),
     };
     format!("{vouched}; save for the next verification: --known-head {}", verified.head)
 }
@@ -55,21 +60,26 @@ pub(crate) fn verify(
     verifier: &mut Verifier,
     advance: impl Fn(u64),
 ) -> Result<Verified, Failure> {
-    let file = BufReader::new(DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(file));
+    let file = BufReader::new(
+        DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(file),
+    );
     let mut one_per_line = 0;
     let read = read_lines(file, known_head, verifier, advance, &mut one_per_line);
     let replay_failed = |error| replay_failed(error, one_per_line);
     // The replay lags behind the reading, so it may yet find a fault in an earlier line.
     verifier.flush().map_err(replay_failed)?;
     let read = read?;
-    let replayed = (read.first_index == 0).then(|| verifier.check()).transpose().map_err(replay_failed)?;
+    let replayed =
+        (read.first_index == 0).then(|| verifier.check()).transpose().map_err(replay_failed)?;
     Ok(Verified { replayed, resumed_after: verifier.resumed_after(), ..read })
 }
 
 /// The line of an entry is known for the first `one_per_line` entries, which have one line each.
 fn replay_failed(error: VerifyError, one_per_line: u64) -> Failure {
     match error {
-        VerifyError::Record { index, cause } if index < one_per_line => failed(format!("line {}: {cause}", index + 1)),
+        VerifyError::Record { index, cause } if index < one_per_line => {
+            failed(format!("line {}: {cause}", index + 1))
+        }
         VerifyError::Record { index, cause } => failed(format!("entry {index}: {cause}")),
         other => other.into(),
     }
@@ -91,19 +101,30 @@ fn read_lines(
         let line = line.map_err(|error| at_line(&error))?;
         let record = parse_record(&line).map_err(|no_record| match no_record {
             LineError::Truncated if lines.next().is_none() => {
-                let next = "if the export was interrupted, run the same `stampede audit export` to complete it";
-                Failure::new(Code::VerificationFailed, format!("line {number}, the last, is truncated"), next)
+                let next = "if the export was interrupted, run the same `stampede audit export` \
+                            to complete it";
+                Failure::new(
+                    Code::VerificationFailed,
+                    format!("line {number}, the last, is truncated"),
+                    next,
+                )
             }
             LineError::Truncated => failed(format!("line {number} is truncated")),
             LineError::Malformed => {
-                let next = "keep this file, and verify a copy without what an editor added, such as a comment, a comma or the \
-                            brackets of an array (`jq -c '.[]'`)";
-                Failure::new(Code::VerificationFailed, format!("line {number} is not an audit line"), next)
+                let next = "keep this file, and verify a copy without what an editor added, such \
+                            as a comment, a comma or the brackets of an array (`jq -c '.[]'`)";
+                Failure::new(
+                    Code::VerificationFailed,
+                    format!("line {number} is not an audit line"),
+                    next,
+                )
             }
         })?;
         // Check this before trusting anything else in the line.
         if !says_the_same(&line, &render_line(&record).map_err(|error| at_line(&error))?) {
-            return Err(failed(format!("line {number} was edited: it does not match its own record")));
+            return Err(failed(format!(
+                "line {number} was edited: it does not match its own record"
+            )));
         }
         let (position, previous) = decode_audit_link(&record).map_err(|error| at_line(&error))?;
         let now = match &mut verified {
@@ -116,7 +137,9 @@ fn read_lines(
                 return Err(failed(format!("{both}: one of the two was edited or replaced")));
             }
             Some(now) => now,
-            None => verified.insert(Verified { first_index: position.index, ..Verified::default() }),
+            None => {
+                verified.insert(Verified { first_index: position.index, ..Verified::default() })
+            }
         };
         if number == now.entries + 1 {
             *one_per_line = number;
@@ -140,25 +163,40 @@ fn read_lines(
 
 /// Explains why line `number` holds entry `index` instead of the expected one. `rest` yields the
 /// lines after it.
-fn describe_misplaced(number: u64, index: u64, before: &Verified, mut rest: impl Iterator<Item = (u64, Vec<u8>)>) -> String {
+fn describe_misplaced(
+    number: u64,
+    index: u64,
+    before: &Verified,
+    mut rest: impl Iterator<Item = (u64, Vec<u8>)>,
+) -> String {
     let due = before.next_index();
     if (before.first_index..due).contains(&index) {
         return format!("line {number} is a duplicate: entry {index} appears earlier");
     }
     let is_due = |line: &[u8]| {
         let record = parse_record(line).ok();
-        record.is_some_and(|record| decode_audit_link(&record).is_ok_and(|(position, _)| position.index == due))
+        record.is_some_and(|record| {
+            decode_audit_link(&record).is_ok_and(|(position, _)| position.index == due)
+        })
     };
     match rest.find(|(_, line)| is_due(line)) {
-        Some((later, _)) => format!("line {number} is out of order: it has entry {index}, and line {later} has entry {due}"),
-        None if index < due => format!("line {number} is out of order: it has entry {index}, after entry {}", due - 1),
+        Some((later, _)) => format!(
+            "line {number} is out of order: it has entry {index}, and line {later} has entry {due}"
+        ),
+        None if index < due => {
+            format!("line {number} is out of order: it has entry {index}, after entry {}", due - 1)
+        }
         None => format!("line {number}: entry {due} is missing, found entry {index}"),
     }
 }
 
 /// # Errors
 /// The file lacks the known head, starts too late to be replayed, or violates an invariant.
-pub(crate) fn conclusion(verified: &Verified, has_known_head: bool, chain_only: bool) -> Result<(), Failure> {
+pub(crate) fn conclusion(
+    verified: &Verified,
+    has_known_head: bool,
+    chain_only: bool,
+) -> Result<(), Failure> {
     check_result(verified, has_known_head, chain_only).map_err(failed)
 }
 
@@ -167,19 +205,25 @@ fn check_result(verified: &Verified, has_known_head: bool, chain_only: bool) -> 
         let first = verified.first_index;
         let last = verified.last_index;
         return Err(format!(
-            "none of the file's entries, {first} to {last}, matches --known-head: the file is truncated, starts after that \
-             entry, or has a different history"
+            "none of the file's entries, {first} to {last}, matches --known-head: the file is \
+             truncated, starts after that entry, or has a different history"
         ));
     }
     let Some(replayed) = &verified.replayed else {
-        let message =
-            || format!("the file starts at entry {}: pass --chain-only to verify only its hash chain", verified.first_index);
+        let message = || {
+            format!(
+                "the file starts at entry {}: pass --chain-only to verify only its hash chain",
+                verified.first_index
+            )
+        };
         return if chain_only { Ok(()) } else { Err(message()) };
     };
     match replayed.violations.as_slice() {
         [] => Ok(()),
         [only] => Err(only.to_string()),
-        [first, rest @ ..] => Err(format!("{first}, and {}", counted(rest.len(), "more violation"))),
+        [first, rest @ ..] => {
+            Err(format!("{first}, and {}", counted(rest.len(), "more violation")))
+        }
     }
 }
 
@@ -191,9 +235,13 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::domain::{LedgerTime, MemoryLedger, Overlay, SeriesCode, StampNumber, series::SeriesTerms};
+    use crate::domain::{
+        LedgerTime, MemoryLedger, Overlay, SeriesCode, StampNumber, series::SeriesTerms,
+    };
     use crate::storage::audit::Replay;
-    use crate::storage::{CommandBatch, CommittedEntry, EntryBody, LedgerMeta, LogPosition, apply_entry};
+    use crate::storage::{
+        CommandBatch, CommittedEntry, EntryBody, LedgerMeta, LogPosition, apply_entry,
+    };
 
     /// Builds a history of four entries.
     fn history() -> Vec<Vec<u8>> {
@@ -226,8 +274,8 @@ mod tests {
 
     fn verify_lines(lines: &[String], known_head: Option<AuditHash>) -> Result<Verified, String> {
         let mut on_disk = Verifier::temporary(&std::env::temp_dir()).expect("a writable folder");
-        let verified =
-            verify(lines.join("\n").as_bytes(), known_head, &mut on_disk, drop).map_err(|failure| failure.message)?;
+        let verified = verify(lines.join("\n").as_bytes(), known_head, &mut on_disk, drop)
+            .map_err(|failure| failure.message)?;
         check_result(&verified, known_head.is_some(), false)?;
         Ok(verified)
     }
@@ -244,7 +292,8 @@ mod tests {
             r#""0707070707070707","offset":0,"outcome":"SERIES_OPENED","payment_window_ms":1000,"series":"A24"}],"index":1,"#,
             r#""ledger_time_ms":1001,"name":"NAME","previous":"PREVIOUS","proposed_at_ms":1001,"record":"RECORD","term":1}"#
         );
-        let [first, second, ..] = history().try_into().map(|all: [Vec<u8>; 4]| all).expect("four entries");
+        let [first, second, ..] =
+            history().try_into().map(|all: [Vec<u8>; 4]| all).expect("four entries");
         let expected = expected
             .replace("NAME", &AuditHash::of(&second).to_string())
             .replace("PREVIOUS", &AuditHash::of(&first).to_string())
@@ -254,8 +303,12 @@ mod tests {
 
     #[test]
     fn complete_file_verifies_with_earlier_head() {
-        let verified = verify_lines(&lines(), Some(AuditHash::of(&history()[1]))).expect("a good file");
-        assert_eq!((verified.entries, verified.commands, verified.head), (4, 3, AuditHash::of(&history()[3])));
+        let verified =
+            verify_lines(&lines(), Some(AuditHash::of(&history()[1]))).expect("a good file");
+        assert_eq!(
+            (verified.entries, verified.commands, verified.head),
+            (4, 3, AuditHash::of(&history()[3]))
+        );
         assert!(verified.replayed.is_some());
         assert!(verify_lines(&lines(), Some(AuditHash([7; 32]))).is_err());
     }
@@ -264,9 +317,11 @@ mod tests {
     fn partial_file_needs_chain_only() {
         let known = Some(AuditHash::of(&history()[2]));
         let verified =
-            verify(lines()[2..].join("\n").as_bytes(), known, &mut Verifier::in_memory(), drop).expect("a good chain");
+            verify(lines()[2..].join("\n").as_bytes(), known, &mut Verifier::in_memory(), drop)
+                .expect("a good chain");
         assert!(
-            check_result(&verified, true, true).is_ok() && check_result(&verified, true, false).is_err(),
+            check_result(&verified, true, true).is_ok()
+                && check_result(&verified, true, false).is_err(),
             "only if it is asked for"
         );
         assert!(verified.replayed.is_none());
@@ -279,8 +334,11 @@ mod tests {
         let names = history().iter().map(|record| AuditHash::of(record)).collect::<Vec<_>>();
         let known_index = |lines: &[String], known| {
             let verified =
-                verify(lines.join("\n").as_bytes(), Some(known), &mut Verifier::in_memory(), drop).expect("a good chain");
-            check_result(&verified, true, true).ok().map(|()| verified.known_index.expect("the head is known"))
+                verify(lines.join("\n").as_bytes(), Some(known), &mut Verifier::in_memory(), drop)
+                    .expect("a good chain");
+            check_result(&verified, true, true)
+                .ok()
+                .map(|()| verified.known_index.expect("the head is known"))
         };
         let begins_later = &all[2..];
         let ends_earlier = &all[..3];
@@ -295,7 +353,8 @@ mod tests {
     #[test]
     fn tampering_is_reported_with_its_line_number() {
         let good = lines();
-        let of = |order: &[usize]| order.iter().map(|&index| good[index].clone()).collect::<Vec<_>>();
+        let of =
+            |order: &[usize]| order.iter().map(|&index| good[index].clone()).collect::<Vec<_>>();
         let mut edited = good.clone();
         edited[1] = edited[1].replace("\"capacity\":10", "\"capacity\":11");
         let cut = |index: usize| {
@@ -327,7 +386,8 @@ mod tests {
 
     #[test]
     fn file_that_was_only_saved_again_verifies() {
-        let reordered = |line: &str| format!("{{\"term\":1,{}", line[1..].replace(",\"term\":1", ""));
+        let reordered =
+            |line: &str| format!("{{\"term\":1,{}", line[1..].replace(",\"term\":1", ""));
         let ways: [&dyn Fn(&str) -> String; 6] = [
             &reordered,
             &indented,
@@ -337,14 +397,18 @@ mod tests {
             &|line| format!("\n\t{line}  \n \n"),
         ];
         for saved in ways.map(|way| lines().iter().map(|line| way(line)).collect::<Vec<_>>()) {
-            let verified = verify_lines(&saved, None).unwrap_or_else(|why| panic!("{why}: {saved:?}"));
+            let verified =
+                verify_lines(&saved, None).unwrap_or_else(|why| panic!("{why}: {saved:?}"));
             assert_eq!((verified.entries, verified.head), (4, AuditHash::of(&history()[3])));
             for (from, to) in [("\"B24\"", "\"C24\""), ("\"B24\"", "\"C24\",\"series\":\"B24\"")] {
                 let edited: Vec<_> = saved.iter().map(|line| line.replace(from, to)).collect();
                 let before = edited[..2].join("\n");
                 let entry = &edited[2];
                 let line = before.split('\n').count() + 1 + usize::from(entry.starts_with('\n'));
-                assert_eq!(error_message(&edited), format!("line {line} was edited: it does not match its own record"));
+                assert_eq!(
+                    error_message(&edited),
+                    format!("line {line} was edited: it does not match its own record")
+                );
             }
         }
     }
@@ -352,11 +416,18 @@ mod tests {
     #[test]
     fn edited_record_breaks_the_chain() {
         let mut records = history();
-        let mut edited = crate::storage::codec::decode_audit_record(&records[1]).expect("an audit record");
+        let mut edited =
+            crate::storage::codec::decode_audit_record(&records[1]).expect("an audit record");
         edited.position.term = 0;
         records[1] = crate::storage::codec::encode_audit_record(&edited);
-        let lines: Vec<String> = records[1..].iter().map(|record| render_line(record).expect("an audit record")).collect();
-        assert_eq!(error_message(&lines), "line 2 does not follow line 1: one of the two was edited or replaced");
+        let lines: Vec<String> = records[1..]
+            .iter()
+            .map(|record| render_line(record).expect("an audit record"))
+            .collect();
+        assert_eq!(
+            error_message(&lines),
+            "line 2 does not follow line 1: one of the two was edited or replaced"
+        );
     }
 
     #[test]
@@ -367,20 +438,31 @@ mod tests {
         let message = verify_lines(cut, Some(noted)).err().expect("its end is missing");
         assert!(message.contains("the file is truncated"), "{message}");
         let head = AuditHash::of(&history()[2]);
-        for (known, expected) in [(None, "entries after 2 "), (Some(AuditHash::of(&history()[1])), "up to 1, but no later")] {
-            let message = caveat(&verify_lines(cut, known).expect("the remaining entries are consistent"));
-            assert!(message.contains(expected) && message.ends_with(&format!("--known-head {head}")), "{message}");
+        for (known, expected) in [
+            (None, "entries after 2 "),
+            (Some(AuditHash::of(&history()[1])), "up to 1, but no later"),
+        ] {
+            let message =
+                caveat(&verify_lines(cut, known).expect("the remaining entries are consistent"));
+            assert!(
+                message.contains(expected) && message.ends_with(&format!("--known-head {head}")),
+                "{message}"
+            );
         }
     }
 
     #[test]
     fn forged_outcome_is_detected_despite_valid_chain() {
         let mut records = history();
-        let mut forged = crate::storage::codec::decode_audit_record(&records[3]).expect("an audit record");
-        let crate::storage::audit::AuditBody::Commands { commands, .. } = &mut forged.body else { panic!("has a command") };
+        let mut forged =
+            crate::storage::codec::decode_audit_record(&records[3]).expect("an audit record");
+        let crate::storage::audit::AuditBody::Commands { commands, .. } = &mut forged.body else {
+            panic!("has a command")
+        };
         commands[0].reply.replayed = false;
         records[3] = crate::storage::codec::encode_audit_record(&forged);
-        let lines: Vec<String> = records.iter().map(|record| render_line(record).expect("an audit record")).collect();
+        let lines: Vec<String> =
+            records.iter().map(|record| render_line(record).expect("an audit record")).collect();
         assert!(error_message(&lines).starts_with("line 4: command 3.0: recorded as"));
         let lines: Vec<_> = lines.iter().map(|line| indented(line)).collect();
         assert!(error_message(&lines).starts_with("entry 3: command 3.0: recorded as"));
@@ -389,24 +471,38 @@ mod tests {
     #[test]
     fn endless_or_deeply_nested_line_is_refused() {
         let endless =
-            verify(BufReader::new(io::repeat(b' ')), None, &mut Verifier::in_memory(), drop).err().expect("it has no end");
+            verify(BufReader::new(io::repeat(b' ')), None, &mut Verifier::in_memory(), drop)
+                .err()
+                .expect("it has no end");
         assert_eq!(endless.message, "line 1: it has more than 4194304 bytes");
         assert_eq!(error_message(&["[".repeat(1_000_000)]), "line 1 is not an audit line");
     }
 
     /// Returns the records of the released export, which has every kind of command of that release.
     fn released_records() -> Vec<Vec<u8>> {
-        let archive = File::open(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compatibility/fixtures/cluster-0.1.0.tar.gz"));
+        let archive = File::open(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/tests/compatibility/fixtures/cluster-0.1.0.tar.gz"
+        ));
         let mut archive = tar::Archive::new(flate2::read::GzDecoder::new(archive.unwrap()));
-        let export = archive.entries().unwrap().flatten().find(|file| file.path().unwrap().ends_with("audit.jsonl"));
-        BufReader::new(export.unwrap()).lines().map(|line| parse_record(line.unwrap().as_bytes()).unwrap()).collect()
+        let export = archive
+            .entries()
+            .unwrap()
+            .flatten()
+            .find(|file| file.path().unwrap().ends_with("audit.jsonl"));
+        BufReader::new(export.unwrap())
+            .lines()
+            .map(|line| parse_record(line.unwrap().as_bytes()).unwrap())
+            .collect()
     }
 
     fn numbers_as_floats(value: Value) -> Value {
         match value {
             Value::Number(number) => json!(number.as_f64()),
             Value::Array(values) => values.into_iter().map(numbers_as_floats).collect(),
-            Value::Object(members) => members.into_iter().map(|(key, value)| (key, numbers_as_floats(value))).collect(),
+            Value::Object(members) => {
+                members.into_iter().map(|(key, value)| (key, numbers_as_floats(value))).collect()
+            }
             other => other,
         }
     }
@@ -415,19 +511,27 @@ mod tests {
     /// the hash chain, so that record gets the right link, as from a forger.
     #[test]
     fn fuzz_audit_lines() {
-        static HISTORY: std::sync::LazyLock<Vec<Vec<u8>>> = std::sync::LazyLock::new(released_records);
+        static HISTORY: std::sync::LazyLock<Vec<Vec<u8>>> =
+            std::sync::LazyLock::new(released_records);
         let seeds = [HISTORY.clone(), vec![lines().join("\n").into_bytes()]].concat();
         crate::fuzz::run(&seeds, |input| {
             let check = |file: &[u8]| {
-                let verified = verify(file, None, &mut Verifier::in_memory(), drop).map_err(|failure| failure.message);
+                let verified = verify(file, None, &mut Verifier::in_memory(), drop)
+                    .map_err(|failure| failure.message);
                 let result = verified.and_then(|verified| check_result(&verified, false, true));
                 result.inspect_err(|why| crate::fuzz::assert_discreet(why, &[])).is_ok()
             };
             if check(input) {
                 let read = |json: &[u8]| numbers_as_floats(serde_json::from_slice(json).unwrap());
-                let decoded = DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(input);
+                let decoded = DecodeReaderBytesBuilder::new()
+                    .utf8_passthru(true)
+                    .strip_bom(true)
+                    .build(input);
                 for text in Entries::new(BufReader::new(decoded)).map(|entry| entry.text.unwrap()) {
-                    assert_eq!(read(&text), read(render_line(&parse_record(&text).unwrap()).unwrap().as_bytes()));
+                    assert_eq!(
+                        read(&text),
+                        read(render_line(&parse_record(&text).unwrap()).unwrap().as_bytes())
+                    );
                 }
             }
             let Ok(mut record) = crate::storage::codec::decode_audit_record(input) else { return };
@@ -443,7 +547,10 @@ mod tests {
             let linked = crate::storage::codec::encode_audit_record(&record);
             assert_eq!(crate::storage::codec::decode_audit_record(&linked).unwrap(), record);
             if replay.feed(&linked).is_ok() {
-                assert!(replay.violations().is_empty(), "outcomes that follow the rules keep the invariants");
+                assert!(
+                    replay.violations().is_empty(),
+                    "outcomes that follow the rules keep the invariants"
+                );
             }
         });
     }

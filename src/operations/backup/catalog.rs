@@ -30,17 +30,22 @@ pub(super) fn manifest_key(folder: &str, id: &str) -> String {
 
 /// Returns the id in the name of a manifest. Copies, such as `ID (1).json`, have none.
 pub(super) fn id_of(name: &str) -> Option<&str> {
-    name.strip_suffix(".json").filter(|id| id.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-'))
+    name.strip_suffix(".json")
+        .filter(|id| id.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-'))
 }
 
 pub(super) async fn read_owner(target: &Target) -> Result<Option<Owner>, Failure> {
     let what = format!("{OWNER} in {target}");
-    let owner =
-        target.get_up_to(OWNER, BACKUP_MANIFEST_BYTES_MAX).await?.map(|bytes| decode_versioned(&what, &bytes)).transpose();
+    let owner = target
+        .get_up_to(OWNER, BACKUP_MANIFEST_BYTES_MAX)
+        .await?
+        .map(|bytes| decode_versioned(&what, &bytes))
+        .transpose();
     owner.map_err(|failure| match failure.code {
-        Code::VerificationFailed => {
-            Failure { next: "rewrite it as docs/reference/backup-format.md shows".to_owned(), ..failure }
-        }
+        Code::VerificationFailed => Failure {
+            next: "rewrite it as docs/reference/backup-format.md shows".to_owned(),
+            ..failure
+        },
         _ => failure,
     })
 }
@@ -50,7 +55,11 @@ pub(super) async fn read_owner(target: &Target) -> Result<Option<Owner>, Failure
 pub async fn owner(target: &Target) -> Result<Owner, Failure> {
     read_owner(target).await?.ok_or_else(|| {
         let message = format!("{target} is not a backup target: it has no {OWNER}");
-        Failure::new(Code::NotFound, message, "check the path, or take a backup with `stampede backup create`")
+        Failure::new(
+            Code::NotFound,
+            message,
+            "check the path, or take a backup with `stampede backup create`",
+        )
     })
 }
 
@@ -62,14 +71,21 @@ pub(super) async fn claim(
     cluster_name: &str,
     recipients: &Recipients,
 ) -> Result<Owner, Failure> {
-    let ours =
-        Owner { version: version_for(recipients), cluster_id: cluster_id.to_owned(), cluster_name: cluster_name.to_owned() };
+    let ours = Owner {
+        version: version_for(recipients),
+        cluster_id: cluster_id.to_owned(),
+        cluster_name: cluster_name.to_owned(),
+    };
     let encoded = serde_json::to_vec_pretty(&ours).expect("strings and an integer");
     let owner = match read_owner(target).await? {
         Some(owner) => owner,
         None => {
             // Backups whose owner file was lost still belong to their cluster.
-            for backup in read_manifests(target, BACKUPS).await?.into_iter().filter_map(|(_, backup)| backup.ok()) {
+            for backup in read_manifests(target, BACKUPS)
+                .await?
+                .into_iter()
+                .filter_map(|(_, backup)| backup.ok())
+            {
                 Owner::of(backup).admit(target, cluster_id, cluster_name, recipients)?;
             }
             target.put_if_absent(OWNER, encoded.clone()).await?;
@@ -93,26 +109,41 @@ pub(super) async fn read_manifests(target: &Target, folder: &str) -> Result<Vec<
         let bytes = target.get_up_to(&manifest_key(folder, id), BACKUP_MANIFEST_BYTES_MAX).await?;
         Ok::<_, Failure>(bytes.map(|bytes| (id.to_owned(), Backup::decode(id, &bytes))))
     });
-    let entries: Vec<_> = stream::iter(reads).buffered(BACKUP_SMALL_REQUESTS_MAX).try_collect().await?;
+    let entries: Vec<_> =
+        stream::iter(reads).buffered(BACKUP_SMALL_REQUESTS_MAX).try_collect().await?;
     Ok(entries.into_iter().flatten().collect())
 }
 
 impl Owner {
     fn of(Backup { manifest, .. }: Backup) -> Self {
-        Self { version: manifest.version, cluster_id: manifest.cluster_id, cluster_name: manifest.cluster_name }
+        Self {
+            version: manifest.version,
+            cluster_id: manifest.cluster_id,
+            cluster_name: manifest.cluster_name,
+        }
     }
 
     /// Refuses a writer of another cluster, and one that would not encrypt in an encrypted target.
-    pub(super) fn admit(&self, target: &Target, id: &str, name: &str, recipients: &Recipients) -> Result<(), Failure> {
+    pub(super) fn admit(
+        &self,
+        target: &Target,
+        id: &str,
+        name: &str,
+        recipients: &Recipients,
+    ) -> Result<(), Failure> {
         let (message, next) = if self.cluster_id != id {
             (
-                format!("{target} holds cluster {} ({}), not cluster {name} ({id})", self.cluster_name, self.cluster_id),
+                format!(
+                    "{target} holds cluster {} ({}), not cluster {name} ({id})",
+                    self.cluster_name, self.cluster_id
+                ),
                 "nothing was written; give each cluster its own folder or prefix",
             )
         } else if self.version == ENCRYPTED_VERSION && recipients.is_empty() {
             (
                 format!("{target} is encrypted, but no recipient is given"),
-                "nothing was written; pass --recipient, or set backup.recipients on all nodes; plain backups need another target",
+                "nothing was written; pass --recipient, or set backup.recipients on all nodes; \
+                 plain backups need another target",
             )
         } else {
             return Ok(());
@@ -126,10 +157,15 @@ impl Owner {
             return Ok(backup);
         }
         let message = format!(
-            "backup {id} is foreign: it is of cluster {} ({}), but the target holds cluster {} ({})",
+            "backup {id} is foreign: it is of cluster {} ({}), but the target holds cluster {} \
+             ({})",
             manifest.cluster_name, manifest.cluster_id, self.cluster_name, self.cluster_id
         );
-        Err(Failure::new(Code::VerificationFailed, message, format!("remove {} from the target", manifest_key(BACKUPS, id))))
+        Err(Failure::new(
+            Code::VerificationFailed,
+            message,
+            format!("remove {} from the target", manifest_key(BACKUPS, id)),
+        ))
     }
 }
 
@@ -140,23 +176,31 @@ impl Owner {
 /// The target cannot be read.
 pub async fn entries(target: &Target, owner: &Owner) -> Result<Vec<Entry>, Failure> {
     let entries = read_manifests(target, BACKUPS).await?.into_iter();
-    let mut entries: Vec<Entry> = entries.map(|(id, backup)| (id, backup.and_then(|backup| owner.accept(backup)))).collect();
-    entries.sort_by_key(|(_, backup)| backup.as_ref().ok().map(|it| (it.manifest.state.log_index, it.manifest.taken_at_ms)));
+    let mut entries: Vec<Entry> =
+        entries.map(|(id, backup)| (id, backup.and_then(|backup| owner.accept(backup)))).collect();
+    entries.sort_by_key(|(_, backup)| {
+        backup.as_ref().ok().map(|it| (it.manifest.state.log_index, it.manifest.taken_at_ms))
+    });
     Ok(entries)
 }
 
 /// Like [`entries`], but fails if any manifest is refused, since that one may be the newest, and
 /// may need any file.
 pub(super) async fn backups(target: &Target, owner: &Owner) -> Result<Vec<Backup>, Failure> {
-    entries(target, owner).await?.into_iter().map(|(id, backup)| backup.map_err(|failure| with_remedy(&id, failure))).collect()
+    entries(target, owner)
+        .await?
+        .into_iter()
+        .map(|(id, backup)| backup.map_err(|failure| with_remedy(&id, failure)))
+        .collect()
 }
 
 /// Says what to do about a refused manifest, which stops every command that needs the newest.
 pub(super) fn with_remedy(id: &str, failure: Failure) -> Failure {
     match failure.code {
-        Code::VerificationFailed => {
-            Failure { next: format!("remove {} from the target", manifest_key(BACKUPS, id)), ..failure }
-        }
+        Code::VerificationFailed => Failure {
+            next: format!("remove {} from the target", manifest_key(BACKUPS, id)),
+            ..failure
+        },
         _ => failure,
     }
 }
@@ -168,12 +212,25 @@ pub(super) fn with_remedy(id: &str, failure: Failure) -> Failure {
 pub async fn find(target: &Target, id: Option<&str>) -> Result<Backup, Failure> {
     let owner = owner(target).await?;
     let Some(id) = id else {
-        let none = || Failure::new(Code::NotFound, format!("{target} has no backup"), "take one with `stampede backup create`");
+        let none = || {
+            Failure::new(
+                Code::NotFound,
+                format!("{target} has no backup"),
+                "take one with `stampede backup create`",
+            )
+        };
         return backups(target, &owner).await?.pop().ok_or_else(none);
     };
-    let bytes = target.get_up_to(&manifest_key(BACKUPS, id), BACKUP_MANIFEST_BYTES_MAX).await?.ok_or_else(|| {
-        Failure::new(Code::NotFound, format!("{target} has no backup {id}"), "see the ids with `stampede backup list`")
-    })?;
+    let bytes = target
+        .get_up_to(&manifest_key(BACKUPS, id), BACKUP_MANIFEST_BYTES_MAX)
+        .await?
+        .ok_or_else(|| {
+            Failure::new(
+                Code::NotFound,
+                format!("{target} has no backup {id}"),
+                "see the ids with `stampede backup list`",
+            )
+        })?;
     owner.accept(Backup::decode(id, &bytes)?)
 }
 
@@ -184,12 +241,21 @@ impl StoredFiles {
     /// # Errors
     /// The target cannot be read.
     pub async fn list(target: &Target) -> Result<Self, Failure> {
-        Ok(Self(target.list(FILES).await?.into_iter().map(|object| (object.name, object.size_bytes)).collect()))
+        Ok(Self(
+            target
+                .list(FILES)
+                .await?
+                .into_iter()
+                .map(|object| (object.name, object.size_bytes))
+                .collect(),
+        ))
     }
 
     pub(super) fn has(&self, backup: &Backup, file: &LedgerFile) -> bool {
         let least = backup.stored_bytes_min(file);
-        self.0.get(&backup.file_name(file)).is_some_and(|size| *size == least || *size > least && backup.key_set().is_some())
+        self.0
+            .get(&backup.file_name(file))
+            .is_some_and(|size| *size == least || *size > least && backup.key_set().is_some())
     }
 
     /// Checks that each file of a backup exists and has its size.
@@ -197,7 +263,9 @@ impl StoredFiles {
     /// # Errors
     /// Names the first file that does not.
     pub fn check(&self, backup: &Backup) -> Result<(), Failure> {
-        let Some(file) = backup.manifest.files.iter().find(|file| !self.has(backup, file)) else { return Ok(()) };
+        let Some(file) = backup.manifest.files.iter().find(|file| !self.has(backup, file)) else {
+            return Ok(());
+        };
         let problem = match self.0.get(&backup.file_name(file)) {
             None => "is missing".to_owned(),
             Some(size) if *size < backup.stored_bytes_min(file) => {

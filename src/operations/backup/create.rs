@@ -55,7 +55,12 @@ pub async fn create(
     observer: &dyn Observer,
 ) -> Result<Created, Failure> {
     let known = Known::read(target, &header.cluster_id).await?;
-    let plan = Plan { options, recipients: &Recipients::default(), known: &known, damaged: &BTreeSet::new() };
+    let plan = Plan {
+        options,
+        recipients: &Recipients::default(),
+        known: &known,
+        damaged: &BTreeSet::new(),
+    };
     create_with(target, header, read, &plan, observer).await
 }
 
@@ -77,13 +82,23 @@ pub(crate) async fn create_with(
 
     let stored = StoredFiles::list(target).await?;
     let mut hashes = BTreeSet::new();
-    let is_stored = |file: &LedgerFile| stored.has(&backup, file) && !damaged.contains(&backup.file_key(file));
-    let is_wanted = |file: &&LedgerFile| (options.is_full || !is_stored(file)) && hashes.insert(file.blake3.clone());
+    let is_stored =
+        |file: &LedgerFile| stored.has(&backup, file) && !damaged.contains(&backup.file_key(file));
+    let is_wanted = |file: &&LedgerFile| {
+        (options.is_full || !is_stored(file)) && hashes.insert(file.blake3.clone())
+    };
     let wanted: Vec<&LedgerFile> = manifest.files.iter().filter(is_wanted).collect();
     let files_sent = wanted.len();
     let bytes_sent = wanted.iter().map(|file| file.size_bytes).sum();
     observer.begin("sending", Amount::Bytes(bytes_sent));
-    let mut upload = Upload { target, recipients, read, marker, throttle: Throttle::new(options.bytes_per_second), observer };
+    let mut upload = Upload {
+        target,
+        recipients,
+        read,
+        marker,
+        throttle: Throttle::new(options.bytes_per_second),
+        observer,
+    };
     for file in wanted {
         upload.send(file, &backup.file_key(file)).await?;
     }
@@ -92,7 +107,11 @@ pub(crate) async fn create_with(
     let mut marker = upload.marker;
     marker.exclude_prunes(observer).await?;
     StoredFiles::list(target).await?.check(&backup).map_err(|failure| {
-        Failure::new(Code::Failed, failure.message, "the file changed during the backup, so none was made; repeat the command")
+        Failure::new(
+            Code::Failed,
+            failure.message,
+            "the file changed during the backup, so none was made; repeat the command",
+        )
     })?;
     target.sync()?;
     target.put(&manifest_key(BACKUPS, &backup.id), encoded).await?;
@@ -121,25 +140,41 @@ impl<R: AsyncFnMut(BackupRange) -> Result<Vec<u8>, Failure>> Upload<'_, R> {
         writer.shutdown().await.map_err(|error| self.target.failed("write", key, &error))
     }
 
-    async fn copy(&mut self, file: &LedgerFile, key: &str, writer: &mut BufWriter) -> Result<(), Failure> {
+    async fn copy(
+        &mut self,
+        file: &LedgerFile,
+        key: &str,
+        writer: &mut BufWriter,
+    ) -> Result<(), Failure> {
         let mut hasher = blake3::Hasher::new();
         let mut encoder = Encoder::new(key, self.recipients);
         let mut offset = 0;
         while offset < file.size_bytes {
-            let length = self.throttle.step_bytes(BACKUP_READS_PER_SECOND, BACKUP_READ_BYTES_MAX).min(file.size_bytes - offset);
+            let length = self
+                .throttle
+                .step_bytes(BACKUP_READS_PER_SECOND, BACKUP_READ_BYTES_MAX)
+                .min(file.size_bytes - offset);
             self.throttle.admit(length).await;
             self.marker.renew_if_due().await?;
-            let content = (self.read)(BackupRange { file: file.name.clone(), offset, length }).await?;
+            let content =
+                (self.read)(BackupRange { file: file.name.clone(), offset, length }).await?;
             hasher.update(&content);
-            writer.put(encoder.push(content).into()).await.map_err(|error| self.target.failed("write", key, &error))?;
+            writer
+                .put(encoder.push(content).into())
+                .await
+                .map_err(|error| self.target.failed("write", key, &error))?;
             self.observer.advance(length);
             offset += length;
         }
         if hasher.finalize().to_hex().as_str() == file.blake3 {
-            return writer.put(encoder.finish().into()).await.map_err(|error| self.target.failed("write", key, &error));
+            return writer
+                .put(encoder.finish().into())
+                .await
+                .map_err(|error| self.target.failed("write", key, &error));
         }
         let message = format!("the node's {} differs from its hash", file.name);
-        let next = "no backup was made; back up another node, and run `stampede check invariants` on this one";
+        let next = "no backup was made; back up another node, and run `stampede check invariants` \
+                    on this one";
         Err(Failure::new(Code::VerificationFailed, message, next))
     }
 }
@@ -160,10 +195,15 @@ mod tests {
         let mut content = vec![0; 2 * BACKUP_PART_BYTES + 1];
         blake3::Hasher::new().finalize_xof().fill(&mut content);
         let blake3 = blake3::hash(&content).as_bytes().to_vec();
-        let file = BackupFile { name: "1.sst".to_owned(), size_bytes: content.len() as u64, blake3 };
+        let file =
+            BackupFile { name: "1.sst".to_owned(), size_bytes: content.len() as u64, blake3 };
         (
             content,
-            BackupHeader { ledger_meta: encode_meta(&LedgerMeta::default()), files: vec![file], ..BackupHeader::default() },
+            BackupHeader {
+                ledger_meta: encode_meta(&LedgerMeta::default()),
+                files: vec![file],
+                ..BackupHeader::default()
+            },
         )
     }
 
@@ -174,9 +214,11 @@ mod tests {
         recipients: &Recipients,
     ) -> Result<Created, Failure> {
         let at = |offset| usize::try_from(offset).unwrap();
-        let read = async |range: BackupRange| Ok(served[at(range.offset)..][..at(range.length)].to_vec());
+        let read =
+            async |range: BackupRange| Ok(served[at(range.offset)..][..at(range.length)].to_vec());
         let options = Options { bytes_per_second: 0, is_full: false };
-        let plan = Plan { options, recipients, known: &Known::default(), damaged: &BTreeSet::new() };
+        let plan =
+            Plan { options, recipients, known: &Known::default(), damaged: &BTreeSet::new() };
         create_with(target, header.clone(), read, &plan, &()).await
     }
 
@@ -195,7 +237,10 @@ mod tests {
         assert_eq!(catalog::find(&target, None).await.unwrap_err().code, Code::NotFound);
 
         assert_eq!(back_up(&target, &header, &content, &plain).await.unwrap().files_sent, 1);
-        assert!(std::fs::read(folder.path().join(format!("files/{}", blake3::hash(&content)))).unwrap() == content);
+        assert!(
+            std::fs::read(folder.path().join(format!("files/{}", blake3::hash(&content)))).unwrap()
+                == content
+        );
     }
 
     #[tokio::test]
@@ -203,11 +248,14 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let (content, header) = large_file();
         let identity = folder.path().join("identity");
-        let recipients = Recipients::parse(&[encryption::generate(&identity, false).unwrap()]).unwrap();
+        let recipients =
+            Recipients::parse(&[encryption::generate(&identity, false).unwrap()]).unwrap();
         let target = Target::open(&Location::Folder(folder.path().to_owned())).unwrap();
         let target = target.with_identities(Identities::read(&[identity]).unwrap());
         let backup = back_up(&target, &header, &content, &recipients).await.unwrap().backup;
-        files::fetch(&target, &backup, &backup.manifest.files[0], folder.path(), &()).await.unwrap();
+        files::fetch(&target, &backup, &backup.manifest.files[0], folder.path(), &())
+            .await
+            .unwrap();
         assert!(std::fs::read(folder.path().join("1.sst")).unwrap() == content);
     }
 }

@@ -38,22 +38,29 @@ impl Recipients {
         for (number, text) in (1..).zip(texts) {
             let text = input::unquote(text).to_ascii_lowercase();
             #[expect(deprecated, reason = "it is the kind that `age-keygen` makes by default")]
-            let key: Arc<dyn age::Recipient + Send + Sync> = if let Ok(key) = text.parse::<x25519::Recipient>() {
-                Arc::new(key)
-            } else if let Ok(key) = text.parse::<pq::Recipient>() {
-                Arc::new(key)
-            } else if text.to_ascii_uppercase().contains(SECRET_PREFIX) {
-                return Err(format!("recipient {number} is a private key, but must be its public key, age1..."));
-            } else {
-                return Err(format!("recipient {number} is not a public key, age1..., or has a typing error"));
-            };
+            let key: Arc<dyn age::Recipient + Send + Sync> =
+                if let Ok(key) = text.parse::<x25519::Recipient>() {
+                    Arc::new(key)
+                } else if let Ok(key) = text.parse::<pq::Recipient>() {
+                    Arc::new(key)
+                } else if text.to_ascii_uppercase().contains(SECRET_PREFIX) {
+                    return Err(format!(
+                        "recipient {number} is a private key, but must be its public key, age1..."
+                    ));
+                } else {
+                    return Err(format!(
+                        "recipient {number} is not a public key, age1..., or has a typing error"
+                    ));
+                };
             recipients.0.insert(text, key);
         }
         if recipients.0.len() > BACKUP_RECIPIENTS_MAX {
             return Err(format!("there are more than {BACKUP_RECIPIENTS_MAX} recipients"));
         }
         if !recipients.is_empty() && recipients.encryptor().is_err() {
-            return Err("post-quantum recipients, age1pq1..., cannot be mixed with others".to_owned());
+            return Err(
+                "post-quantum recipients, age1pq1..., cannot be mixed with others".to_owned()
+            );
         }
         Ok(recipients)
     }
@@ -67,7 +74,8 @@ impl Recipients {
     }
 
     pub(super) fn key_set(&self) -> Option<String> {
-        (!self.is_empty()).then(|| hash_of(self.texts().join("\n").as_bytes())[..KEY_SET_DIGITS].to_owned())
+        (!self.is_empty())
+            .then(|| hash_of(self.texts().join("\n").as_bytes())[..KEY_SET_DIGITS].to_owned())
     }
 
     fn encryptor(&self) -> Result<Encryptor, age::EncryptError> {
@@ -96,7 +104,10 @@ pub(super) fn suffix(key_set: Option<&str>) -> String {
 
 /// Splits an object's name into its stem and its key set.
 pub(super) fn split_suffix(name: &str) -> (&str, Option<&str>) {
-    let split = name.strip_suffix(".age").and_then(|name| name.rsplit_once('.')).filter(|(_, key_set)| is_key_set(key_set));
+    let split = name
+        .strip_suffix(".age")
+        .and_then(|name| name.rsplit_once('.'))
+        .filter(|(_, key_set)| is_key_set(key_set));
     split.map_or((name, None), |(stem, key_set)| (stem, Some(key_set)))
 }
 
@@ -139,11 +150,16 @@ impl Identities {
     pub(crate) fn read(files: &[PathBuf]) -> Result<Self, Failure> {
         let mut identities = Self::default();
         for path in files {
-            let text = input::read_file_up_to(path, BACKUP_IDENTITY_BYTES_MAX).map_err(|error| error.to_string());
+            let text = input::read_file_up_to(path, BACKUP_IDENTITY_BYTES_MAX)
+                .map_err(|error| error.to_string());
             text.and_then(|text| identities.add(&text)).map_err(|problem| {
-                let next =
-                    "pass the file that `stampede backup keygen` or `age-keygen` wrote; remove a passphrase with `age -d`";
-                Failure::new(Code::Usage, format!("cannot use --identity {}: {problem}", shown(path)), next)
+                let next = "pass the file that `stampede backup keygen` or `age-keygen` wrote; \
+                            remove a passphrase with `age -d`";
+                Failure::new(
+                    Code::Usage,
+                    format!("cannot use --identity {}: {problem}", shown(path)),
+                    next,
+                )
             })?;
         }
         Ok(identities)
@@ -153,17 +169,22 @@ impl Identities {
     fn add(&mut self, text: &str) -> Result<(), String> {
         let before = self.0.len();
         // `age-keygen` also prints its public key, which a copy from the terminal includes.
-        for line in input::content_lines(text).map(|line| input::unquote(line).to_ascii_uppercase()) {
+        for line in input::content_lines(text).map(|line| input::unquote(line).to_ascii_uppercase())
+        {
             if let Ok(key) = line.parse::<x25519::Identity>() {
                 self.0.push(Arc::new(key));
             } else if let Ok(key) = line.parse::<pq::Identity>() {
                 self.0.push(Arc::new(key));
             } else if line.contains(SECRET_PREFIX) {
-                return Err("one of its private keys is incomplete or has a typing error".to_owned());
+                return Err(
+                    "one of its private keys is incomplete or has a typing error".to_owned()
+                );
             }
         }
         if self.0.len() == before {
-            return Err(format!("it has no private key, which is a line that starts with {SECRET_PREFIX}"));
+            return Err(format!(
+                "it has no private key, which is a line that starts with {SECRET_PREFIX}"
+            ));
         }
         Ok(())
     }
@@ -178,24 +199,35 @@ impl Identities {
     }
 
     /// Fails with [`Code::Denied`] if no identity fits.
-    pub(super) fn decrypt<R: BufRead>(&self, what: &str, encrypted: R) -> Result<StreamReader<R>, Failure> {
+    pub(super) fn decrypt<R: BufRead>(
+        &self,
+        what: &str,
+        encrypted: R,
+    ) -> Result<StreamReader<R>, Failure> {
         self.require(what)?;
         let keys = self.0.iter().map(|key| key.as_ref() as &dyn age::Identity);
-        Decryptor::new_buffered(encrypted).and_then(|decryptor| decryptor.decrypt(keys)).map_err(|error| match error {
-            DecryptError::NoMatchingKeys => Failure::new(
-                Code::Denied,
-                format!("{what} is encrypted to other keys than those of --identity"),
-                "see the recipients in the backup's manifest, and repeat --identity for each key that was in use",
-            ),
-            _ => damaged(format!("{what} cannot be decrypted: {error}")),
-        })
+        Decryptor::new_buffered(encrypted).and_then(|decryptor| decryptor.decrypt(keys)).map_err(
+            |error| match error {
+                DecryptError::NoMatchingKeys => Failure::new(
+                    Code::Denied,
+                    format!("{what} is encrypted to other keys than those of --identity"),
+                    "see the recipients in the backup's manifest, and repeat --identity for each \
+                     key that was in use",
+                ),
+                _ => damaged(format!("{what} cannot be decrypted: {error}")),
+            },
+        )
     }
 }
 
 /// Hides a key that was given in place of its file.
 fn shown(path: &Path) -> String {
     let text = path.display().to_string();
-    if text.to_ascii_uppercase().contains(SECRET_PREFIX) { "(a key, not the name of a file)".to_owned() } else { text }
+    if text.to_ascii_uppercase().contains(SECRET_PREFIX) {
+        "(a key, not the name of a file)".to_owned()
+    } else {
+        text
+    }
 }
 
 /// Writes a new private key to a new file, as `age-keygen` does, and returns its public key.
@@ -210,15 +242,17 @@ pub(crate) fn generate(path: &Path, is_post_quantum: bool) -> Result<String, Fai
     };
     let write = || {
         let mut file = File::options().write(true).create_new(true).mode(0o600).open(path)?;
-        let written = writeln!(file, "# public key: {public}\n{}", private.expose_secret()).and_then(|()| file.sync_all());
+        let written = writeln!(file, "# public key: {public}\n{}", private.expose_secret())
+            .and_then(|()| file.sync_all());
         written.inspect_err(|_| drop(std::fs::remove_file(path)))?;
         File::open(std::path::absolute(path)?.with_file_name("."))?.sync_all()
     };
     write().map_err(|error: io::Error| {
         let (code, next) = match error.kind() {
-            io::ErrorKind::AlreadyExists => {
-                (Code::RefusedForSafety, "choose another name: backups may need the key in that file")
-            }
+            io::ErrorKind::AlreadyExists => (
+                Code::RefusedForSafety,
+                "choose another name: backups may need the key in that file",
+            ),
             _ => (Code::Failed, "check that its folder exists and is writable"),
         };
         Failure::new(code, format!("cannot create {}: {error}", path.display()), next)

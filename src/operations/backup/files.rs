@@ -81,13 +81,17 @@ pub(super) async fn read(
     mut sink: impl FnMut(&[u8]) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     let key = backup.file_key(file);
-    let size_bytes = target.head(&key).await?.ok_or_else(|| backup.file_damage(file, "is missing"))?.size_bytes;
+    let size_bytes =
+        target.head(&key).await?.ok_or_else(|| backup.file_damage(file, "is missing"))?.size_bytes;
     if size_bytes < backup.stored_bytes_min(file) {
         return Err(backup.file_damage(file, "is truncated"));
     }
     let is_encrypted = backup.key_set().is_some();
-    let (end, mut hasher) =
-        if is_encrypted { (size_bytes - CHECKSUM_BYTES, checksum_of(&key)) } else { (size_bytes, blake3::Hasher::new()) };
+    let (end, mut hasher) = if is_encrypted {
+        (size_bytes - CHECKSUM_BYTES, checksum_of(&key))
+    } else {
+        (size_bytes, blake3::Hasher::new())
+    };
     for start in (0..end).step_by(BACKUP_PART_BYTES) {
         let range = start..end.min(start + BACKUP_PART_BYTES as u64);
         throttle.admit(range.end - start).await;
@@ -95,7 +99,11 @@ pub(super) async fn read(
         hasher.update(&part);
         sink(&part)?;
     }
-    let expected = if is_encrypted { hex::encode(target.get_range(&key, end..size_bytes).await?) } else { file.blake3.clone() };
+    let expected = if is_encrypted {
+        hex::encode(target.get_range(&key, end..size_bytes).await?)
+    } else {
+        file.blake3.clone()
+    };
     if hasher.finalize().to_hex().as_str() != expected {
         return Err(backup.file_damage(file, "is altered: it differs from its hash"));
     }
@@ -113,7 +121,8 @@ pub(super) async fn fetch(
 ) -> Result<(), Failure> {
     let on_disk = |error: std::io::Error| local(dir, &error);
     let mut copy = File::create_new(dir.join(&file.name)).map_err(on_disk)?;
-    let mut encrypted = backup.key_set().map(|_| tempfile::tempfile_in(dir)).transpose().map_err(on_disk)?;
+    let mut encrypted =
+        backup.key_set().map(|_| tempfile::tempfile_in(dir)).transpose().map_err(on_disk)?;
     let save = |part: &[u8]| {
         observer.advance(part.len() as u64);
         encrypted.as_mut().unwrap_or(&mut copy).write_all(part).map_err(on_disk)
@@ -121,7 +130,8 @@ pub(super) async fn fetch(
     read(target, backup, file, &mut Throttle::new(0), save).await?;
     let Some(mut encrypted) = encrypted else { return Ok(()) };
     encrypted.rewind().map_err(on_disk)?;
-    let mut plain = target.identities().decrypt(&format!("backup {}", backup.id), BufReader::new(encrypted))?;
+    let mut plain =
+        target.identities().decrypt(&format!("backup {}", backup.id), BufReader::new(encrypted))?;
     let mut hasher = blake3::Hasher::new();
     let mut buffer = vec![0; BACKUP_PART_BYTES];
     loop {
@@ -136,7 +146,9 @@ pub(super) async fn fetch(
         copy.write_all(&buffer[..length]).map_err(on_disk)?;
     }
     if hasher.finalize().to_hex().as_str() != file.blake3 {
-        return Err(backup.file_damage(file, "is altered: its decrypted content differs from its hash"));
+        return Err(
+            backup.file_damage(file, "is altered: its decrypted content differs from its hash")
+        );
     }
     Ok(())
 }

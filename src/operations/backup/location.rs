@@ -24,10 +24,13 @@ impl FromStr for Location {
         let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
         let prefix = prefix.trim_end_matches('/');
         let is_plain = |part: &str| {
-            !matches!(part, "" | "." | "..") && part.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte))
+            !matches!(part, "" | "." | "..")
+                && part.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte))
         };
         if !is_plain(bucket) || !(prefix.is_empty() || prefix.split('/').all(is_plain)) {
-            return Err("expected s3://bucket/prefix, with names of letters, digits, `.`, `-` and `_`".to_owned());
+            return Err("expected s3://bucket/prefix, with names of letters, digits, `.`, `-` \
+                        and `_`"
+                .to_owned());
         }
         Ok(Self::S3 { bucket: bucket.to_owned(), prefix: prefix.to_owned() })
     }
@@ -49,7 +52,8 @@ mod tests {
 
     #[test]
     fn parses_folders_and_buckets() {
-        let s3 = |prefix: &str| Ok(Location::S3 { bucket: "b".to_owned(), prefix: prefix.to_owned() });
+        let s3 =
+            |prefix: &str| Ok(Location::S3 { bucket: "b".to_owned(), prefix: prefix.to_owned() });
         assert_eq!("s3://b".parse(), s3(""));
         assert_eq!("s3://b/".parse(), s3(""));
         assert_eq!("s3://b/x/y/".parse(), s3("x/y"));
@@ -58,7 +62,18 @@ mod tests {
 
     #[test]
     fn mistyped_url_is_not_a_folder() {
-        for text in ["", "s3://", "s3:/b", "s3:b", "S3://b", "gs://b", "s3:///x", "s3://b//x", "s3://b/../x", "s3://k:s@b/x"] {
+        for text in [
+            "",
+            "s3://",
+            "s3:/b",
+            "s3:b",
+            "S3://b",
+            "gs://b",
+            "s3:///x",
+            "s3://b//x",
+            "s3://b/../x",
+            "s3://k:s@b/x",
+        ] {
             assert!(text.parse::<Location>().is_err(), "{text}");
         }
     }

@@ -85,7 +85,8 @@ impl State {
     #[must_use]
     pub fn of(meta: &LedgerMeta, ledger_time: LedgerTime) -> Self {
         let applied = meta.applied.unwrap_or_default();
-        let membership = meta.membership.clone().and_then(|applied| applied.membership).unwrap_or_default();
+        let membership =
+            meta.membership.clone().and_then(|applied| applied.membership).unwrap_or_default();
         let members = membership.nodes.into_iter().map(|node| Member {
             node_id: node.node_id,
             peer_address: node.peer_address,
@@ -140,13 +141,23 @@ pub(super) fn version_for(recipients: &Recipients) -> u32 {
 impl Backup {
     /// Identifies the recipients of an encrypted backup. It is the middle part of the id.
     pub(crate) fn key_set(&self) -> Option<&str> {
-        self.id.split('-').nth(1).filter(|part| self.manifest.version == ENCRYPTED_VERSION && is_key_set(part))
+        self.id
+            .split('-')
+            .nth(1)
+            .filter(|part| self.manifest.version == ENCRYPTED_VERSION && is_key_set(part))
     }
 
     /// Returns the backup of a pinned state, and its manifest as it is stored.
-    pub(super) fn of_header(header: BackupHeader, recipients: &Recipients) -> Result<(Self, Vec<u8>), Failure> {
+    pub(super) fn of_header(
+        header: BackupHeader,
+        recipients: &Recipients,
+    ) -> Result<(Self, Vec<u8>), Failure> {
         let meta = decode_meta(&header.ledger_meta).map_err(|error| {
-            Failure::new(Code::Failed, format!("cannot read the node's header: {error}"), "use the node's version of stampede")
+            Failure::new(
+                Code::Failed,
+                format!("cannot read the node's header: {error}"),
+                "use the node's version of stampede",
+            )
         })?;
         let files = header.files.into_iter().map(|file| LedgerFile {
             name: file.name,
@@ -170,7 +181,8 @@ impl Backup {
         let time = humantime::format_rfc3339_seconds(taken_at).to_string().replace(['-', ':'], "");
         let bytes = manifest.encode(recipients);
         let key_set = recipients.key_set().map(|key_set| key_set + "-");
-        let id = format!("{time}-{}{}", key_set.unwrap_or_default(), &hash_of(&bytes)[..ID_HASH_DIGITS]);
+        let id =
+            format!("{time}-{}{}", key_set.unwrap_or_default(), &hash_of(&bytes)[..ID_HASH_DIGITS]);
         Ok((Self { id, manifest }, bytes))
     }
 
@@ -178,7 +190,9 @@ impl Backup {
         let what = format!("the manifest of backup {id}");
         check_size(&what, bytes)?;
         if id.rsplit('-').next() != Some(&hash_of(bytes)[..ID_HASH_DIGITS]) {
-            return Err(damaged(format!("{what} is truncated or altered: its hash differs from the one in the id")));
+            return Err(damaged(format!(
+                "{what} is truncated or altered: its hash differs from the one in the id"
+            )));
         }
         let manifest: Manifest = decode_versioned(&what, bytes)?;
         // Messages and tables show its text.
@@ -206,7 +220,10 @@ pub(super) fn has_control_character(value: &serde_json::Value) -> bool {
 }
 
 /// Reads the version first, because the rest of a newer document may have another shape.
-pub(super) fn decode_versioned<T: for<'a> Deserialize<'a>>(what: &str, bytes: &[u8]) -> Result<T, Failure> {
+pub(super) fn decode_versioned<T: for<'a> Deserialize<'a>>(
+    what: &str,
+    bytes: &[u8],
+) -> Result<T, Failure> {
     #[derive(Deserialize)]
     struct Versioned {
         version: u32,
@@ -228,8 +245,10 @@ pub(super) fn check_version(what: &str, version: u32) -> Result<(), Failure> {
     if [VERSION, ENCRYPTED_VERSION].contains(&version) {
         return Ok(());
     }
-    let message =
-        format!("{what} has version {version}, but this program reads only versions {VERSION} and {ENCRYPTED_VERSION}");
+    let message = format!(
+        "{what} has version {version}, but this program reads only versions {VERSION} and \
+         {ENCRYPTED_VERSION}"
+    );
     Err(Failure::new(Code::Failed, message, "use the version of stampede that wrote it"))
 }
 
@@ -265,15 +284,22 @@ mod tests {
     async fn huge_manifest_is_refused_without_reading_all_of_it() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::create_dir(folder.path().join(BACKUPS)).unwrap();
-        std::fs::File::create(folder.path().join(BACKUPS).join("huge.json")).unwrap().set_len(1 << 40).unwrap();
+        std::fs::File::create(folder.path().join(BACKUPS).join("huge.json"))
+            .unwrap()
+            .set_len(1 << 40)
+            .unwrap();
         let target = Target::open(&Location::Folder(folder.path().to_owned())).unwrap();
         let (_, refused) = read_manifests(&target, BACKUPS).await.unwrap().remove(0);
-        assert_eq!(refused.unwrap_err().message, "the manifest of backup huge has more than 16777216 bytes");
+        assert_eq!(
+            refused.unwrap_err().message,
+            "the manifest of backup huge has more than 16777216 bytes"
+        );
     }
 
     #[test]
     fn deeply_nested_manifest_is_refused() {
-        let nested = sample().to_string().replace("[[1]]", &("[".repeat(100_000) + &"]".repeat(100_000)));
+        let nested =
+            sample().to_string().replace("[[1]]", &("[".repeat(100_000) + &"]".repeat(100_000)));
         assert!(decode(nested.as_bytes()).unwrap_err().message.contains("is unreadable"));
     }
 
@@ -298,9 +324,16 @@ mod tests {
                     let manifest = &backup.manifest;
                     for file in &manifest.files {
                         assert!(file.size_bytes <= manifest.size_bytes());
-                        assert_eq!(backup.file_key(file).split(['/', '.']).count(), 2, "a key stays in its folder");
+                        assert_eq!(
+                            backup.file_key(file).split(['/', '.']).count(),
+                            2,
+                            "a key stays in its folder"
+                        );
                     }
-                    assert_eq!(&decode(&manifest.encode(&Recipients::default())).unwrap().manifest, manifest);
+                    assert_eq!(
+                        &decode(&manifest.encode(&Recipients::default())).unwrap().manifest,
+                        manifest
+                    );
                 }
                 Err(failure) => fuzz::assert_discreet(&failure.message, &[]),
             }

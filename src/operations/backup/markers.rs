@@ -34,7 +34,12 @@ impl<'a> Marker<'a> {
     }
 
     pub(super) fn of_prune(target: &'a Target) -> Self {
-        Self { target, key: format!("{PRUNING}/{}", uuid::Uuid::now_v7()), content: b"\n".to_vec(), written: Instant::now() }
+        Self {
+            target,
+            key: format!("{PRUNING}/{}", uuid::Uuid::now_v7()),
+            content: b"\n".to_vec(),
+            written: Instant::now(),
+        }
     }
 
     /// Writes the marker, and returns the target's time.
@@ -42,7 +47,8 @@ impl<'a> Marker<'a> {
         self.written = Instant::now();
         self.target.put(&self.key, self.content.clone()).await?;
         let written = self.target.head(&self.key).await?.ok_or_else(|| {
-            let message = format!("{} is missing from {} just after it was written", self.key, self.target);
+            let message =
+                format!("{} is missing from {} just after it was written", self.key, self.target);
             Failure::new(Code::Failed, message, "use storage with read-after-write consistency")
         })?;
         Ok(written.modified_at_ms)
@@ -65,12 +71,22 @@ impl<'a> Marker<'a> {
         let mut has_waited = false;
         loop {
             let now_ms = self.write().await?;
-            if self.target.list(PRUNING).await?.iter().all(|prune| prune.is_older_than(BACKUP_PRUNE_LEASE, now_ms)) {
+            if self
+                .target
+                .list(PRUNING)
+                .await?
+                .iter()
+                .all(|prune| prune.is_older_than(BACKUP_PRUNE_LEASE, now_ms))
+            {
                 return Ok(());
             }
             if Instant::now() >= deadline {
                 let message = format!("a prune of {} is still running", self.target);
-                return Err(Failure::new(Code::TimedOut, message, "repeat the command when it has ended"));
+                return Err(Failure::new(
+                    Code::TimedOut,
+                    message,
+                    "repeat the command when it has ended",
+                ));
             }
             if !std::mem::replace(&mut has_waited, true) {
                 observer.note("waiting for a prune to end");

@@ -18,7 +18,9 @@ use super::target::{BACKUPS, FILES, PENDING, PRUNING, Target};
 use super::verify::{Fetched, refused};
 use super::{Observer, archive, verified};
 use crate::clock;
-use crate::limits::{BACKUP_ABANDONED_AFTER, BACKUP_PRUNE_LEASE, BACKUP_REQUEST_TIMEOUT, BACKUP_SMALL_REQUESTS_MAX};
+use crate::limits::{
+    BACKUP_ABANDONED_AFTER, BACKUP_PRUNE_LEASE, BACKUP_REQUEST_TIMEOUT, BACKUP_SMALL_REQUESTS_MAX,
+};
 use crate::operations::exit::{Code, Failure};
 
 /// A backup is kept if either rule keeps it.
@@ -54,7 +56,8 @@ pub async fn prune(
     work_dir: &Path,
     observer: &dyn Observer,
 ) -> Result<Pruned, Failure> {
-    prune_with(target, retention, Mode { is_dry_run, is_full_replay: false, work_dir }, observer).await
+    prune_with(target, retention, Mode { is_dry_run, is_full_replay: false, work_dir }, observer)
+        .await
 }
 
 #[derive(Clone, Copy)]
@@ -76,20 +79,24 @@ pub(crate) async fn prune_with(
     history::check_target(target, &known).await?;
     let now_ms = clock::unix_ms();
     let is_recent = |backup: &Backup| {
-        retention
-            .within
-            .is_some_and(|within| Duration::from_millis(now_ms.saturating_sub(backup.manifest.taken_at_ms)) <= within)
+        retention.within.is_some_and(|within| {
+            Duration::from_millis(now_ms.saturating_sub(backup.manifest.taken_at_ms)) <= within
+        })
     };
     let older = &backups[..backups.len().saturating_sub(retention.last)];
-    let mut removed: Vec<String> = older.iter().filter(|backup| !is_recent(backup)).map(|backup| backup.id.clone()).collect();
+    let mut removed: Vec<String> =
+        older.iter().filter(|backup| !is_recent(backup)).map(|backup| backup.id.clone()).collect();
     let mut verified = None;
     let mut contained = Vec::new();
     if !removed.is_empty() {
         let first_kept = backups.iter().find(|backup| !removed.contains(&backup.id));
         let through = first_kept.map_or(u64::MAX, |backup| backup.manifest.state.log_index);
-        let (good, segments) = newest_good(target, &backups, &known, through, mode, observer).await?;
+        let (good, segments) =
+            newest_good(target, &backups, &known, through, mode, observer).await?;
         // Newer backups that failed are kept too: they know more, and may yet be repaired.
-        removed.retain(|id| backups.iter().take_while(|backup| backup.id != good).any(|backup| backup.id == *id));
+        removed.retain(|id| {
+            backups.iter().take_while(|backup| backup.id != good).any(|backup| backup.id == *id)
+        });
         verified = Some(good);
         contained = segments;
     }
@@ -121,17 +128,24 @@ async fn newest_good(
         let check = async {
             let copy = Fetched::new(target, backup, mode.work_dir, observer).await?;
             known.check_trail(target, &copy.ledger, backup)?;
-            let contained = contained_segments(target, &copy, backup, known, through, observer).await?;
+            let contained =
+                contained_segments(target, &copy, backup, known, through, observer).await?;
             copy.verify(mode.is_full_replay, !mode.is_dry_run).await.map(|_| contained)
         };
         match check.await {
             Ok(contained) => return Ok((backup.id.clone(), contained)),
-            Err(failure) if failure.code == Code::VerificationFailed => observer.note(&failure.message),
+            Err(failure) if failure.code == Code::VerificationFailed => {
+                observer.note(&failure.message)
+            }
             Err(failure) => return Err(failure),
         }
     }
     let next = "nothing was removed; take a backup with `stampede backup create --full` first";
-    Err(Failure::new(Code::RefusedForSafety, format!("no backup in {target} passes verification"), next))
+    Err(Failure::new(
+        Code::RefusedForSafety,
+        format!("no backup in {target} passes verification"),
+        next,
+    ))
 }
 
 /// Returns the segments up to log index `through` whose records are in the audit trail of `backup`.
@@ -145,27 +159,46 @@ async fn contained_segments(
     observer: &dyn Observer,
 ) -> Result<Vec<Segment>, Failure> {
     let through = through.min(backup.manifest.state.log_index);
-    let old: Vec<&Segment> = known.segments.iter().filter(|segment| segment.last_index <= through).collect();
+    let old: Vec<&Segment> =
+        known.segments.iter().filter(|segment| segment.last_index <= through).collect();
     let mut contained = Vec::new();
     let mut unreadable = Vec::new();
     for batch in old.chunks(BACKUP_SMALL_REQUESTS_MAX) {
-        for (&segment, links) in batch.iter().zip(join_all(batch.iter().map(|segment| segment.links(target))).await) {
-            let ours = copy.ledger.audit_hash(segment.last_index).map_err(|error| refused(backup, error))?;
-            match links?.map(|links| (links.cluster_id == known.cluster_id, links.at(segment.last_index))) {
+        for (&segment, links) in
+            batch.iter().zip(join_all(batch.iter().map(|segment| segment.links(target))).await)
+        {
+            let ours = copy
+                .ledger
+                .audit_hash(segment.last_index)
+                .map_err(|error| refused(backup, error))?;
+            match links?
+                .map(|links| (links.cluster_id == known.cluster_id, links.at(segment.last_index)))
+            {
                 Some((true, Some(hash))) if Some(hash) == ours => contained.push(segment.clone()),
                 Some((true, Some(_))) => {
                     let backup = format!("backup {}", backup.id);
-                    return Err(history::two_histories(target, &backup, &segment.title(), segment.last_index));
+                    return Err(history::two_histories(
+                        target,
+                        &backup,
+                        &segment.title(),
+                        segment.last_index,
+                    ));
                 }
-                Some(_) => observer.note(&format!("warning: {} is foreign, so it is kept", segment.title())),
+                Some(_) => observer
+                    .note(&format!("warning: {} is foreign, so it is kept", segment.title())),
                 None => unreadable.push(segment),
             }
         }
     }
-    let is_repaired = |it: &&Segment| archive::reach(&contained, it.first_index.saturating_sub(1)) >= it.last_index;
+    let is_repaired = |it: &&Segment| {
+        archive::reach(&contained, it.first_index.saturating_sub(1)) >= it.last_index
+    };
     let (repaired, lost): (Vec<_>, Vec<_>) = unreadable.into_iter().partition(is_repaired);
     for segment in lost {
-        observer.note(&format!("warning: {} is damaged, so it is kept: its history is unknown", segment.title()));
+        observer.note(&format!(
+            "warning: {} is damaged, so it is kept: its history is unknown",
+            segment.title()
+        ));
     }
     contained.extend(repaired.into_iter().cloned());
     Ok(contained)
@@ -183,7 +216,8 @@ async fn sweep(
         for batch in keys.chunks(BACKUP_SMALL_REQUESTS_MAX) {
             // Once the marker has expired, a backup may have started that the plan does not know.
             if marker.age() + BACKUP_REQUEST_TIMEOUT >= BACKUP_PRUNE_LEASE {
-                let message = format!("the prune of {target} stalled for too long to continue safely");
+                let message =
+                    format!("the prune of {target} stalled for too long to continue safely");
                 return Err(Failure::new(Code::TimedOut, message, "repeat the command"));
             }
             marker.renew_if_due().await?;
@@ -208,29 +242,51 @@ async fn plan(
     let mut needed = catalog::backups(target, owner).await?;
     let finished: BTreeSet<String> = needed.iter().map(|backup| backup.id.clone()).collect();
     if let Some(gone) = pruned.verified.as_ref().filter(|id| !finished.contains(*id)) {
-        return Err(Failure::new(Code::Failed, format!("another prune removed backup {gone}"), "repeat the command"));
+        return Err(Failure::new(
+            Code::Failed,
+            format!("another prune removed backup {gone}"),
+            "repeat the command",
+        ));
     }
     needed.retain(|backup| !pruned.removed.contains(&backup.id));
     pruned.kept = needed.iter().map(|backup| backup.id.clone()).collect();
 
-    let mut first: Vec<String> = pruned.removed.iter().map(|id| manifest_key(BACKUPS, id)).collect();
+    let mut first: Vec<String> =
+        pruned.removed.iter().map(|id| manifest_key(BACKUPS, id)).collect();
     for (id, backup) in pending {
         let key = manifest_key(PENDING, &id);
-        let is_abandoned = target.head(&key).await?.is_some_and(|marker| marker.is_older_than(BACKUP_ABANDONED_AFTER, now_ms));
+        let is_abandoned = target
+            .head(&key)
+            .await?
+            .is_some_and(|marker| marker.is_older_than(BACKUP_ABANDONED_AFTER, now_ms));
         if is_abandoned || finished.contains(&id) {
             first.push(key);
         } else {
-            needed.push(backup.map_err(|failure| Failure { next: format!("remove {key} from the target"), ..failure })?);
+            needed.push(backup.map_err(|failure| Failure {
+                next: format!("remove {key} from the target"),
+                ..failure
+            })?);
             pruned.in_progress.push(id);
         }
     }
-    let dead_prunes = target.list(PRUNING).await?.into_iter().filter(|marker| marker.is_older_than(BACKUP_PRUNE_LEASE, now_ms));
+    let dead_prunes = target
+        .list(PRUNING)
+        .await?
+        .into_iter()
+        .filter(|marker| marker.is_older_than(BACKUP_PRUNE_LEASE, now_ms));
     first.extend(dead_prunes.map(|marker| format!("{PRUNING}/{}", marker.name)));
 
-    let names: BTreeSet<String> =
-        needed.iter().flat_map(|backup| backup.manifest.files.iter().map(|file| backup.file_name(file))).collect();
-    let files = StoredFiles::list(target).await?.0.into_iter().filter(|(name, _)| is_file_name(name) && !names.contains(name));
-    let mut second: Vec<(String, u64)> = files.map(|(name, size)| (format!("{FILES}/{name}"), size)).collect();
+    let names: BTreeSet<String> = needed
+        .iter()
+        .flat_map(|backup| backup.manifest.files.iter().map(|file| backup.file_name(file)))
+        .collect();
+    let files = StoredFiles::list(target)
+        .await?
+        .0
+        .into_iter()
+        .filter(|(name, _)| is_file_name(name) && !names.contains(name));
+    let mut second: Vec<(String, u64)> =
+        files.map(|(name, size)| (format!("{FILES}/{name}"), size)).collect();
     pruned.files_removed = second.len();
     // The archive must still continue the oldest backup, which may be one in progress.
     let oldest = needed.iter().map(|backup| backup.manifest.state.log_index).min();

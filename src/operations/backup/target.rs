@@ -70,16 +70,28 @@ impl Target {
     /// The folder does not exist, or the S3 settings are invalid.
     pub fn open(location: &Location) -> Result<Self, Failure> {
         let store: Arc<dyn ObjectStore> = match location {
-            Location::S3 { bucket, prefix } => Arc::new(PrefixStore::new(s3::client(bucket)?, prefix.as_str())),
+            Location::S3 { bucket, prefix } => {
+                Arc::new(PrefixStore::new(s3::client(bucket)?, prefix.as_str()))
+            }
             Location::Folder(path) if !path.is_dir() => {
-                return Err(Failure::new(Code::NotFound, format!("there is no folder {location}"), "check the path"));
+                return Err(Failure::new(
+                    Code::NotFound,
+                    format!("there is no folder {location}"),
+                    "check the path",
+                ));
             }
             Location::Folder(path) => {
-                let folder = LocalFileSystem::new_with_prefix(path).map_err(|error| failed(location, "open", &error))?;
+                let folder = LocalFileSystem::new_with_prefix(path)
+                    .map_err(|error| failed(location, "open", &error))?;
                 Arc::new(folder.with_fsync(true))
             }
         };
-        Ok(Self { location: location.clone(), store, identities: Identities::default(), timeout: None })
+        Ok(Self {
+            location: location.clone(),
+            store,
+            identities: Identities::default(),
+            timeout: None,
+        })
     }
 
     /// Sets the keys with which encrypted objects are read.
@@ -103,8 +115,13 @@ impl Target {
     async fn in_time<T>(&self, request: impl Future<Output = T>) -> Result<T, Failure> {
         let Some(timeout) = self.timeout else { return Ok(request.await) };
         tokio::time::timeout(timeout, request).await.map_err(|_| {
-            let message = format!("{self} did not respond within {}", humantime::format_duration(timeout));
-            Failure::new(Code::TimedOut, message, "check the endpoint and the network, or raise --timeout")
+            let message =
+                format!("{self} did not respond within {}", humantime::format_duration(timeout));
+            Failure::new(
+                Code::TimedOut,
+                message,
+                "check the endpoint and the network, or raise --timeout",
+            )
         })
     }
 
@@ -115,8 +132,9 @@ impl Target {
     /// The folder cannot be created, or the S3 settings are invalid.
     pub fn open_or_create(location: &Location) -> Result<Self, Failure> {
         if let Location::Folder(path) = location {
-            let except =
-                |kind, done: io::Result<()>| done.or_else(|error| if error.kind() == kind { Ok(()) } else { Err(error) });
+            let except = |kind, done: io::Result<()>| {
+                done.or_else(|error| if error.kind() == kind { Ok(()) } else { Err(error) })
+            };
             // An existing folder's name may not be durable yet either. A parent that this user
             // cannot read was set up by another.
             except(ErrorKind::AlreadyExists, DirBuilder::new().mode(0o700).create(path))
@@ -131,7 +149,12 @@ impl Target {
     }
 
     /// Maps a missing object to `None`.
-    fn optional<T>(&self, action: &str, key: &str, result: object_store::Result<T>) -> Result<Option<T>, Failure> {
+    fn optional<T>(
+        &self,
+        action: &str,
+        key: &str,
+        result: object_store::Result<T>,
+    ) -> Result<Option<T>, Failure> {
         match result {
             Ok(value) => Ok(Some(value)),
             Err(object_store::Error::NotFound { .. }) => Ok(None),
@@ -149,11 +172,19 @@ impl Target {
             Location::S3 { .. } => self.store.list(Some(&path)),
             Location::Folder(_) => {
                 let listed = self.in_time(self.store.list_with_delimiter(Some(&path))).await?;
-                stream::iter(listed.map_err(|error| self.failed("list", folder, &error))?.objects).map(Ok).boxed()
+                stream::iter(listed.map_err(|error| self.failed("list", folder, &error))?.objects)
+                    .map(Ok)
+                    .boxed()
             }
         };
-        while let Some(meta) = self.in_time(listed.try_next()).await?.map_err(|error| self.failed("list", folder, &error))? {
-            if meta.location.parts().count() == 2 && meta.location.filename().is_some_and(|name| !name.starts_with('.')) {
+        while let Some(meta) = self
+            .in_time(listed.try_next())
+            .await?
+            .map_err(|error| self.failed("list", folder, &error))?
+        {
+            if meta.location.parts().count() == 2
+                && meta.location.filename().is_some_and(|name| !name.starts_with('.'))
+            {
                 objects.push(Object::from(meta));
             }
         }
@@ -171,7 +202,11 @@ impl Target {
     }
 
     /// Like [`Self::get`], but returns only one byte more than `bytes_max` of a larger object.
-    pub(super) async fn get_up_to(&self, key: &str, bytes_max: u64) -> Result<Option<Bytes>, Failure> {
+    pub(super) async fn get_up_to(
+        &self,
+        key: &str,
+        bytes_max: u64,
+    ) -> Result<Option<Bytes>, Failure> {
         let read = async {
             let object = self.store.get(&key.into()).await?;
             if object.meta.size > bytes_max {
@@ -184,11 +219,18 @@ impl Target {
     }
 
     pub(super) async fn get_range(&self, key: &str, range: Range<u64>) -> Result<Bytes, Failure> {
-        self.store.get_range(&key.into(), range).await.map_err(|error| self.failed("read", key, &error))
+        self.store
+            .get_range(&key.into(), range)
+            .await
+            .map_err(|error| self.failed("read", key, &error))
     }
 
     pub(super) async fn put(&self, key: &str, content: Vec<u8>) -> Result<(), Failure> {
-        self.store.put(&key.into(), content.into()).await.map(drop).map_err(|error| self.failed("write", key, &error))
+        self.store
+            .put(&key.into(), content.into())
+            .await
+            .map(drop)
+            .map_err(|error| self.failed("write", key, &error))
     }
 
     /// Writes an object unless it exists.
@@ -221,27 +263,36 @@ impl Target {
     pub(super) fn sync(&self) -> Result<(), Failure> {
         let Location::Folder(root) = &self.location else { return Ok(()) };
         let folders = FOLDERS.iter().map(|folder| root.join(folder)).filter(|path| path.is_dir());
-        folders.chain([root.clone()]).try_for_each(|path| sync(&path)).map_err(|error| failed(&self.location, "sync", &error))
+        folders
+            .chain([root.clone()])
+            .try_for_each(|path| sync(&path))
+            .map_err(|error| failed(&self.location, "sync", &error))
     }
 
     /// Removes the partial files that killed writers left in a folder target. The library names
     /// them `<name>#<number>`, and hides them from its listings.
     pub(super) fn remove_partial_files(&self, modified_before_ms: u64) -> Result<(), Failure> {
         let Location::Folder(root) = &self.location else { return Ok(()) };
-        let is_old = |stat: fs::Metadata| stat.mtime().unsigned_abs().saturating_mul(1_000) < modified_before_ms;
+        let is_old = |stat: fs::Metadata| {
+            stat.mtime().unsigned_abs().saturating_mul(1_000) < modified_before_ms
+        };
         let sweep = |folder: std::path::PathBuf| -> io::Result<()> {
             for entry in fs::read_dir(folder)? {
                 let entry = entry?;
                 let name = entry.file_name();
-                let number = name.to_str().and_then(|name| name.split_once('#')?.1.parse::<u32>().ok());
+                let number =
+                    name.to_str().and_then(|name| name.split_once('#')?.1.parse::<u32>().ok());
                 if number.is_some() && entry.metadata().is_ok_and(is_old) {
                     fs::remove_file(entry.path())?;
                 }
             }
             Ok(())
         };
-        let mut folders = FOLDERS.iter().map(|folder| root.join(folder)).filter(|path| path.is_dir());
-        folders.try_for_each(sweep).map_err(|error| failed(&self.location, "remove partial files in", &error))
+        let mut folders =
+            FOLDERS.iter().map(|folder| root.join(folder)).filter(|path| path.is_dir());
+        folders
+            .try_for_each(sweep)
+            .map_err(|error| failed(&self.location, "remove partial files in", &error))
     }
 }
 
@@ -251,8 +302,13 @@ fn sync(folder: &std::path::Path) -> io::Result<()> {
 
 fn failed(location: &Location, action: &str, error: &dyn Error) -> Failure {
     let next = match location {
-        Location::Folder(_) => "check that the parent folder exists, is writable and has free space; then repeat the command",
-        Location::S3 { .. } => "check the bucket, its permissions and the AWS_* variables; then repeat the command",
+        Location::Folder(_) => {
+            "check that the parent folder exists, is writable and has free space; then repeat the \
+             command"
+        }
+        Location::S3 { .. } => {
+            "check the bucket, its permissions and the AWS_* variables; then repeat the command"
+        }
     };
     Failure::new(Code::Failed, format!("cannot {action} {location}: {}", describe(error)), next)
 }
@@ -260,7 +316,8 @@ fn failed(location: &Location, action: &str, error: &dyn Error) -> Failure {
 /// Formats an error with its root cause, which an HTTP client's own message leaves out.
 pub(super) fn describe(error: &dyn Error) -> String {
     let text = error.to_string();
-    let root = iter::successors(error.source(), |&cause| cause.source()).last().map(ToString::to_string);
+    let root =
+        iter::successors(error.source(), |&cause| cause.source()).last().map(ToString::to_string);
     match root {
         Some(root) if !text.contains(&root) => format!("{text}: {root}"),
         _ => text,

@@ -15,18 +15,32 @@ use crate::operations::exit::Failure;
 
 /// Returns the ids that have a mark. Their backups may be gone.
 pub(crate) async fn ids(target: &Target) -> Result<BTreeSet<String>, Failure> {
-    Ok(target.list(VERIFIED).await?.iter().filter_map(|mark| catalog::id_of(&mark.name)).map(str::to_owned).collect())
+    Ok(target
+        .list(VERIFIED)
+        .await?
+        .iter()
+        .filter_map(|mark| catalog::id_of(&mark.name))
+        .map(str::to_owned)
+        .collect())
 }
 
 /// Returns the verified backups, oldest first.
 pub(crate) async fn backups(target: &Target) -> Result<Vec<Backup>, Failure> {
     let ids = ids(target).await?;
     let entries = catalog::entries(target, &catalog::owner(target).await?).await?;
-    Ok(entries.into_iter().filter_map(|(_, backup)| backup.ok()).filter(|backup| ids.contains(&backup.id)).collect())
+    Ok(entries
+        .into_iter()
+        .filter_map(|(_, backup)| backup.ok())
+        .filter(|backup| ids.contains(&backup.id))
+        .collect())
 }
 
 /// `started_from` is the verified backup at which the replay began, if it did not begin at entry 0.
-pub(super) async fn mark(target: &Target, backup: &Backup, started_from: Option<&str>) -> Result<(), Failure> {
+pub(super) async fn mark(
+    target: &Target,
+    backup: &Backup,
+    started_from: Option<&str>,
+) -> Result<(), Failure> {
     let mark = json!({
         "version": VERSION,
         "program_version": env!("CARGO_PKG_VERSION"),

@@ -22,7 +22,12 @@ use crate::storage::{LedgerMeta, StorageError};
 /// # Errors
 /// [`Code::VerificationFailed`] if the backup is damaged; any other code says nothing about the
 /// backup.
-pub async fn fetch(target: &Target, backup: &Backup, dir: &Path, observer: &dyn Observer) -> Result<OfflineLedger, Failure> {
+pub async fn fetch(
+    target: &Target,
+    backup: &Backup,
+    dir: &Path,
+    observer: &dyn Observer,
+) -> Result<OfflineLedger, Failure> {
     let manifest = &backup.manifest;
     let names = manifest.files.iter().map(|file| file.name.clone());
     OfflineLedger::check_files(manifest.data_format, names).map_err(|error| match error {
@@ -92,7 +97,11 @@ impl<'a> Fetched<'a> {
 
     /// Replays the history from the newest verified backup in it, or all of it, and checks the
     /// invariants. With `is_recorded`, the result becomes the backup's mark, if the target allows.
-    pub(crate) async fn verify(self, is_full_replay: bool, is_recorded: bool) -> Result<Verified, Failure> {
+    pub(crate) async fn verify(
+        self,
+        is_full_replay: bool,
+        is_recorded: bool,
+    ) -> Result<Verified, Failure> {
         let Self { target, backup, observer, .. } = self;
         let base = if is_full_replay { None } else { self.base().await? };
         let (started_from, result) = match base {
@@ -100,12 +109,17 @@ impl<'a> Fetched<'a> {
                 (Some(base.id), self.into_verifier().and_then(|verifier| check(backup, verifier)))
             }
             Some(base) => match self.start_at(&base).await? {
-                Some(verifier) => (Some(base.id), self.replay(Some((verifier, base.manifest.state.log_index + 1)))),
+                Some(verifier) => (
+                    Some(base.id),
+                    self.replay(Some((verifier, base.manifest.state.log_index + 1))),
+                ),
                 None => (None, self.replay(None)),
             },
             None => (None, self.replay(None)),
         };
-        if is_recorded && result.as_ref().is_err_and(|failure| failure.code == Code::VerificationFailed) {
+        if is_recorded
+            && result.as_ref().is_err_and(|failure| failure.code == Code::VerificationFailed)
+        {
             verified::unmark(target, &backup.id).await;
         }
         let (verifier, replayed) = result?;
@@ -113,8 +127,10 @@ impl<'a> Fetched<'a> {
             && started_from.as_ref() != Some(&backup.id)
             && let Err(failure) = verified::mark(target, backup, started_from.as_deref()).await
         {
-            observer
-                .note(&format!("warning: the backup is not marked as verified, so a restore replays it: {}", failure.message));
+            observer.note(&format!(
+                "warning: the backup is not marked as verified, so a restore replays it: {}",
+                failure.message
+            ));
         }
         Ok(Verified { verifier, replayed, started_from })
     }
@@ -124,7 +140,10 @@ impl<'a> Fetched<'a> {
         let mut verified = verified::backups(self.target).await?;
         verified.sort_by_key(|base| base.id == self.backup.id);
         for base in verified.into_iter().rev() {
-            let hash = self.ledger.audit_hash(base.manifest.state.log_index).map_err(|error| refused(self.backup, error))?;
+            let hash = self
+                .ledger
+                .audit_hash(base.manifest.state.log_index)
+                .map_err(|error| refused(self.backup, error))?;
             if hash.is_some() && hash == base.manifest.state.audit_hash() {
                 return Ok(Some(base));
             }
@@ -138,7 +157,10 @@ impl<'a> Fetched<'a> {
         match Fetched::new(self.target, base, self.work_dir, self.observer).await {
             Ok(copy) => copy.into_verifier().map(Some),
             Err(failure) => {
-                self.observer.note(&format!("replaying the whole history, because of this: {}", failure.message));
+                self.observer.note(&format!(
+                    "replaying the whole history, because of this: {}",
+                    failure.message
+                ));
                 Ok(None)
             }
         }
@@ -146,7 +168,8 @@ impl<'a> Fetched<'a> {
 
     fn into_verifier(self) -> Result<Verifier, Failure> {
         drop(self.ledger);
-        Verifier::starting_at(&copy_in(&self.scratch), self.work_dir).map_err(|error| failed(self.backup, error))
+        Verifier::starting_at(&copy_in(&self.scratch), self.work_dir)
+            .map_err(|error| failed(self.backup, error))
     }
 
     /// Replays the audit trail, from a verifier and its next index if there is one.
@@ -156,13 +179,18 @@ impl<'a> Fetched<'a> {
             Some(start) => start,
             None => (Verifier::temporary(self.work_dir).map_err(|error| failed(backup, error))?, 0),
         };
-        observer.begin("replaying", Amount::Entries((backup.manifest.state.log_index + 1).saturating_sub(next)));
+        observer.begin(
+            "replaying",
+            Amount::Entries((backup.manifest.state.log_index + 1).saturating_sub(next)),
+        );
         loop {
             let page = self.ledger.audit_page(next).map_err(|error| refused(backup, error))?;
             if page.is_empty() {
                 break;
             }
-            page.iter().try_for_each(|record| verifier.feed(record).map(drop)).map_err(|error| failed(backup, error))?;
+            page.iter()
+                .try_for_each(|record| verifier.feed(record).map(drop))
+                .map_err(|error| failed(backup, error))?;
             next += page.len() as u64;
             observer.advance(page.len() as u64);
         }
@@ -190,7 +218,10 @@ fn failed(backup: &Backup, error: VerifyError) -> Failure {
 }
 
 /// Converts the error of a replay. A failure of the local disk must not count as `damaged`.
-pub(super) fn replay_failure(error: VerifyError, damaged: impl FnOnce(VerifyError) -> Failure) -> Failure {
+pub(super) fn replay_failure(
+    error: VerifyError,
+    damaged: impl FnOnce(VerifyError) -> Failure,
+) -> Failure {
     let VerifyError::Local(cause) = error else { return damaged(error) };
     let next = "pass --work-dir a writable folder with room for 2.5 times the backup";
     Failure::new(Code::Failed, format!("cannot replay the backup: {cause}"), next)
@@ -217,16 +248,27 @@ fn check_ledger(backup: &Backup, dir: &Path) -> Result<OfflineLedger, Failure> {
     if stored != manifest.state {
         let at = stored.log_index;
         let promised = manifest.state.log_index;
-        let cause = format!("its files hold another state (log index {at}) than its manifest describes (log index {promised})");
+        let cause = format!(
+            "its files hold another state (log index {at}) than its manifest describes (log index \
+             {promised})"
+        );
         return Err(refused(backup, cause));
     }
-    if !summary.key_checks.is_empty() && !summary.key_checks.iter().map(hex::encode).eq(manifest.key_checks()) {
-        return Err(refused(backup, "its series were opened with another key than its manifest names"));
+    if !summary.key_checks.is_empty()
+        && !summary.key_checks.iter().map(hex::encode).eq(manifest.key_checks())
+    {
+        return Err(refused(
+            backup,
+            "its series were opened with another key than its manifest names",
+        ));
     }
     let promised = summary.meta.digest;
     let scanned = ledger.digest().map_err(unreadable)?;
     if scanned != promised {
-        return Err(refused(backup, format_args!("its records hash to {scanned}, but its digest is {promised}")));
+        return Err(refused(
+            backup,
+            format_args!("its records hash to {scanned}, but its digest is {promised}"),
+        ));
     }
     Ok(ledger)
 }
@@ -237,5 +279,9 @@ pub(in crate::operations) fn refused(backup: &Backup, cause: impl Display) -> Fa
 
 pub(super) fn local(dir: &Path, error: &impl Display) -> Failure {
     let message = format!("cannot fetch the backup into {}: {error}", dir.display());
-    Failure::new(Code::Failed, message, "make room there for the whole backup; `verify` and `prune` take --work-dir")
+    Failure::new(
+        Code::Failed,
+        message,
+        "make room there for the whole backup; `verify` and `prune` take --work-dir",
+    )
 }

@@ -30,7 +30,10 @@ pub(crate) struct FolderId {
 impl FolderId {
     pub(crate) fn of(folder: &Path) -> io::Result<Self> {
         let found = fs::metadata(folder)?;
-        Ok(Self { inode: found.ino(), birth: found.created().ok().and_then(|at| at.duration_since(UNIX_EPOCH).ok()) })
+        Ok(Self {
+            inode: found.ino(),
+            birth: found.created().ok().and_then(|at| at.duration_since(UNIX_EPOCH).ok()),
+        })
     }
 }
 
@@ -64,16 +67,31 @@ impl Volume {
     fn check_mounted(&self) -> Result<(), Failure> {
         let Location::Folder(folder) = &self.location else { return Ok(()) };
         if let Some(point) = missing_mount(folder) {
-            let message = format!("the volume of {} is not mounted at {}, as fstab says", folder.display(), point.display());
-            return Err(Failure::new(Code::Failed, message, "mount it, or remove its line from /etc/fstab"));
+            let message = format!(
+                "the volume of {} is not mounted at {}, as fstab says",
+                folder.display(),
+                point.display()
+            );
+            return Err(Failure::new(
+                Code::Failed,
+                message,
+                "mount it, or remove its line from /etc/fstab",
+            ));
         }
         let remembered = self.memory().filter(|memory| memory.path == *folder);
-        if remembered.is_none_or(|memory| folder.join(OWNER).exists() || FolderId::of(folder).is_ok_and(|id| id == memory.id)) {
+        if remembered.is_none_or(|memory| {
+            folder.join(OWNER).exists() || FolderId::of(folder).is_ok_and(|id| id == memory.id)
+        }) {
             return Ok(());
         }
         let folder = folder.display();
-        let message = format!("{folder} is not the folder that held the backups, so its volume may not be mounted");
-        let next = format!("mount the volume; if the old folder is gone for good, run `stampede backup create {folder}`");
+        let message = format!(
+            "{folder} is not the folder that held the backups, so its volume may not be mounted"
+        );
+        let next = format!(
+            "mount the volume; if the old folder is gone for good, run `stampede backup create \
+             {folder}`"
+        );
         Err(Failure::new(Code::Failed, message, next))
     }
 
@@ -83,7 +101,9 @@ impl Volume {
 
     /// Records the folder, in which the caller has just found its cluster's target.
     pub(super) fn remember(&self) -> Result<(), Failure> {
-        let (Location::Folder(folder), Some(data_dir)) = (&self.location, &self.data_dir) else { return Ok(()) };
+        let (Location::Folder(folder), Some(data_dir)) = (&self.location, &self.data_dir) else {
+            return Ok(());
+        };
         let write = || {
             let memory = Memory { path: folder.clone(), id: FolderId::of(folder)? };
             // The volume may have been unmounted since.
@@ -93,7 +113,8 @@ impl Volume {
             if fs::metadata(folder)?.dev() == fs::metadata(data_dir)?.dev() {
                 tracing::warn!(
                     event = "backup_target_local",
-                    "backup.target is on the file system of node.data_dir, and would be lost with it"
+                    "backup.target is on the file system of node.data_dir, and would be lost with \
+                     it"
                 );
             }
             let temporary = data_dir.join(format!("{MEMORY}.tmp"));
@@ -104,8 +125,15 @@ impl Volume {
             File::open(data_dir)?.sync_all()
         };
         write().map_err(|error: io::Error| {
-            let message = format!("cannot record the backup folder in {}: {error}", data_dir.join(MEMORY).display());
-            Failure::new(Code::Failed, message, "check the free space and permissions of node.data_dir")
+            let message = format!(
+                "cannot record the backup folder in {}: {error}",
+                data_dir.join(MEMORY).display()
+            );
+            Failure::new(
+                Code::Failed,
+                message,
+                "check the free space and permissions of node.data_dir",
+            )
         })
     }
 }
@@ -113,10 +141,13 @@ impl Volume {
 /// Returns a mount point of fstab, at or above `folder`, on which nothing is mounted.
 fn missing_mount(folder: &Path) -> Option<PathBuf> {
     // mount(8) reads the same variable.
-    let fstab = fs::read(std::env::var_os("LIBMOUNT_FSTAB").unwrap_or_else(|| "/etc/fstab".into())).ok()?;
+    let fstab =
+        fs::read(std::env::var_os("LIBMOUNT_FSTAB").unwrap_or_else(|| "/etc/fstab".into())).ok()?;
     let mounted = mount_points(&fs::read("/proc/self/mounts").ok()?);
     let folder = resolve(folder);
-    let expected = mount_points(&fstab).into_iter().filter(|point| point.is_absolute() && point.parent().is_some());
+    let expected = mount_points(&fstab)
+        .into_iter()
+        .filter(|point| point.is_absolute() && point.parent().is_some());
     // Other volumes are not touched, because one of them may hang.
     let mut above = expected.filter(|point| folder.iter().any(|path| path.starts_with(point)));
     above.find(|point| !resolve(point).iter().any(|point| mounted.contains(point)))
@@ -125,7 +156,9 @@ fn missing_mount(folder: &Path) -> Option<PathBuf> {
 /// Returns a path as it is written, and without symbolic links. Its end need not exist.
 fn resolve(path: &Path) -> Vec<PathBuf> {
     let Ok(path) = std::path::absolute(path) else { return Vec::new() };
-    let real = path.ancestors().find_map(|above| Some(above.canonicalize().ok()?.join(path.strip_prefix(above).ok()?)));
+    let real = path
+        .ancestors()
+        .find_map(|above| Some(above.canonicalize().ok()?.join(path.strip_prefix(above).ok()?)));
     real.into_iter().chain([path]).collect()
 }
 
@@ -133,5 +166,7 @@ fn resolve(path: &Path) -> Vec<PathBuf> {
 fn mount_points(table: &[u8]) -> Vec<PathBuf> {
     let table = String::from_utf8_lossy(table);
     let rows = table.lines().filter(|line| !line.trim_start().starts_with('#'));
-    rows.filter_map(|row| row.split_whitespace().nth(1)).map(|point| point.replace("\\040", " ").into()).collect()
+    rows.filter_map(|row| row.split_whitespace().nth(1))
+        .map(|point| point.replace("\\040", " ").into())
+        .collect()
 }

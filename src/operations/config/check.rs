@@ -35,7 +35,8 @@ fn check_raft_times(config: &Config, problems: &mut Vec<String>) {
     let least = raft.heartbeat * HEARTBEATS_PER_ELECTION_MIN;
     if raft.election_timeout_min < least {
         problems.push(format!(
-            "raft.election_timeout_min must be at least {HEARTBEATS_PER_ELECTION_MIN} times raft.heartbeat ({}), but is {}",
+            "raft.election_timeout_min must be at least {HEARTBEATS_PER_ELECTION_MIN} times \
+             raft.heartbeat ({}), but is {}",
             shown(least),
             shown(raft.election_timeout_min)
         ));
@@ -43,7 +44,8 @@ fn check_raft_times(config: &Config, problems: &mut Vec<String>) {
     // With equal bounds, all nodes would time out together and split every vote.
     if raft.election_timeout_max <= raft.election_timeout_min {
         problems.push(format!(
-            "raft.election_timeout_max must be greater than raft.election_timeout_min ({}), but is {}",
+            "raft.election_timeout_max must be greater than raft.election_timeout_min ({}), but \
+             is {}",
             shown(raft.election_timeout_min),
             shown(raft.election_timeout_max)
         ));
@@ -55,10 +57,16 @@ fn check_members(config: &Config, problems: &mut Vec<String>) {
     // A node that joins with a token does not use this list.
     let joins = config.node.id == 0;
     if (members.is_empty() && !joins) || members.len() > MEMBERS_MAX {
-        problems.push(format!("cluster.members must list 1 to {MEMBERS_MAX} members, but lists {}", members.len()));
+        problems.push(format!(
+            "cluster.members must list 1 to {MEMBERS_MAX} members, but lists {}",
+            members.len()
+        ));
     }
     if !joins && !members.iter().any(|member| member.id == config.node.id) {
-        problems.push(format!("cluster.members does not list this node: node.id is {}", config.node.id));
+        problems.push(format!(
+            "cluster.members does not list this node: node.id is {}",
+            config.node.id
+        ));
     }
     let mut ids = BTreeSet::new();
     let mut addresses = BTreeSet::new();
@@ -69,7 +77,9 @@ fn check_members(config: &Config, problems: &mut Vec<String>) {
         if !ids.insert(member.id) {
             problems.push(format!("cluster.members lists id {} twice", member.id));
         }
-        for address in [Some(&member.client), Some(&member.peer), member.admin.as_ref()].into_iter().flatten() {
+        for address in
+            [Some(&member.client), Some(&member.peer), member.admin.as_ref()].into_iter().flatten()
+        {
             if !addresses.insert(address) {
                 problems.push(format!("cluster.members lists address {address} twice"));
             }
@@ -84,16 +94,32 @@ fn check_gateways(config: &Config, problems: &mut Vec<String>) {
     check_api(config, &midtrans, problems);
     check_api(config, &xendit, problems);
     if !midtrans.is_set() && gateways.midtrans_polls_per_second > 0 {
-        problems.push("gateways.midtrans_polls_per_second requires gateways.midtrans_status_url, which is not set".to_owned());
+        problems.push(
+            "gateways.midtrans_polls_per_second requires gateways.midtrans_status_url, which is \
+             not set"
+                .to_owned(),
+        );
     }
     if !xendit.is_set() && gateways.xendit_api_key_file.is_some() {
-        problems.push("gateways.xendit_api_key_file requires gateways.xendit_api_url, which is not set".to_owned());
+        problems.push(
+            "gateways.xendit_api_key_file requires gateways.xendit_api_url, which is not set"
+                .to_owned(),
+        );
     }
 }
 
 fn check_api(config: &Config, api: &GatewayApi<'_>, problems: &mut Vec<String>) {
-    let GatewayApi { url: (url_key, url), address: (address_key, address), ca_file, key_file, secret } = *api;
-    for (key, _) in [api.address, api.url].into_iter().filter(|(_, value)| !value.is_empty() && key_file.1.is_none()) {
+    let GatewayApi {
+        url: (url_key, url),
+        address: (address_key, address),
+        ca_file,
+        key_file,
+        secret,
+    } = *api;
+    for (key, _) in [api.address, api.url]
+        .into_iter()
+        .filter(|(_, value)| !value.is_empty() && key_file.1.is_none())
+    {
         problems.push(format!("{key} requires {}, which is not set", key_file.0));
     }
     if !url.is_empty() && !address.is_empty() {
@@ -106,8 +132,9 @@ fn check_api(config: &Config, api: &GatewayApi<'_>, problems: &mut Vec<String>) 
     let is_here = host == "localhost" || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback());
     if !address.is_empty() && !is_here && !config.security.insecure {
         problems.push(format!(
-            "{address_key} is {address}, which is not a loopback address, so the {secret} would be sent unencrypted: use \
-             {url_key} or a proxy on 127.0.0.1, or set security.insecure = true and keep the network private"
+            "{address_key} is {address}, which is not a loopback address, so the {secret} would \
+             be sent unencrypted: use {url_key} or a proxy on 127.0.0.1, or set security.insecure \
+             = true and keep the network private"
         ));
     }
 }
@@ -123,8 +150,12 @@ fn check_tls(config: &Config, problems: &mut Vec<String>) {
 
 fn check_listeners(config: &Config, problems: &mut Vec<String>) -> Vec<String> {
     let listen = &config.listen;
-    let mut listeners =
-        vec![("client", listen.client), ("peer", listen.peer), ("admin", listen.admin), ("metrics", listen.metrics)];
+    let mut listeners = vec![
+        ("client", listen.client),
+        ("peer", listen.peer),
+        ("admin", listen.admin),
+        ("metrics", listen.metrics),
+    ];
     if config.gateways.has_webhooks() {
         listeners.push(("webhook", listen.webhook));
     }
@@ -132,22 +163,31 @@ fn check_listeners(config: &Config, problems: &mut Vec<String>) -> Vec<String> {
     let mut warnings = Vec::new();
     for (name, address) in listeners {
         // Port 0 picks any free port, so it never conflicts.
-        if let Some((other, _)) = taken.iter().find(|(_, other)| *other == address && address.port() != 0) {
-            problems.push(format!("listen.{name} and listen.{other} are the same address, {address}"));
+        if let Some((other, _)) =
+            taken.iter().find(|(_, other)| *other == address && address.port() != 0)
+        {
+            problems
+                .push(format!("listen.{name} and listen.{other} are the same address, {address}"));
         }
         taken.push((name, address));
         // Clients and peers connect to the address in cluster.members.
         if address.port() == 0 && ["client", "peer"].contains(&name) {
-            problems.push(format!("listen.{name} must use the port given in cluster.members, but uses port 0"));
+            problems.push(format!(
+                "listen.{name} must use the port given in cluster.members, but uses port 0"
+            ));
         }
-        let Some(exposure) = config.exposure_of(name).filter(|_| !address.ip().is_loopback()) else { continue };
+        let Some(exposure) = config.exposure_of(name).filter(|_| !address.ip().is_loopback())
+        else {
+            continue;
+        };
         let exposed = format!("listen.{name} is {address}, which is not a loopback address");
         if config.security.insecure {
             warnings.push(format!("{exposed}: {exposure} (security.insecure = true)"));
         } else {
             problems.push(format!(
-                "{exposed}, and {exposure}: require TLS with security.tls_dir (see docs/operate/security.md), listen on \
-                 127.0.0.1, or set security.insecure = true and keep the network private"
+                "{exposed}, and {exposure}: require TLS with security.tls_dir (see \
+                 docs/operate/security.md), listen on 127.0.0.1, or set security.insecure = true \
+                 and keep the network private"
             ));
         }
     }
@@ -164,7 +204,9 @@ pub(super) struct PortMismatch {
 
 pub(super) fn port_mismatches(config: &Config) -> Vec<PortMismatch> {
     let members = &config.cluster.members;
-    let Some(me) = members.iter().find(|member| member.id == config.node.id) else { return Vec::new() };
+    let Some(me) = members.iter().find(|member| member.id == config.node.id) else {
+        return Vec::new();
+    };
     let has_callers = members.len() > 1 && me.dial.is_none();
     let listeners = [
         ("peer", config.listen.peer, &me.peer, &config.advertise.peer, has_callers),
@@ -179,8 +221,9 @@ pub(super) fn port_mismatches(config: &Config) -> Vec<PortMismatch> {
         let is_same_host = host.trim_matches(['[', ']']).parse() == Ok(listens.ip())
             || host.eq_ignore_ascii_case("localhost") && listens.ip().is_loopback();
         let message = format!(
-            "listen.{name} is {listens}, but cluster.members lists node {} at {listed}: use the same port in both; if that \
-             port is forwarded to this one, confirm it with advertise.{name} = \"{listed}\"",
+            "listen.{name} is {listens}, but cluster.members lists node {} at {listed}: use the \
+             same port in both; if that port is forwarded to this one, confirm it with \
+             advertise.{name} = \"{listed}\"",
             me.id
         );
         mismatches.push(PortMismatch { message, is_mistake: is_needed && is_same_host });

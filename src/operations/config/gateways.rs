@@ -44,6 +44,8 @@ impl Gateways {
 
     /// Whether the webhook port is opened.
     pub(crate) const fn has_webhooks(&self) -> bool {
-        self.midtrans_keys_file.is_some() || self.midtrans_snap_key_file.is_some() || self.xendit_tokens_file.is_some()
+        self.midtrans_keys_file.is_some()
+            || self.midtrans_snap_key_file.is_some()
+            || self.xendit_tokens_file.is_some()
     }
 }

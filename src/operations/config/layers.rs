@@ -105,7 +105,9 @@ impl Values {
     }
 
     pub(super) fn files(&self) -> BTreeSet<PathBuf> {
-        let of = |(_, origin): &(Value, Origin)| if let Origin::File(path) = origin { Some(path.clone()) } else { None };
+        let of = |(_, origin): &(Value, Origin)| {
+            if let Origin::File(path) = origin { Some(path.clone()) } else { None }
+        };
         self.by_key.values().filter_map(of).collect()
     }
 
@@ -121,7 +123,10 @@ impl Values {
             ("raft.election_timeout_min", timing.election_timeout_min),
             ("raft.election_timeout_max", timing.election_timeout_max),
         ] {
-            let (value, origin) = self.by_key.entry(key).or_insert((Value::Duration(wanted), Origin::Profile(profile)));
+            let (value, origin) = self
+                .by_key
+                .entry(key)
+                .or_insert((Value::Duration(wanted), Origin::Profile(profile)));
             if Duration::from_value(value) < wanted {
                 let wanted = humantime::format_duration(wanted);
                 let name = profile.name();
@@ -142,7 +147,11 @@ impl Values {
             }
             match key.kind.default_value() {
                 Some(value) => drop(self.by_key.insert(key.name, (value, Origin::Default))),
-                None => problems.push(format!("{} is missing and has no default: expected {}", key.name, key.kind.describe())),
+                None => problems.push(format!(
+                    "{} is missing and has no default: expected {}",
+                    key.name,
+                    key.kind.describe()
+                )),
             }
         }
         if problems.is_empty() { Ok(()) } else { Err(ConfigError { problems }) }
@@ -179,7 +188,10 @@ fn read_file(path: &Path, values: &mut Values, problems: &mut Vec<String>) {
     for (section, fields) in &table {
         if !SECTIONS.iter().any(|(name, _)| name == section) {
             let known: Vec<&str> = SECTIONS.iter().map(|(name, _)| *name).collect();
-            problems.push(format!("unknown key {section} in {shown}; the sections are {}", known.join(", ")));
+            problems.push(format!(
+                "unknown key {section} in {shown}; the sections are {}",
+                known.join(", ")
+            ));
             continue;
         }
         let Some(fields) = fields.as_table() else {
@@ -200,13 +212,23 @@ fn read_file(path: &Path, values: &mut Values, problems: &mut Vec<String>) {
     }
 }
 
-fn read_variable(variable: &str, text: &str, values: &mut Values, problems: &mut Vec<String>, warnings: &mut Vec<String>) {
+fn read_variable(
+    variable: &str,
+    text: &str,
+    values: &mut Values,
+    problems: &mut Vec<String>,
+    warnings: &mut Vec<String>,
+) {
     let Some(rest) = input::trim(variable).strip_prefix(ENVIRONMENT_PREFIX) else { return };
     let is_empty = input::unquote(text).is_empty();
     let Some((section, field)) = rest.split_once(ENVIRONMENT_SEPARATOR) else {
-        let is_of_kubernetes = rest.ends_with("PORT") || KUBERNETES_MARKS.iter().any(|mark| rest.contains(mark));
+        let is_of_kubernetes =
+            rest.ends_with("PORT") || KUBERNETES_MARKS.iter().any(|mark| rest.contains(mark));
         if !is_empty && !OTHER_VARIABLES.contains(&rest) && !is_of_kubernetes {
-            warnings.push(format!("ignoring unknown variable {variable}; the closest match is {}", nearest_variable(rest)));
+            warnings.push(format!(
+                "ignoring unknown variable {variable}; the closest match is {}",
+                nearest_variable(rest)
+            ));
         }
         return;
     };
@@ -220,12 +242,24 @@ fn read_variable(variable: &str, text: &str, values: &mut Values, problems: &mut
 
 fn read_flag(flag: &str, values: &mut Values, problems: &mut Vec<String>) {
     match flag.split_once('=') {
-        Some((name, text)) => read_one(&input::trim(name).to_ascii_lowercase(), text.trim(), Origin::Flag, values, problems),
+        Some((name, text)) => read_one(
+            &input::trim(name).to_ascii_lowercase(),
+            text.trim(),
+            Origin::Flag,
+            values,
+            problems,
+        ),
         None => problems.push(format!("--set {flag}: expected section.field=value")),
     }
 }
 
-fn read_one(name: &str, text: &str, origin: Origin, values: &mut Values, problems: &mut Vec<String>) {
+fn read_one(
+    name: &str,
+    text: &str,
+    origin: Origin,
+    values: &mut Values,
+    problems: &mut Vec<String>,
+) {
     match find(name) {
         None => problems.push(unknown(name, &origin)),
         Some(key) => match key.kind.read_text(text) {
@@ -241,8 +275,10 @@ fn find(name: &str) -> Option<&'static Key> {
 
 /// Suggests the configuration variable with the smallest edit distance.
 fn nearest_variable(rest: &str) -> String {
-    let variables = KEYS.iter().map(|key| key.name.replace('.', ENVIRONMENT_SEPARATOR).to_ascii_uppercase());
-    let nearest = variables.min_by_key(|variable| strsim::levenshtein(variable, rest)).unwrap_or_default();
+    let variables =
+        KEYS.iter().map(|key| key.name.replace('.', ENVIRONMENT_SEPARATOR).to_ascii_uppercase());
+    let nearest =
+        variables.min_by_key(|variable| strsim::levenshtein(variable, rest)).unwrap_or_default();
     format!("{ENVIRONMENT_PREFIX}{nearest}")
 }
 

@@ -24,7 +24,9 @@ pub(crate) use gateways::GatewayApi;
 pub use layers::{Origin, Sources};
 pub use print::{effective, reference};
 pub use profile::{Profile, Timing};
-pub use schema::{Advertise, Backup, Cluster, Config, Gateways, Listen, Log, Node, Raft, Security, Serials};
+pub use schema::{
+    Advertise, Backup, Cluster, Config, Gateways, Listen, Log, Node, Raft, Security, Serials,
+};
 pub use security::Roles;
 pub use size::Size;
 pub(crate) use value::https_url;

@@ -13,8 +13,12 @@ pub fn reference() -> String {
         for line in key.doc {
             let _ = writeln!(text, "#{line}");
         }
-        let _ =
-            writeln!(text, "# {}{}", key.kind.describe(), if key.kind.default_value().is_some() { "" } else { "; no default" });
+        let _ = writeln!(
+            text,
+            "# {}{}",
+            key.kind.describe(),
+            if key.kind.default_value().is_some() { "" } else { "; no default" }
+        );
         let _ = match key.kind.default_value() {
             Some(value) => writeln!(text, "{} = {}\n", field(key), value.print()),
             None => writeln!(text, "# {} =\n", field(key)),
@@ -26,7 +30,10 @@ pub fn reference() -> String {
 #[must_use]
 pub fn effective(loaded: &LoadedConfig, show_origin: bool) -> String {
     print(|key, text| {
-        let (value, origin) = loaded.values.with_origin(key.name).expect("a loaded configuration has a value for every key");
+        let (value, origin) = loaded
+            .values
+            .with_origin(key.name)
+            .expect("a loaded configuration has a value for every key");
         let _ = write!(text, "{} = {}", field(key), value.print());
         let _ = if show_origin { writeln!(text, "  # {origin}") } else { writeln!(text) };
     })
@@ -42,7 +49,9 @@ fn print(mut print_key: impl FnMut(&Key, &mut String)) -> String {
             let _ = writeln!(text, "#{line}");
         }
         let _ = writeln!(text, "[{section}]");
-        for key in KEYS.iter().filter(|key| key.name.split_once('.').is_some_and(|(of, _)| of == *section)) {
+        for key in
+            KEYS.iter().filter(|key| key.name.split_once('.').is_some_and(|(of, _)| of == *section))
+        {
             print_key(key, &mut text);
         }
     }

@@ -20,7 +20,8 @@ pub struct Timing {
     pub election_timeout_max: Duration,
 }
 
-pub(super) const PROFILES: &[&str] = &[Profile::Local.name(), Profile::Zone.name(), Profile::Region.name()];
+pub(super) const PROFILES: &[&str] =
+    &[Profile::Local.name(), Profile::Zone.name(), Profile::Region.name()];
 
 impl Profile {
     /// Shortest timing first.

@@ -62,7 +62,11 @@ const fn loopback(port: u16) -> Kind {
 }
 
 const fn millis(default: u64, min: u64, max: u64) -> Kind {
-    Kind::Duration { default: Duration::from_millis(default), min: Duration::from_millis(min), max: Duration::from_millis(max) }
+    Kind::Duration {
+        default: Duration::from_millis(default),
+        min: Duration::from_millis(min),
+        max: Duration::from_millis(max),
+    }
 }
 
 const fn bytes(default: u64, min: u64, max: u64) -> Kind {
@@ -234,12 +238,12 @@ sections! {
         /// failing. Torn writes, which any power cut can leave, do not count.
         /// If wrong: if too high, a failing disk stays in service.
         max_per_day: u64 = Kind::Integer { default: Some(3), min: 1, max: limits::REPAIRS_LISTED_MAX as u64 - 1 };
-        /// Treats every start as one on an old copy of the disk: the node votes only after a leader,
-        /// or all other members, have confirmed what it may have forgotten. Set it on all nodes if
-        /// disks can be reverted to snapshots, or lose synced writes in a power cut.
-        /// If wrong: with `true`, a restart while another of three voters is down stops the cluster
-        /// until that voter returns. With `false`, an old copy that no running peer can recognise may
-        /// sell serials again.
+        /// Treats every start as one on an old copy of the disk: the node votes only after a
+        /// leader, or all other members, have confirmed what it may have forgotten. Set it on all
+        /// nodes if disks can be reverted to snapshots, or lose synced writes in a power cut. If
+        /// wrong: with `true`, a restart while another of three voters is down stops the cluster
+        /// until that voter returns. With `false`, an old copy that no running peer can recognise
+        /// may sell serials again.
         distrust_restarts: bool = Kind::Flag { default: false };
     }
 

@@ -32,7 +32,8 @@ impl Security {
 impl Config {
     #[must_use]
     pub fn local_socket(&self) -> Option<PathBuf> {
-        let default = || self.security.enforces_roles().then(|| self.node.data_dir.join(LOCAL_SOCKET));
+        let default =
+            || self.security.enforces_roles().then(|| self.node.data_dir.join(LOCAL_SOCKET));
         self.listen.local_socket.clone().or_else(default)
     }
 

@@ -39,7 +39,8 @@ impl FromStr for Size {
         if text != "0" && !text.ends_with(|c: char| c.is_ascii_alphabetic()) {
             return Err(());
         }
-        let size: bytesize::ByteSize = text.replace(char::is_whitespace, " ").parse().map_err(drop)?;
+        let size: bytesize::ByteSize =
+            text.replace(char::is_whitespace, " ").parse().map_err(drop)?;
         // The library saturates.
         if size.as_u64() == u64::MAX { Err(()) } else { Ok(Self(size.as_u64())) }
     }

@@ -115,25 +115,35 @@ impl Kind {
     /// directory, not the working directory.
     pub(super) fn read_toml(&self, value: &toml::Value, directory: &Path) -> Result<Value, String> {
         match (self, value) {
-            (Self::Integer { .. }, toml::Value::Integer(number)) => {
-                self.bounded(Value::Integer(u64::try_from(*number).map_err(|_| format!("{} is negative", *number))?))
-            }
+            (Self::Integer { .. }, toml::Value::Integer(number)) => self.bounded(Value::Integer(
+                u64::try_from(*number).map_err(|_| format!("{} is negative", *number))?,
+            )),
             (Self::Flag { .. }, toml::Value::Boolean(flag)) => Ok(Value::Flag(*flag)),
-            (Self::Path, toml::Value::String(text)) => Ok(Value::Path(directory.join(checked_path(text)?))),
+            (Self::Path, toml::Value::String(text)) => {
+                Ok(Value::Path(directory.join(checked_path(text)?)))
+            }
             (Self::OptionalPath, toml::Value::String(text)) => {
                 Ok(Value::OptionalPath((!text.is_empty()).then(|| directory.join(text))))
             }
-            (Self::BackupTarget, toml::Value::String(text)) if matches!(text.parse(), Ok(Location::Folder(_))) => {
+            (Self::BackupTarget, toml::Value::String(text))
+                if matches!(text.parse(), Ok(Location::Folder(_))) =>
+            {
                 Ok(Value::Text(directory.join(text).display().to_string()))
             }
             (Self::Paths, _) => read_paths(value, directory),
-            (Self::Recipients, toml::Value::Array(_)) => read_recipients(Vec::deserialize(value.clone()).ok()),
+            (Self::Recipients, toml::Value::Array(_)) => {
+                read_recipients(Vec::deserialize(value.clone()).ok())
+            }
             (Self::Members, toml::Value::Array(_)) => read_members(value),
             (_, toml::Value::String(text)) => self.read_text(text),
             (Self::Integer { .. } | Self::Flag { .. } | Self::Members, other) => {
                 Err(format!("expected {}, found {}", self.describe(), describe_toml(other)))
             }
-            (_, other) => Err(format!("expected {} in quotes, found {}", self.describe(), describe_toml(other))),
+            (_, other) => Err(format!(
+                "expected {} in quotes, found {}",
+                self.describe(),
+                describe_toml(other)
+            )),
         }
     }
 
@@ -144,24 +154,38 @@ impl Kind {
         // A file's name may really have a space or a quote at its end.
         let path = || if text != typed && Path::new(typed).exists() { typed } else { text };
         let value = match self {
-            Self::Integer { .. } => Value::Integer(text.replace('_', "").parse().map_err(|_| unreadable())?),
-            Self::Duration { .. } => Value::Duration(input::duration(text).map_err(|_| unreadable())?),
+            Self::Integer { .. } => {
+                Value::Integer(text.replace('_', "").parse().map_err(|_| unreadable())?)
+            }
+            Self::Duration { .. } => {
+                Value::Duration(input::duration(text).map_err(|_| unreadable())?)
+            }
             Self::Size { .. } => Value::Size(text.parse().map_err(|()| unreadable())?),
             Self::Flag { .. } => Value::Flag(input::boolean(text).ok_or_else(unreadable)?),
             Self::Listen { .. } => {
-                let address = input::address(text).to_ascii_lowercase().replace("localhost:", "127.0.0.1:");
+                let address =
+                    input::address(text).to_ascii_lowercase().replace("localhost:", "127.0.0.1:");
                 Value::Listen(address.parse().map_err(|_| unreadable())?)
             }
             Self::Path => Value::Path(PathBuf::from(checked_path(path())?)),
-            Self::OptionalPath => Value::OptionalPath((!text.is_empty()).then(|| PathBuf::from(path()))),
-            Self::Paths if text.starts_with('[') => read_paths(&text.parse().map_err(|_| unreadable())?, Path::new(""))?,
+            Self::OptionalPath => {
+                Value::OptionalPath((!text.is_empty()).then(|| PathBuf::from(path())))
+            }
+            Self::Paths if text.starts_with('[') => {
+                read_paths(&text.parse().map_err(|_| unreadable())?, Path::new(""))?
+            }
             Self::Paths => read_paths(&text.into(), Path::new(""))?,
             Self::Recipients => {
-                let items = text.trim_matches(['[', ']']).split([',', ' ', '\n']).map(input::unquote);
-                read_recipients(Some(items.filter(|item| !item.is_empty()).map(str::to_owned).collect()))?
+                let items =
+                    text.trim_matches(['[', ']']).split([',', ' ', '\n']).map(input::unquote);
+                read_recipients(Some(
+                    items.filter(|item| !item.is_empty()).map(str::to_owned).collect(),
+                ))?
             }
             Self::Name { .. } => Value::Text(text.to_owned()),
-            Self::Choice { .. } => Value::Text(text.to_ascii_lowercase().replace("warning", "warn")),
+            Self::Choice { .. } => {
+                Value::Text(text.to_ascii_lowercase().replace("warning", "warn"))
+            }
             Self::OptionalAddress if text.is_empty() => Value::Text(String::new()),
             Self::OptionalAddress => Value::Text(input::host_port(text)?),
             Self::OptionalHttpsUrl if text.is_empty() => Value::Text(String::new()),
@@ -169,7 +193,8 @@ impl Kind {
             Self::BackupTarget if text.is_empty() => Value::Text(String::new()),
             Self::BackupTarget => Value::Text(text.parse::<Location>()?.to_string()),
             Self::Members => {
-                let table = format!("members = {text}").parse::<toml::Table>().map_err(|_| unreadable())?;
+                let table =
+                    format!("members = {text}").parse::<toml::Table>().map_err(|_| unreadable())?;
                 read_members(table.get("members").ok_or_else(unreadable)?)?
             }
         };
@@ -185,11 +210,17 @@ impl Kind {
             (Self::Name { default, chars_max }, Value::Text(got)) => {
                 (!got.is_empty() || default.is_empty())
                     && got.len() <= *chars_max
-                    && got.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-')
+                    && got
+                        .bytes()
+                        .all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-')
             }
             _ => true,
         };
-        if is_within { Ok(value) } else { Err(format!("must be {}, but is {}", self.describe(), value.print())) }
+        if is_within {
+            Ok(value)
+        } else {
+            Err(format!("must be {}, but is {}", self.describe(), value.print()))
+        }
     }
 
     pub(super) fn default_value(&self) -> Option<Value> {
@@ -197,13 +228,17 @@ impl Kind {
             Self::Integer { default, .. } => default.map(Value::Integer),
             Self::Duration { default, .. } => Some(Value::Duration(*default)),
             Self::Size { default, .. } => Some(Value::Size(*default)),
-            Self::Name { default, .. } | Self::Choice { default, .. } => Some(Value::Text((*default).to_owned())),
+            Self::Name { default, .. } | Self::Choice { default, .. } => {
+                Some(Value::Text((*default).to_owned()))
+            }
             Self::Flag { default } => Some(Value::Flag(*default)),
             Self::Listen { default } => Some(Value::Listen(*default)),
             Self::OptionalPath => Some(Value::OptionalPath(None)),
             Self::Recipients => Some(Value::Texts(Vec::new())),
             Self::Paths => Some(Value::Paths(Vec::new())),
-            Self::OptionalAddress | Self::OptionalHttpsUrl | Self::BackupTarget => Some(Value::Text(String::new())),
+            Self::OptionalAddress | Self::OptionalHttpsUrl | Self::BackupTarget => {
+                Some(Value::Text(String::new()))
+            }
             Self::Members => Some(Value::Members(Vec::new())),
             Self::Path => None,
         }
@@ -214,9 +249,15 @@ impl Kind {
         match self {
             Self::Integer { min, max, .. } => format!("a number, {min} to {max}"),
             Self::Duration { min, max, .. } => {
-                format!("a duration with a unit, {} to {}", humantime::format_duration(*min), humantime::format_duration(*max))
+                format!(
+                    "a duration with a unit, {} to {}",
+                    humantime::format_duration(*min),
+                    humantime::format_duration(*max)
+                )
             }
-            Self::Size { min, max, .. } => format!("a size with a unit (such as 500MB or 1.5GiB), {min} to {max}"),
+            Self::Size { min, max, .. } => {
+                format!("a size with a unit (such as 500MB or 1.5GiB), {min} to {max}")
+            }
             Self::Name { chars_max, .. } => format!("1 to {chars_max} of a-z 0-9 -"),
             Self::Flag { .. } => "true or false".to_owned(),
             Self::Listen { .. } => "an address, ip:port".to_owned(),
@@ -245,13 +286,15 @@ impl Value {
             Self::Listen(address) => format!("\"{address}\""),
             Self::Path(path) => toml::Value::String(path.display().to_string()).to_string(),
             Self::OptionalPath(path) => {
-                let shown = path.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
+                let shown =
+                    path.as_ref().map(|path| path.display().to_string()).unwrap_or_default();
                 toml::Value::String(shown).to_string()
             }
             Self::Texts(texts) => toml::Value::from(texts.clone()).to_string(),
-            Self::Paths(paths) => {
-                toml::Value::from(paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>()).to_string()
-            }
+            Self::Paths(paths) => toml::Value::from(
+                paths.iter().map(|path| path.display().to_string()).collect::<Vec<_>>(),
+            )
+            .to_string(),
             Self::Members(members) => {
                 let lines: Vec<String> = members.iter().map(print_member).collect();
                 if lines.is_empty() { "[]".to_owned() } else { format!("[\n{}]", lines.concat()) }
@@ -261,22 +304,38 @@ impl Value {
 }
 
 fn print_member(member: &MemberAddresses) -> String {
-    let admin = member.admin.as_ref().map(|address| format!(", admin = \"{address}\"")).unwrap_or_default();
-    let dial = member.dial.as_ref().map(|address| format!(", dial = \"{address}\"")).unwrap_or_default();
-    format!("    {{ id = {}, client = \"{}\", peer = \"{}\"{admin}{dial} }},\n", member.id, member.client, member.peer)
+    let admin =
+        member.admin.as_ref().map(|address| format!(", admin = \"{address}\"")).unwrap_or_default();
+    let dial =
+        member.dial.as_ref().map(|address| format!(", dial = \"{address}\"")).unwrap_or_default();
+    format!(
+        "    {{ id = {}, client = \"{}\", peer = \"{}\"{admin}{dial} }},\n",
+        member.id, member.client, member.peer
+    )
 }
 
 fn checked_path(text: &str) -> Result<&str, String> {
-    if text.is_empty() { Err("expected a path, found an empty string".to_owned()) } else { Ok(text) }
+    if text.is_empty() {
+        Err("expected a path, found an empty string".to_owned())
+    } else {
+        Ok(text)
+    }
 }
 
 fn read_paths(value: &toml::Value, directory: &Path) -> Result<Value, String> {
     let paths = match value {
-        toml::Value::String(text) => text.split(',').map(str::trim).filter(|path| !path.is_empty()).map(Into::into).collect(),
-        _ => Vec::<String>::deserialize(value.clone())
-            .map_err(|_| format!("expected a list of paths in quotes, found {}", describe_toml(value)))?,
+        toml::Value::String(text) => {
+            text.split(',').map(str::trim).filter(|path| !path.is_empty()).map(Into::into).collect()
+        }
+        _ => Vec::<String>::deserialize(value.clone()).map_err(|_| {
+            format!("expected a list of paths in quotes, found {}", describe_toml(value))
+        })?,
     };
-    paths.iter().map(|path| Ok(directory.join(checked_path(path)?))).collect::<Result<_, _>>().map(Value::Paths)
+    paths
+        .iter()
+        .map(|path| Ok(directory.join(checked_path(path)?)))
+        .collect::<Result<_, _>>()
+        .map(Value::Paths)
 }
 
 fn read_recipients(texts: Option<Vec<String>>) -> Result<Value, String> {
@@ -287,19 +346,28 @@ fn read_recipients(texts: Option<Vec<String>>) -> Result<Value, String> {
 /// The error does not repeat the text, which may contain a password.
 pub(crate) fn https_url(text: &str) -> Result<String, String> {
     let has_extras = |url: &reqwest::Url| {
-        !url.username().is_empty() || url.password().is_some() || url.query().is_some() || url.fragment().is_some()
+        !url.username().is_empty()
+            || url.password().is_some()
+            || url.query().is_some()
+            || url.fragment().is_some()
     };
     match reqwest::Url::parse(text) {
-        Ok(url) if url.scheme() == "https" && !has_extras(&url) => Ok(url.as_str().trim_end_matches('/').to_owned()),
-        _ => Err("expected a URL that starts with https:// and has no user, password, query or fragment".to_owned()),
+        Ok(url) if url.scheme() == "https" && !has_extras(&url) => {
+            Ok(url.as_str().trim_end_matches('/').to_owned())
+        }
+        _ => Err("expected a URL that starts with https:// and has no user, password, query or \
+                  fragment"
+            .to_owned()),
     }
 }
 
 fn read_members(value: &toml::Value) -> Result<Value, String> {
-    let mut members = Vec::<MemberAddresses>::deserialize(value.clone()).map_err(|error| error.message().to_owned())?;
+    let mut members = Vec::<MemberAddresses>::deserialize(value.clone())
+        .map_err(|error| error.message().to_owned())?;
     for MemberAddresses { id, client, peer, admin, dial } in &mut members {
         for address in [client, peer].into_iter().chain(admin).chain(dial) {
-            *address = input::host_port(address).map_err(|problem| format!("member {id}: {problem}"))?;
+            *address =
+                input::host_port(address).map_err(|problem| format!("member {id}: {problem}"))?;
         }
     }
     Ok(Value::Members(members))

@@ -19,10 +19,14 @@ fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Fai
     repairs::check_history(answers)?;
     // After `init`, a member stays uninitialised until a leader has reached it.
     let mut waiting = answers.iter().filter(|status| is_uninitialized(status));
-    if let Some((id, cause)) = waiting.find_map(|status| Some((status.node_id, diagnosis::cause_at(answers, status.node_id)?)))
+    if let Some((id, cause)) = waiting
+        .find_map(|status| Some((status.node_id, diagnosis::cause_at(answers, status.node_id)?)))
     {
-        let (message, next) =
-            explained(format!("node {id} is uninitialised, but other nodes belong to a cluster"), "", Some(cause));
+        let (message, next) = explained(
+            format!("node {id} is uninitialised, but other nodes belong to a cluster"),
+            "",
+            Some(cause),
+        );
         return Err(Failure::new(Code::Unhealthy, message, next));
     }
     if let Some((message, next)) = cluster_problem(answers) {
@@ -35,15 +39,24 @@ fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Fai
     if let Some(in_repair) = repairs::in_repair(answers).filter(|_| voters.is_empty()) {
         let code = if asked > answers.len() { Code::Unhealthy } else { Code::Degraded };
         let message = format!("{in_repair}, and no node that responded knows the members");
-        return Err(Failure::new(code, message, "pass the admin addresses of all members to --admin, and check that they run"));
+        return Err(Failure::new(
+            code,
+            message,
+            "pass the admin addresses of all members to --admin, and check that they run",
+        ));
     }
-    let of_voters = || voters.iter().filter_map(|voter| answers.iter().find(|status| status.node_id == *voter));
-    let mut reasons: Vec<(String, String)> = of_voters().filter_map(|status| unhealthy_reason(status, answers)).collect();
+    let of_voters =
+        || voters.iter().filter_map(|voter| answers.iter().find(|status| status.node_id == *voter));
+    let mut reasons: Vec<(String, String)> =
+        of_voters().filter_map(|status| unhealthy_reason(status, answers)).collect();
     // The first reason gives the next step, and a repair needs none.
     reasons.sort_by_key(|(_, next)| next == repairs::WAIT);
     // If all voters respond, a silent address belongs to a learner or a removed node.
-    let absent: Vec<u64> =
-        voters.iter().copied().filter(|voter| answers.iter().all(|status| status.node_id != *voter)).collect();
+    let absent: Vec<u64> = voters
+        .iter()
+        .copied()
+        .filter(|voter| answers.iter().all(|status| status.node_id != *voter))
+        .collect();
     let silent = absent.len().min(asked - answers.len());
     let voters = voters.len();
     let lost = reasons.len() + silent;
@@ -52,10 +65,18 @@ fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Fai
         let ids: Vec<String> = absent.iter().map(|id| format!("node {id}")).collect();
         let ids = ids.join(if unasked == 0 { ", " } else { " or " });
         let cause = absent.iter().find_map(|voter| diagnosis::cause_at(answers, *voter));
-        let next =
-            cause.map_or("check that those nodes run; the lines above say why they did not respond", |cause| &cause.next_step);
+        let next = cause.map_or(
+            "check that those nodes run; the lines above say why they did not respond",
+            |cause| &cause.next_step,
+        );
         // A node that is down matters more than one that is drained or behind.
-        reasons.insert(0, (format!("no response from {silent} of {} ({ids})", counted(voters, "voter")), next.to_owned()));
+        reasons.insert(
+            0,
+            (
+                format!("no response from {silent} of {} ({ids})", counted(voters, "voter")),
+                next.to_owned(),
+            ),
+        );
     }
     let why = reasons.iter().map(|(why, _)| why.as_str()).collect::<Vec<_>>().join(", ");
     let bring_back = reasons.first().map_or("", |(_, next)| next);
@@ -71,7 +92,8 @@ fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Fai
         (0, 0, _) => return Ok(()),
         (0, _, _) => (
             format!(
-                "{unasked} of {voters} members {} not queried, so the cluster's fault tolerance is unknown",
+                "{unasked} of {voters} members {} not queried, so the cluster's fault tolerance \
+                 is unknown",
                 if unasked == 1 { "was" } else { "were" }
             ),
             "pass the admin addresses of all members to --admin",
@@ -84,11 +106,13 @@ fn assess_members(answers: &[GetStatusResponse], asked: usize) -> Result<(), Fai
 
 fn no_leader(answers: &[GetStatusResponse], voters: &BTreeSet<u64>, asked: usize) -> Failure {
     let symptom = "no node is in contact with a leader";
-    if let Some((cause, next)) = repairs::cause_of_no_leader(answers, voters, asked > answers.len()) {
+    if let Some((cause, next)) = repairs::cause_of_no_leader(answers, voters, asked > answers.len())
+    {
         return Failure::new(Code::Unhealthy, format!("{symptom}: {cause}"), next);
     }
     let next = "check that a majority of voters are running and can reach each other";
-    let (message, next) = explained(symptom.to_owned(), next, diagnosis::cause_of_no_leader(answers, voters));
+    let (message, next) =
+        explained(symptom.to_owned(), next, diagnosis::cause_of_no_leader(answers, voters));
     Failure::new(Code::Unhealthy, message, next)
 }
 
@@ -111,7 +135,8 @@ pub(crate) fn verdict_word(verdict: &Result<(), Failure>) -> &'static str {
 /// Puts the verdict before the message.
 pub(crate) fn prefix_verdict(verdict: Result<(), Failure>) -> Result<(), Failure> {
     let word = verdict_word(&verdict);
-    verdict.map_err(|failure| Failure { message: format!("{word}: {}", failure.message), ..failure })
+    verdict
+        .map_err(|failure| Failure { message: format!("{word}: {}", failure.message), ..failure })
 }
 
 /// # Errors
@@ -130,16 +155,23 @@ pub(crate) fn check_quorum_without(node: u64, all: &[GetStatusResponse]) -> Resu
             counted(voters, "voter"),
             if left == 1 { "is" } else { "are" }
         ),
-        "find the others with `stampede status` (pass all nodes to --admin), and undrain or restore them first",
+        "find the others with `stampede status` (pass all nodes to --admin), and undrain or \
+         restore them first",
     ))
 }
 
 /// Returns the reason why this node is unhealthy, if it is, and the next step.
-fn unhealthy_reason(status: &GetStatusResponse, answers: &[GetStatusResponse]) -> Option<(String, String)> {
+fn unhealthy_reason(
+    status: &GetStatusResponse,
+    answers: &[GetStatusResponse],
+) -> Option<(String, String)> {
     let id = status.node_id;
     let (why, next) = match status {
         GetStatusResponse { repair: Some(repair), .. } => {
-            return Some((format!("node {id} is in repair ({})", repair.cause), repairs::WAIT.to_owned()));
+            return Some((
+                format!("node {id} is in repair ({})", repair.cause),
+                repairs::WAIT.to_owned(),
+            ));
         }
         // Other nodes are in contact with a leader, so this one is partitioned from them.
         status if !status.hears_leader => {
@@ -149,22 +181,28 @@ fn unhealthy_reason(status: &GetStatusResponse, answers: &[GetStatusResponse]) -
         }
         status if status.ledger_differs => (
             "has diverged from the majority's ledger",
-            repairs::rebuild_or(&format!("keep its data, and replace it with `stampede member replace {id}`")),
+            repairs::rebuild_or(&format!(
+                "keep its data, and replace it with `stampede member replace {id}`"
+            )),
         ),
         status if status.other_serial_key => {
             ("lacks one of the cluster's serial keys", Cause::SerialKey.next_step().to_owned())
         }
         // The node exits when its disk is full.
-        status if status.disk_low => ("is low on disk space", "free space on its disk, or enlarge it".to_owned()),
-        status if status.draining => {
-            ("is drained or shutting down", format!("restart it, or return it to service with `stampede undrain {id}`"))
+        status if status.disk_low => {
+            ("is low on disk space", "free space on its disk, or enlarge it".to_owned())
         }
+        status if status.draining => (
+            "is drained or shutting down",
+            format!("restart it, or return it to service with `stampede undrain {id}`"),
+        ),
         status if status.apply_lag_entries > READY_APPLY_LAG_ENTRIES_MAX => {
             ("is catching up", "wait for it with `stampede health --wait`".to_owned())
         }
-        status if status.problems.iter().any(|problem| problem.cause == HISTORY_PENDING) => {
-            ("is comparing its history with the backup target", "wait for it with `stampede health --wait`".to_owned())
-        }
+        status if status.problems.iter().any(|problem| problem.cause == HISTORY_PENDING) => (
+            "is comparing its history with the backup target",
+            "wait for it with `stampede health --wait`".to_owned(),
+        ),
         _ => return None,
     };
     Some((format!("node {id} {why}"), next))
@@ -180,12 +218,19 @@ fn explained(symptom: String, next: &str, cause: Option<&Problem>) -> (String, S
 
 /// Returns the voters according to the most up-to-date node.
 pub(crate) fn voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
-    diagnosis::members(answers).iter().filter(|member| member.voter).map(|member| member.node_id).collect()
+    diagnosis::members(answers)
+        .iter()
+        .filter(|member| member.voter)
+        .map(|member| member.node_id)
+        .collect()
 }
 
 /// Returns the voters that responded and are healthy.
 fn healthy_voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
-    let sound = answers.iter().filter(|status| unhealthy_reason(status, answers).is_none()).map(|status| status.node_id);
+    let sound = answers
+        .iter()
+        .filter(|status| unhealthy_reason(status, answers).is_none())
+        .map(|status| status.node_id);
     &voters(answers) & &sound.collect()
 }
 
@@ -194,20 +239,28 @@ fn healthy_voters(answers: &[GetStatusResponse]) -> BTreeSet<u64> {
 fn cluster_problem(answers: &[GetStatusResponse]) -> Option<(String, String)> {
     let without_cluster = answers.iter().find(|status| is_uninitialized(status));
     if answers.iter().all(is_uninitialized) {
-        return Some(("the cluster is not initialised".to_owned(), "stampede init --name NAME".to_owned()));
+        return Some((
+            "the cluster is not initialised".to_owned(),
+            "stampede init --name NAME".to_owned(),
+        ));
     }
     if let Some(stopped) = answers.iter().find(|status| status.role() == NodeRole::Shutdown) {
         let message = format!("node {} has stopped after a fatal error", stopped.node_id);
         return Some((message, "find the cause in its log, then restart or replace it".to_owned()));
     }
     if let Some(alone) = without_cluster {
-        let message = format!("node {} is uninitialised, but other nodes belong to a cluster", alone.node_id);
+        let message =
+            format!("node {} is uninitialised, but other nodes belong to a cluster", alone.node_id);
         return Some((
             message,
-            "check that its id and addresses are a member's; a node that lost its disk must join as a new member".to_owned(),
+            "check that its id and addresses are a member's; a node that lost its disk must join \
+             as a new member"
+                .to_owned(),
         ));
     }
-    let mut learners = answers.iter().filter(|status| status.role() == NodeRole::Learner && status.repair.is_none());
+    let mut learners = answers
+        .iter()
+        .filter(|status| status.role() == NodeRole::Learner && status.repair.is_none());
     if let Some(odd) = learners.find(|status| status.ledger_differs) {
         return Some((
             format!("learner {} has diverged from the majority's ledger", odd.node_id),
@@ -217,10 +270,14 @@ fn cluster_problem(answers: &[GetStatusResponse]) -> Option<(String, String)> {
     for (at, one) in answers.iter().enumerate() {
         for other in &answers[at + 1..] {
             if one.cluster_id != other.cluster_id {
-                let message = format!("nodes {} and {} belong to different clusters", one.node_id, other.node_id);
+                let message = format!(
+                    "nodes {} and {} belong to different clusters",
+                    one.node_id, other.node_id
+                );
                 return Some((message, "pass only the nodes of one cluster to --admin".to_owned()));
             }
-            let is_known = [one, other].iter().any(|status| status.ledger_differs || status.repair.is_some());
+            let is_known =
+                [one, other].iter().any(|status| status.ledger_differs || status.repair.is_some());
             if one.applied_index == other.applied_index && one.digest != other.digest && !is_known {
                 let a = one.node_id;
                 let b = other.node_id;
@@ -228,21 +285,29 @@ fn cluster_problem(answers: &[GetStatusResponse]) -> Option<(String, String)> {
                 let message = format!("nodes {a} and {b} have different ledgers at index {index}");
                 return Some((
                     message,
-                    "stop sending traffic to the cluster, preserve both nodes' data, and report this".to_owned(),
+                    "stop sending traffic to the cluster, preserve both nodes' data, and report \
+                     this"
+                        .to_owned(),
                 ));
             }
         }
     }
     if answers.iter().any(|status| status.refuses_new_orders) {
-        let low: Vec<String> =
-            answers.iter().filter(|status| status.disk_low).map(|status| status.node_id.to_string()).collect();
+        let low: Vec<String> = answers
+            .iter()
+            .filter(|status| status.disk_low)
+            .map(|status| status.node_id.to_string())
+            .collect();
         let message = format!(
-            "new orders are rejected (DISK_LOW): too few nodes have enough disk space; low on nodes {}",
+            "new orders are rejected (DISK_LOW): too few nodes have enough disk space; low on \
+             nodes {}",
             low.join(", ")
         );
         return Some((
             message,
-            "free space on those disks or enlarge them: orders are then accepted again automatically".to_owned(),
+            "free space on those disks or enlarge them: orders are then accepted again \
+             automatically"
+                .to_owned(),
         ));
     }
     None
@@ -254,7 +319,8 @@ mod tests {
     use crate::proto::admin::Member;
 
     fn node(hears_leader: bool) -> GetStatusResponse {
-        let members = (1..=3).map(|node_id| Member { node_id, voter: true, ..Member::default() }).collect();
+        let members =
+            (1..=3).map(|node_id| Member { node_id, voter: true, ..Member::default() }).collect();
         GetStatusResponse {
             role: NodeRole::Follower.into(),
             cluster_id: "a".to_owned(),
@@ -269,7 +335,10 @@ mod tests {
 
     /// Assigns the node ids 1, 2 and so on.
     fn numbered(answers: &[GetStatusResponse]) -> Vec<GetStatusResponse> {
-        (1..).zip(answers).map(|(node_id, status)| GetStatusResponse { node_id, ..status.clone() }).collect()
+        (1..)
+            .zip(answers)
+            .map(|(node_id, status)| GetStatusResponse { node_id, ..status.clone() })
+            .collect()
     }
 
     fn with_role(role: NodeRole) -> GetStatusResponse {
@@ -282,7 +351,10 @@ mod tests {
         let other_ledger = GetStatusResponse { digest: "d2".to_owned(), ..node(true) };
         let odd = GetStatusResponse { ledger_differs: true, ..other_ledger.clone() };
         let odd_learner = GetStatusResponse { role: NodeRole::Learner.into(), ..odd.clone() };
-        let of_members = |count| GetStatusResponse { members: node(true).members[..count].to_vec(), ..node(true) };
+        let of_members = |count| GetStatusResponse {
+            members: node(true).members[..count].to_vec(),
+            ..node(true)
+        };
         let low = || GetStatusResponse { disk_low: true, ..node(true) };
         let refuses = || GetStatusResponse { refuses_new_orders: true, ..low() };
         let behind = GetStatusResponse { applied_index: 4, digest: "d0".to_owned(), ..node(true) };
@@ -294,7 +366,11 @@ mod tests {
             (vec![of_members(2); 2], 2, Some(Code::Degraded)),
             (vec![node(true), node(true), node(true), odd_learner], 4, Some(Code::Unhealthy)),
             (vec![with_role(NodeRole::Uninitialized); 3], 3, Some(Code::Unhealthy)),
-            (vec![with_role(NodeRole::Uninitialized), node(true), node(true)], 3, Some(Code::Unhealthy)),
+            (
+                vec![with_role(NodeRole::Uninitialized), node(true), node(true)],
+                3,
+                Some(Code::Unhealthy),
+            ),
             (vec![with_role(NodeRole::Shutdown), node(true), node(true)], 3, Some(Code::Unhealthy)),
             (vec![node(true), node(true), other_cluster], 3, Some(Code::Unhealthy)),
             (vec![node(true), node(true), other_ledger], 3, Some(Code::Unhealthy)),
@@ -308,21 +384,34 @@ mod tests {
             (vec![node(true)], 3, Some(Code::Unhealthy)),
         ];
         for (answers, asked, expected) in table {
-            assert_eq!(assess(&numbered(&answers), asked).err().map(|failure| failure.code), expected, "{answers:?}");
+            assert_eq!(
+                assess(&numbered(&answers), asked).err().map(|failure| failure.code),
+                expected,
+                "{answers:?}"
+            );
         }
     }
 
     #[test]
     fn degraded_message_names_the_unhealthy_node() {
-        let failure = prefix_verdict(assess(&numbered(&[node(true), node(true), node(false)]), 3)).unwrap_err();
-        assert_eq!(failure.message, "degraded: node 3 is not in contact with a leader; one more failure stops the cluster");
+        let failure = prefix_verdict(assess(&numbered(&[node(true), node(true), node(false)]), 3))
+            .unwrap_err();
+        assert_eq!(
+            failure.message,
+            "degraded: node 3 is not in contact with a leader; one more failure stops the cluster"
+        );
         let failure = prefix_verdict(assess(&numbered(&[node(true)]), 3)).unwrap_err();
         assert_eq!(failure.message, "unhealthy: no response from 2 of 3 voters (node 2, node 3)");
     }
 
     #[test]
     fn next_step_fits_the_cause() {
-        let problems = vec![Problem { cause: "dns".into(), peer_id: 1, description: "stale".into(), next_step: "DNS".into() }];
+        let problems = vec![Problem {
+            cause: "dns".into(),
+            peer_id: 1,
+            description: "stale".into(),
+            next_step: "DNS".into(),
+        }];
         for (third, next) in [
             (GetStatusResponse { draining: true, ..node(true) }, "stampede undrain 3"),
             (GetStatusResponse { disk_low: true, ..node(true) }, "free space"),
@@ -337,9 +426,14 @@ mod tests {
     #[test]
     fn counts_voters_not_addresses() {
         let message = |voters, answering: &[u64], asked| {
-            let members: Vec<_> =
-                (1..=6).map(|node_id| Member { node_id, voter: node_id <= voters, ..Member::default() }).collect();
-            let answer = |node_id: &u64| GetStatusResponse { node_id: *node_id, members: members.clone(), ..node(true) };
+            let members: Vec<_> = (1..=6)
+                .map(|node_id| Member { node_id, voter: node_id <= voters, ..Member::default() })
+                .collect();
+            let answer = |node_id: &u64| GetStatusResponse {
+                node_id: *node_id,
+                members: members.clone(),
+                ..node(true)
+            };
             prefix_verdict(assess(&answering.iter().map(answer).collect::<Vec<_>>(), asked))
                 .map_or_else(|failure| failure.message, |()| String::new())
         };
@@ -349,19 +443,28 @@ mod tests {
         );
         assert_eq!(
             message(5, &[1, 2, 3], 5),
-            "degraded: no response from 2 of 5 voters (node 4, node 5); one more failure stops the cluster"
+            "degraded: no response from 2 of 5 voters (node 4, node 5); one more failure stops \
+             the cluster"
         );
-        assert_eq!(message(5, &[1, 2], 5), "unhealthy: no response from 3 of 5 voters (node 3, node 4, node 5)");
+        assert_eq!(
+            message(5, &[1, 2], 5),
+            "unhealthy: no response from 3 of 5 voters (node 3, node 4, node 5)"
+        );
         assert_eq!(message(3, &[1, 2, 3], 4), "", "the address of a node that was removed");
         for (third, who) in [(4, "a learner"), (2, "one of them twice")] {
-            assert!(message(3, &[1, 2, third], 3).starts_with("degraded: 1 of 3 members was not queried"), "{who}");
+            assert!(
+                message(3, &[1, 2, third], 3)
+                    .starts_with("degraded: 1 of 3 members was not queried"),
+                "{who}"
+            );
         }
     }
 
     #[test]
     fn drained_or_lagging_node_is_not_healthy() {
         let drained = GetStatusResponse { draining: true, ..node(true) };
-        let behind = GetStatusResponse { apply_lag_entries: READY_APPLY_LAG_ENTRIES_MAX + 1, ..node(true) };
+        let behind =
+            GetStatusResponse { apply_lag_entries: READY_APPLY_LAG_ENTRIES_MAX + 1, ..node(true) };
         assert_eq!(healthy_voters(&numbered(&[drained, node(true), behind])), [2].into());
     }
 }

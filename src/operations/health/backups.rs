@@ -13,15 +13,23 @@ pub(crate) fn problem(node_id: u64, failure: Failure) -> Problem {
 
 /// Degrades a healthy verdict if a node has a backup problem. A problem of the cluster itself comes
 /// first. The leader's report is preferred, because a follower may see only its consequence.
-pub(super) fn add_to(verdict: Result<(), Failure>, answers: &[GetStatusResponse]) -> Result<(), Failure> {
+pub(super) fn add_to(
+    verdict: Result<(), Failure>,
+    answers: &[GetStatusResponse],
+) -> Result<(), Failure> {
     let degrades = |problem: &&Problem| [CAUSE, LEASE_FAILING].contains(&problem.cause.as_str());
-    let reports = answers.iter().filter_map(|status| Some((status, status.problems.iter().find(degrades)?)));
-    let Some((_, problem)) = reports.min_by_key(|(status, _)| status.role() != NodeRole::Leader) else { return verdict };
+    let reports =
+        answers.iter().filter_map(|status| Some((status, status.problems.iter().find(degrades)?)));
+    let Some((_, problem)) = reports.min_by_key(|(status, _)| status.role() != NodeRole::Leader)
+    else {
+        return verdict;
+    };
     match verdict {
         Ok(()) => Err(Failure::new(Code::Degraded, &problem.description, &problem.next_step)),
-        Err(failure) if failure.code == Code::Degraded => {
-            Err(Failure { message: format!("{}; also, {}", failure.message, problem.description), ..failure })
-        }
+        Err(failure) if failure.code == Code::Degraded => Err(Failure {
+            message: format!("{}; also, {}", failure.message, problem.description),
+            ..failure
+        }),
         Err(failure) => Err(failure),
     }
 }

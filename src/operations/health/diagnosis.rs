@@ -11,7 +11,11 @@ use crate::transport::peers::Cause;
 pub(crate) fn distinct_problems(answers: &[GetStatusResponse]) -> Vec<&Problem> {
     let mut seen = BTreeSet::new();
     let problems = answers.iter().flat_map(|status| &status.problems);
-    problems.filter(|problem| seen.insert((&problem.cause, (problem.cause != TIMING).then_some(problem.peer_id)))).collect()
+    problems
+        .filter(|problem| {
+            seen.insert((&problem.cause, (problem.cause != TIMING).then_some(problem.peer_id)))
+        })
+        .collect()
 }
 
 fn breaks_contact(problem: &Problem) -> bool {
@@ -23,22 +27,35 @@ pub(crate) fn cause_at(answers: &[GetStatusResponse], node: u64) -> Option<&Prob
     let all = || answers.iter().flat_map(|status| &status.problems);
     let to_it = all().find(|problem| problem.peer_id == node && breaks_contact(problem));
     let Some(status) = answers.iter().find(|status| status.node_id == node) else { return to_it };
-    let from_it = || status.problems.iter().find(|problem| breaks_contact(problem) && responds(answers, problem.peer_id));
+    let from_it = || {
+        status
+            .problems
+            .iter()
+            .find(|problem| breaks_contact(problem) && responds(answers, problem.peer_id))
+    };
     to_it.or_else(from_it).or_else(|| all().find(|problem| problem.cause == TIMING))
 }
 
 /// Returns the best explanation of why there is no leader. A node that is down explains it only if
 /// the others are not a majority.
-pub(crate) fn cause_of_no_leader<'a>(answers: &'a [GetStatusResponse], voters: &BTreeSet<u64>) -> Option<&'a Problem> {
-    let running: Vec<u64> = voters.iter().copied().filter(|voter| responds(answers, *voter)).collect();
+pub(crate) fn cause_of_no_leader<'a>(
+    answers: &'a [GetStatusResponse],
+    voters: &BTreeSet<u64>,
+) -> Option<&'a Problem> {
+    let running: Vec<u64> =
+        voters.iter().copied().filter(|voter| responds(answers, *voter)).collect();
     let among_running = running.iter().filter(|_| running.len() > voters.len() / 2);
-    among_running.chain(voters.iter().filter(|voter| !running.contains(voter))).find_map(|voter| cause_at(answers, *voter))
+    among_running
+        .chain(voters.iter().filter(|voter| !running.contains(voter)))
+        .find_map(|voter| cause_at(answers, *voter))
 }
 
 /// Returns the members according to the most up-to-date node. One that rebuilds may know none.
 pub(super) fn members(answers: &[GetStatusResponse]) -> &[Member] {
     let informed = answers.iter().filter(|status| !status.members.is_empty());
-    informed.max_by_key(|status| (status.committed_index, status.members.len())).map_or(&[], |status| &status.members)
+    informed
+        .max_by_key(|status| (status.committed_index, status.members.len()))
+        .map_or(&[], |status| &status.members)
 }
 
 fn responds(answers: &[GetStatusResponse], node: u64) -> bool {
@@ -47,20 +64,34 @@ fn responds(answers: &[GetStatusResponse], node: u64) -> bool {
 
 /// Returns the id of the member at an admin `address` that does not respond, if the others can
 /// tell. `silent` is the number of such addresses.
-pub(crate) fn silent_node(answers: &[GetStatusResponse], address: &str, silent: usize) -> Option<u64> {
+pub(crate) fn silent_node(
+    answers: &[GetStatusResponse],
+    address: &str,
+    silent: usize,
+) -> Option<u64> {
     let members = members(answers);
-    let absent: Vec<&Member> = members.iter().filter(|member| !responds(answers, member.node_id)).collect();
+    let absent: Vec<&Member> =
+        members.iter().filter(|member| !responds(answers, member.node_id)).collect();
     let mut configured = answers.iter().flat_map(|status| &status.admin_addresses);
     let is_absent = |node_id| absent.iter().any(|member| member.node_id == node_id);
-    if let Some(known) = configured.find(|known| endpoint::is_same(&known.address, address) && is_absent(known.node_id)) {
+    if let Some(known) = configured
+        .find(|known| endpoint::is_same(&known.address, address) && is_absent(known.node_id))
+    {
         return Some(known.node_id);
     }
     // A node that joined with a token is in no configuration. Guess only among those that are down.
     let is_down = |member: &&&Member| cause_at(answers, member.node_id).is_some();
-    let on_host: Vec<&Member> = members.iter().filter(|member| endpoint::is_same_host(&member.peer_address, address)).collect();
+    let on_host: Vec<&Member> = members
+        .iter()
+        .filter(|member| endpoint::is_same_host(&member.peer_address, address))
+        .collect();
     let candidates = if on_host.len() == 1 { &on_host } else { &absent };
     let is_only_one = on_host.len() == 1 || absent.len() == 1 && silent == 1;
-    candidates.iter().find(is_down).map(|member| member.node_id).filter(|node_id| is_only_one && is_absent(*node_id))
+    candidates
+        .iter()
+        .find(is_down)
+        .map(|member| member.node_id)
+        .filter(|node_id| is_only_one && is_absent(*node_id))
 }
 
 #[cfg(test)]
@@ -69,9 +100,16 @@ mod tests {
     use crate::proto::admin::AdminAddress;
 
     fn node(node_id: u64, problems: &[(&str, u64)]) -> GetStatusResponse {
-        let member = |node_id| Member { node_id, peer_address: format!("host-{node_id}:7701"), ..Member::default() };
-        let problem =
-            |(cause, peer_id): &(&str, u64)| Problem { cause: (*cause).to_owned(), peer_id: *peer_id, ..Problem::default() };
+        let member = |node_id| Member {
+            node_id,
+            peer_address: format!("host-{node_id}:7701"),
+            ..Member::default()
+        };
+        let problem = |(cause, peer_id): &(&str, u64)| Problem {
+            cause: (*cause).to_owned(),
+            peer_id: *peer_id,
+            ..Problem::default()
+        };
         let members = (1..=3).map(member).collect();
         let problems = problems.iter().map(problem).collect();
         GetStatusResponse { node_id, members, problems, ..GetStatusResponse::default() }
@@ -79,8 +117,13 @@ mod tests {
 
     #[test]
     fn missing_leader_is_blamed_on_what_keeps_a_majority_apart() {
-        let cause = |answers: &[_]| cause_of_no_leader(answers, &[1, 2, 3].into()).map(|problem| problem.cause.clone());
-        assert_eq!(cause(&[node(1, &[("refused", 3), (TIMING, 2)]), node(2, &[])]).unwrap(), TIMING);
+        let cause = |answers: &[_]| {
+            cause_of_no_leader(answers, &[1, 2, 3].into()).map(|problem| problem.cause.clone())
+        };
+        assert_eq!(
+            cause(&[node(1, &[("refused", 3), (TIMING, 2)]), node(2, &[])]).unwrap(),
+            TIMING
+        );
         assert_eq!(cause(&[node(1, &[("refused", 3)]), node(2, &[("dns", 1)])]).unwrap(), "dns");
         assert_eq!(cause(&[node(1, &[(TIMING, 2), ("refused", 3)])]).unwrap(), "refused");
         assert_eq!(cause(&[node(1, &[("serial_key", 2)]), node(2, &[])]), None);
@@ -89,10 +132,20 @@ mod tests {
     #[test]
     fn silent_address_gets_an_id_only_on_evidence() {
         let admin_addresses = vec![AdminAddress { node_id: 3, address: "a:3".to_owned() }];
-        assert_eq!(silent_node(&[GetStatusResponse { admin_addresses, ..node(1, &[]) }], "A.:3", 2), Some(3));
+        assert_eq!(
+            silent_node(&[GetStatusResponse { admin_addresses, ..node(1, &[]) }], "A.:3", 2),
+            Some(3)
+        );
         let two_down = [node(1, &[("refused", 2), ("timeout", 3)])];
-        assert_eq!((silent_node(&two_down, "host-2:7703", 2), silent_node(&two_down, "a:2", 2)), (Some(2), None));
+        assert_eq!(
+            (silent_node(&two_down, "host-2:7703", 2), silent_node(&two_down, "a:2", 2)),
+            (Some(2), None)
+        );
         assert_eq!(silent_node(&[node(1, &[("refused", 3)]), node(2, &[])], "a:3", 1), Some(3));
-        assert_eq!(silent_node(&[node(1, &[]), node(2, &[])], "a:9", 1), None, "node 3 runs, and was not asked");
+        assert_eq!(
+            silent_node(&[node(1, &[]), node(2, &[])], "a:9", 1),
+            None,
+            "node 3 runs, and was not asked"
+        );
     }
 }

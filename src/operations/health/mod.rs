@@ -93,8 +93,18 @@ fn check(name: &'static str, is_ok: bool, detail: impl FnOnce() -> String) -> Ch
 }
 
 /// Names of the [`readiness`] checks, for `exclude` and for initialising the metrics.
-pub const READINESS: [&str; 10] =
-    ["started", "running", "initialized", "voter", "leader", "applied", "ledger", "disk", "serial_key", "serving"];
+pub const READINESS: [&str; 10] = [
+    "started",
+    "running",
+    "initialized",
+    "voter",
+    "leader",
+    "applied",
+    "ledger",
+    "disk",
+    "serial_key",
+    "serving",
+];
 
 /// In the order of [`READINESS`], for a node that is not in repair and knows of no fork.
 #[must_use]
@@ -103,24 +113,36 @@ pub fn readiness(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<Check> {
 }
 
 /// In the order of [`READINESS`]. A repair or a fork fails the check `ledger`.
-pub(crate) fn readiness_with(status: &NodeStatus, report: &RepairReport, lifecycle: &Lifecycle) -> Vec<Check> {
+pub(crate) fn readiness_with(
+    status: &NodeStatus,
+    report: &RepairReport,
+    lifecycle: &Lifecycle,
+) -> Vec<Check> {
     // A node that rebuilds its stores looks like a new learner, but needs no `init` or promotion.
     let is_in_repair = report.current.is_some();
     // A rolling restart must wait for it, because it would commit nothing as the leader.
     let is_comparing = status.hears_leader && lifecycle.leases.is_held();
-    let comparing = is_comparing.then(|| "this node is comparing its history with the backup target".to_owned());
+    let comparing = is_comparing
+        .then(|| "this node is comparing its history with the backup target".to_owned());
     let ledger_problem = ledger_problem(status, report).or(comparing);
     let lag = status.apply_lag();
     let others = lifecycle.series_of_other_keys();
     let missing_keys = lifecycle.missing_serial_keys.lock();
     vec![
-        check("started", lifecycle.is_started.load(Relaxed), || "listeners are not open yet".to_owned()),
+        check("started", lifecycle.is_started.load(Relaxed), || {
+            "listeners are not open yet".to_owned()
+        }),
         check("running", status.fatal.is_none() && status.role != Role::Shutdown, || {
             status.fatal.clone().unwrap_or_else(|| "consensus has stopped".to_owned())
         }),
-        check("initialized", status.initialized || is_in_repair, || "waiting for `stampede init`".to_owned()),
+        check("initialized", status.initialized || is_in_repair, || {
+            "waiting for `stampede init`".to_owned()
+        }),
         check("voter", status.role != Role::Learner || is_in_repair, || {
-            format!("this node is a learner: run `stampede member promote {}` once it has caught up", status.node_id)
+            format!(
+                "this node is a learner: run `stampede member promote {}` once it has caught up",
+                status.node_id
+            )
         }),
         check("leader", status.hears_leader, || {
             if status.leads() {
@@ -131,7 +153,10 @@ pub(crate) fn readiness_with(status: &NodeStatus, report: &RepairReport, lifecyc
             .to_owned()
         }),
         check("applied", lag <= READY_APPLY_LAG_ENTRIES_MAX, || {
-            format!("{lag} committed entries are not yet applied; the limit is {READY_APPLY_LAG_ENTRIES_MAX}")
+            format!(
+                "{lag} committed entries are not yet applied; the limit is \
+                 {READY_APPLY_LAG_ENTRIES_MAX}"
+            )
         }),
         check("ledger", ledger_problem.is_none(), || ledger_problem.unwrap_or_default()),
         // Fails only while other nodes have space: if all disks are low, every node must keep
@@ -140,7 +165,9 @@ pub(crate) fn readiness_with(status: &NodeStatus, report: &RepairReport, lifecyc
             "free disk space is below node.disk_floor, and other nodes have enough".to_owned()
         }),
         check("serial_key", others.is_empty() && missing_keys.is_empty(), || {
-            let lacks = format!("serials.key_file and serials.more_key_files lack the ledger's key {missing_keys}");
+            let lacks = format!(
+                "serials.key_file and serials.more_key_files lack the ledger's key {missing_keys}"
+            );
             if others.is_empty() {
                 lacks
             } else {
@@ -156,7 +183,8 @@ pub(crate) fn readiness_with(status: &NodeStatus, report: &RepairReport, lifecyc
 /// Returns why this node's ledger must not serve clients, if there is a reason.
 fn ledger_problem(status: &NodeStatus, report: &RepairReport) -> Option<String> {
     if let Some(fork) = &report.fork {
-        let Failure { message, next, .. } = repairs::fork_failure(Code::Unhealthy, &wire::repairs::fork(fork));
+        let Failure { message, next, .. } =
+            repairs::fork_failure(Code::Unhealthy, &wire::repairs::fork(fork));
         return Some(format!("{message}; {next}"));
     }
     if let Some(repair) = &report.current {
@@ -234,7 +262,11 @@ pub mod tests {
     }
 
     fn failing(status: &NodeStatus, lifecycle: &Lifecycle) -> Vec<&'static str> {
-        readiness(status, lifecycle).into_iter().filter(|check| !check.is_ok).map(|check| check.name).collect()
+        readiness(status, lifecycle)
+            .into_iter()
+            .filter(|check| !check.is_ok)
+            .map(|check| check.name)
+            .collect()
     }
 
     #[test]
@@ -248,7 +280,10 @@ pub mod tests {
             (healthy(), &[]),
             (NodeStatus { role: Role::Learner, ..healthy() }, &["voter"]),
             (NodeStatus { fatal: Some("disk".to_owned()), ..healthy() }, &["running"]),
-            (NodeStatus { initialized: false, leader: None, hears_leader: false, ..healthy() }, &["initialized", "leader"]),
+            (
+                NodeStatus { initialized: false, leader: None, hears_leader: false, ..healthy() },
+                &["initialized", "leader"],
+            ),
             (NodeStatus { hears_leader: false, ..healthy() }, &["leader"]),
             (NodeStatus { committed: far_behind, ..healthy() }, &["applied"]),
             (NodeStatus { leader_committed: far_behind, ..healthy() }, &["applied"]),
@@ -273,7 +308,10 @@ pub mod tests {
         let lifecycle = Lifecycle::default();
         lifecycle.started();
         let rebuilding = NodeStatus { role: Role::Learner, initialized: false, ..healthy() };
-        let differs = NodeStatus { members: vec![MemberStatus { ledger_differs: Some(7), ..member(2) }], ..healthy() };
+        let differs = NodeStatus {
+            members: vec![MemberStatus { ledger_differs: Some(7), ..member(2) }],
+            ..healthy()
+        };
         let fork = Some(Fork { node_id: 2, other_node_id: 1, log_index: 6, ..Fork::default() });
         for (status, report, why) in [
             (healthy(), in_repair(true, false), "in repair (old_copy), and waits"),
@@ -282,14 +320,23 @@ pub mod tests {
             (healthy(), RepairReport { fork, ..RepairReport::default() }, "the history has forked"),
             (differs, RepairReport { fork, ..in_repair(true, false) }, "the history has forked"),
         ] {
-            let failed: Vec<_> = readiness_with(&status, &report, &lifecycle).into_iter().filter(|it| !it.is_ok).collect();
-            assert!(matches!(&failed[..], [Check { name: "ledger", detail, .. }] if detail.contains(why)), "{failed:?}");
+            let failed: Vec<_> = readiness_with(&status, &report, &lifecycle)
+                .into_iter()
+                .filter(|it| !it.is_ok)
+                .collect();
+            assert!(
+                matches!(&failed[..], [Check { name: "ledger", detail, .. }] if detail.contains(why)),
+                "{failed:?}"
+            );
         }
     }
 
     #[test]
     fn readiness_names_match_checks_in_order() {
-        let names: Vec<&str> = readiness(&healthy(), &Lifecycle::default()).into_iter().map(|check| check.name).collect();
+        let names: Vec<&str> = readiness(&healthy(), &Lifecycle::default())
+            .into_iter()
+            .map(|check| check.name)
+            .collect();
         assert_eq!(names, READINESS);
     }
 }

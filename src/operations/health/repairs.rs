@@ -9,25 +9,39 @@ use super::diagnosis;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::{Fork, GetStatusResponse, HaltCause};
 
-pub(super) const WAIT: &str = "no action is needed: a repair finishes by itself; wait for it with `stampede health --wait`";
-const COMPARE: &str = "keep every node's data, and list the orders of each history with `stampede recover compare`";
-pub(super) const HISTORY_LOST: &str = "history is lost: no node has all writes that may have been acknowledged";
+pub(super) const WAIT: &str =
+    "no action is needed: a repair finishes by itself; wait for it with `stampede health --wait`";
+const COMPARE: &str =
+    "keep every node's data, and list the orders of each history with `stampede recover compare`";
+pub(super) const HISTORY_LOST: &str =
+    "history is lost: no node has all writes that may have been acknowledged";
 
 pub(super) fn fork_message(node: u64, other_node: u64, log_index: u64) -> String {
-    format!("the history has forked: nodes {node} and {other_node} have committed different entries by log index {log_index}")
+    format!(
+        "the history has forked: nodes {node} and {other_node} have committed different entries \
+         by log index {log_index}"
+    )
 }
 
 pub(super) fn fork_failure(code: Code, fork: &Fork) -> Failure {
-    let halted = |why: &str| format!("the cluster has halted: node {} found that {why}", fork.node_id);
+    let halted =
+        |why: &str| format!("the cluster has halted: node {} found that {why}", fork.node_id);
     let (message, next) = match fork.cause() {
-        HaltCause::Nodes => (fork_message(fork.node_id, fork.other_node_id, fork.log_index), COMPARE),
+        HaltCause::Nodes => {
+            (fork_message(fork.node_id, fork.other_node_id, fork.log_index), COMPARE)
+        }
         HaltCause::TargetHistory => (
-            halted("the backup target has history that the nodes lack, as after a start on old copies of their disks"),
-            "keep every node's data and the target, and go on with `stampede recover` or `stampede backup restore`",
+            halted(
+                "the backup target has history that the nodes lack, as after a start on old \
+                 copies of their disks",
+            ),
+            "keep every node's data and the target, and go on with `stampede recover` or \
+             `stampede backup restore`",
         ),
         HaltCause::RestoredElsewhere => (
             halted("a restore has marked the backup target, so another cluster continues this one"),
-            "stop these nodes and keep their data; if the restored cluster was never used, go on with `stampede recover`",
+            "stop these nodes and keep their data; if the restored cluster was never used, go on \
+             with `stampede recover`",
         ),
     };
     Failure::new(code, message, next)
@@ -35,7 +49,10 @@ pub(super) fn fork_failure(code: Code, fork: &Fork) -> Failure {
 
 /// Returns the advice for a diverged node. `by_hand` is what to do if it does not repair itself.
 pub(super) fn rebuild_or(by_hand: &str) -> String {
-    format!("from feature level 2 it rebuilds itself, unless `repair.automatic` is off; otherwise {by_hand}")
+    format!(
+        "from feature level 2 it rebuilds itself, unless `repair.automatic` is off; otherwise \
+         {by_hand}"
+    )
 }
 
 /// # Errors
@@ -44,8 +61,10 @@ pub(super) fn check_history(answers: &[GetStatusResponse]) -> Result<(), Failure
     if let Some(fork) = answers.iter().find_map(|status| status.fork.as_ref()) {
         return Err(fork_failure(Code::Unhealthy, fork));
     }
-    if answers.iter().filter_map(|status| status.repair.as_ref()).any(|repair| repair.history_lost) {
-        let next = "keep every node's data; waiting does not help, and `stampede recover` is the way on";
+    if answers.iter().filter_map(|status| status.repair.as_ref()).any(|repair| repair.history_lost)
+    {
+        let next =
+            "keep every node's data; waiting does not help, and `stampede recover` is the way on";
         return Err(Failure::new(Code::Unhealthy, HISTORY_LOST, next));
     }
     Ok(())
@@ -53,8 +72,13 @@ pub(super) fn check_history(answers: &[GetStatusResponse]) -> Result<(), Failure
 
 /// Returns for example "nodes 1, 2 are in repair", if any is.
 pub(super) fn in_repair(answers: &[GetStatusResponse]) -> Option<String> {
-    let ids: BTreeSet<u64> = answers.iter().filter(|status| status.repair.is_some()).map(|status| status.node_id).collect();
-    (!ids.is_empty()).then(|| format!("{} {} in repair", nodes(&ids), if ids.len() == 1 { "is" } else { "are" }))
+    let ids: BTreeSet<u64> = answers
+        .iter()
+        .filter(|status| status.repair.is_some())
+        .map(|status| status.node_id)
+        .collect();
+    (!ids.is_empty())
+        .then(|| format!("{} {} in repair", nodes(&ids), if ids.len() == 1 { "is" } else { "are" }))
 }
 
 /// Returns the cause of a missing leader and the next step, if repairs are that cause. `has_silent`
@@ -65,7 +89,11 @@ pub(super) fn cause_of_no_leader(
     has_silent: bool,
 ) -> Option<(String, String)> {
     let in_repair = in_repair(answers)?;
-    let intact = answers.iter().filter(|status| status.repair.is_none()).map(|status| status.node_id).collect();
+    let intact = answers
+        .iter()
+        .filter(|status| status.repair.is_none())
+        .map(|status| status.node_id)
+        .collect();
     // An intact majority can elect a leader whatever the others wait for.
     if voters.intersection(&intact).count() > voters.len() / 2 {
         return None;
@@ -73,26 +101,31 @@ pub(super) fn cause_of_no_leader(
     let responding: BTreeSet<u64> = answers.iter().map(|status| status.node_id).collect();
     let absent = voters - &responding;
     let repairs = answers.iter().filter_map(|status| status.repair.as_ref());
-    let mut awaited: BTreeSet<u64> = repairs.flat_map(|repair| &repair.waits_for).copied().collect();
+    let mut awaited: BTreeSet<u64> =
+        repairs.flat_map(|repair| &repair.waits_for).copied().collect();
     if awaited.is_empty() && has_silent {
         awaited.clone_from(&absent);
     }
-    let cause_at = |nodes: &BTreeSet<u64>| nodes.iter().find_map(|node| diagnosis::cause_at(answers, *node));
+    let cause_at =
+        |nodes: &BTreeSet<u64>| nodes.iter().find_map(|node| diagnosis::cause_at(answers, *node));
     if awaited.is_empty() {
         let next = if absent.is_empty() && !voters.is_empty() {
             cause_at(voters).map_or(WAIT, |cause| &cause.next_step)
         } else {
-            "pass the admin addresses of all members to --admin, and start those that do not respond"
+            "pass the admin addresses of all members to --admin, and start those that do not \
+             respond"
         };
         return Some((in_repair, next.to_owned()));
     }
     let down = &awaited - &responding;
     let next = if down.is_empty() {
-        let next = cause_at(&awaited).map_or("check the network between the members", |cause| &cause.next_step);
+        let next = cause_at(&awaited)
+            .map_or("check the network between the members", |cause| &cause.next_step);
         format!("the repair needs every member to respond on its peer port: {next}")
     } else {
         format!(
-            "start or reconnect {}, which loses nothing; if {} gone for good, `stampede recover` is the way on",
+            "start or reconnect {}, which loses nothing; if {} gone for good, `stampede recover` \
+             is the way on",
             nodes(&down),
             if down.len() == 1 { "it is" } else { "one is" }
         )
@@ -121,7 +154,9 @@ mod tests {
             applied_index: 5,
             digest: "d1".to_owned(),
             hears_leader: true,
-            members: (1..=3).map(|node_id| Member { node_id, voter: true, ..Member::default() }).collect(),
+            members: (1..=3)
+                .map(|node_id| Member { node_id, voter: true, ..Member::default() })
+                .collect(),
             ..Status::default()
         }
     }
@@ -135,18 +170,30 @@ mod tests {
     }
 
     fn waiting(node_id: u64, waits_for: &[u64]) -> Status {
-        let repair = RepairStatus { waits_for: waits_for.to_vec(), ..repair("waiting", "torn_write") };
+        let repair =
+            RepairStatus { waits_for: waits_for.to_vec(), ..repair("waiting", "torn_write") };
         Status { repair: Some(repair), ..leaderless(node_id) }
     }
 
     /// It has set its stores aside.
     fn rebuilding(node_id: u64) -> Status {
         let repair = Some(repair("catching_up", "corruption"));
-        Status { node_id, role: NodeRole::Learner.into(), hears_leader: true, repair, ..Status::default() }
+        Status {
+            node_id,
+            role: NodeRole::Learner.into(),
+            hears_leader: true,
+            repair,
+            ..Status::default()
+        }
     }
 
     fn cannot_reach(peer_id: u64, status: Status) -> Status {
-        let problem = Problem { cause: "dns".into(), peer_id, description: "no such host".into(), next_step: "fix DNS".into() };
+        let problem = Problem {
+            cause: "dns".into(),
+            peer_id,
+            description: "no such host".into(),
+            next_step: "fix DNS".into(),
+        };
         Status { problems: vec![problem], ..status }
     }
 
@@ -156,8 +203,10 @@ mod tests {
 
     #[test]
     fn fork_comes_before_every_other_verdict() {
-        let forked =
-            Status { fork: Some(Fork { node_id: 3, other_node_id: 1, log_index: 6, ..Fork::default() }), ..leaderless(3) };
+        let forked = Status {
+            fork: Some(Fork { node_id: 3, other_node_id: 1, log_index: 6, ..Fork::default() }),
+            ..leaderless(3)
+        };
         let lost = RepairStatus { history_lost: true, ..repair("waiting", "lost_writes") };
         for other in [
             follower(1),
@@ -171,10 +220,14 @@ mod tests {
             let failure = verdict(&[other, forked.clone()], 3);
             assert_eq!(
                 failure.message,
-                "unhealthy: the history has forked: nodes 3 and 1 have committed different entries by log index 6"
+                "unhealthy: the history has forked: nodes 3 and 1 have committed different \
+                 entries by log index 6"
             );
             assert!(failure.next.contains("`stampede recover compare`"), "{failure}");
-            assert!(!["corrupt", "diverged", "replace"].iter().any(|word| failure.next.contains(word)), "{failure}");
+            assert!(
+                !["corrupt", "diverged", "replace"].iter().any(|word| failure.next.contains(word)),
+                "{failure}"
+            );
         }
     }
 
@@ -184,14 +237,26 @@ mod tests {
             (waiting(3, &[]), "torn_write"),
             (Status { digest: "d2".to_owned(), ..waiting(3, &[]) }, "torn_write"),
             (rebuilding(3), "corruption"),
-            (Status { role: NodeRole::Uninitialized.into(), hears_leader: false, ..rebuilding(3) }, "corruption"),
+            (
+                Status {
+                    role: NodeRole::Uninitialized.into(),
+                    hears_leader: false,
+                    ..rebuilding(3)
+                },
+                "corruption",
+            ),
             (Status { ledger_differs: true, ..rebuilding(3) }, "corruption"),
             // It has heard the leader's commit position, and has no members yet.
             (Status { committed_index: 6, ..rebuilding(3) }, "corruption"),
         ] {
             let all = [cannot_reach(3, follower(1)), follower(2), third];
             let failure = verdict(&all, 3);
-            assert_eq!(failure.message, format!("degraded: node 3 is in repair ({cause}); one more failure stops the cluster"));
+            assert_eq!(
+                failure.message,
+                format!(
+                    "degraded: node 3 is in repair ({cause}); one more failure stops the cluster"
+                )
+            );
             assert_eq!(failure.next, WAIT);
             assert_eq!(check_quorum_without(1, &all).unwrap_err().code, Code::RefusedForSafety);
             assert!(check_quorum_without(3, &all).is_ok());
@@ -200,32 +265,73 @@ mod tests {
 
     #[test]
     fn node_that_needs_an_operator_decides_the_next_step() {
-        let failure = verdict(&[rebuilding(1), follower(2), Status { disk_low: true, ..follower(3) }], 3);
-        assert!(failure.message.contains("node 1 is in repair") && failure.next.contains("free space"), "{failure}");
+        let failure =
+            verdict(&[rebuilding(1), follower(2), Status { disk_low: true, ..follower(3) }], 3);
+        assert!(
+            failure.message.contains("node 1 is in repair") && failure.next.contains("free space"),
+            "{failure}"
+        );
     }
 
     #[test]
     fn rebuilding_node_alone_does_not_know_the_voters() {
         for (asked, word) in [(1, "degraded"), (3, "unhealthy")] {
             let message = verdict(&[rebuilding(3)], asked).message;
-            assert_eq!(message, format!("{word}: node 3 is in repair, and no node that responded knows the members"));
+            assert_eq!(
+                message,
+                format!(
+                    "{word}: node 3 is in repair, and no node that responded knows the members"
+                )
+            );
         }
     }
 
     #[test]
     fn cluster_without_a_leader_names_the_node_that_it_waits_for() {
-        let start_3 = "start or reconnect node 3, which loses nothing; if it is gone for good, `stampede recover`";
+        let start_3 = "start or reconnect node 3, which loses nothing; if it is gone for good, \
+                       `stampede recover`";
         let empty = Status { hears_leader: false, ..rebuilding(1) };
-        let catching_up = Status { repair: Some(repair("catching_up", "old_copy")), ..leaderless(1) };
+        let catching_up =
+            Status { repair: Some(repair("catching_up", "old_copy")), ..leaderless(1) };
         let all_wait = |first| vec![first, waiting(2, &[]), waiting(3, &[])];
         let table = [
-            (vec![waiting(1, &[3]), waiting(2, &[3])], 3, ": nodes 1, 2 are in repair, waiting for node 3", start_3),
-            (vec![waiting(1, &[3]), leaderless(2)], 2, ": node 1 is in repair, waiting for node 3", start_3),
-            (vec![empty.clone(), leaderless(2)], 3, ": node 1 is in repair, waiting for node 3", start_3),
-            (vec![catching_up, leaderless(2)], 3, ": node 1 is in repair, waiting for node 3", start_3),
-            (vec![waiting(1, &[2, 3])], 3, ": node 1 is in repair, waiting for nodes 2, 3", "start or reconnect nodes 2, 3"),
+            (
+                vec![waiting(1, &[3]), waiting(2, &[3])],
+                3,
+                ": nodes 1, 2 are in repair, waiting for node 3",
+                start_3,
+            ),
+            (
+                vec![waiting(1, &[3]), leaderless(2)],
+                2,
+                ": node 1 is in repair, waiting for node 3",
+                start_3,
+            ),
+            (
+                vec![empty.clone(), leaderless(2)],
+                3,
+                ": node 1 is in repair, waiting for node 3",
+                start_3,
+            ),
+            (
+                vec![catching_up, leaderless(2)],
+                3,
+                ": node 1 is in repair, waiting for node 3",
+                start_3,
+            ),
+            (
+                vec![waiting(1, &[2, 3])],
+                3,
+                ": node 1 is in repair, waiting for nodes 2, 3",
+                "start or reconnect nodes 2, 3",
+            ),
             // In the other rows no node is known to be down, so `recover` would be bad advice.
-            (all_wait(cannot_reach(3, waiting(1, &[3]))), 3, ": nodes 1, 2, 3 are in repair, waiting for node 3", "fix DNS"),
+            (
+                all_wait(cannot_reach(3, waiting(1, &[3]))),
+                3,
+                ": nodes 1, 2, 3 are in repair, waiting for node 3",
+                "fix DNS",
+            ),
             (all_wait(waiting(1, &[])), 3, ": nodes 1, 2, 3 are in repair", WAIT),
             (vec![waiting(1, &[])], 1, ": node 1 is in repair", "--admin"),
             (vec![empty], 3, ": node 1 is in repair", "--admin"),
@@ -233,7 +339,10 @@ mod tests {
         ];
         for (answers, asked, cause, next) in table {
             let failure = verdict(&answers, asked);
-            assert_eq!(failure.message, format!("unhealthy: no node is in contact with a leader{cause}"));
+            assert_eq!(
+                failure.message,
+                format!("unhealthy: no node is in contact with a leader{cause}")
+            );
             assert!(failure.next.contains(next), "{failure}");
             assert_eq!(failure.next.contains("recover"), next.starts_with("start"), "{failure}");
         }
@@ -241,8 +350,10 @@ mod tests {
 
     #[test]
     fn lost_history_names_recover() {
-        let lost =
-            Status { repair: Some(RepairStatus { history_lost: true, ..repair("waiting", "old_copy") }), ..leaderless(2) };
+        let lost = Status {
+            repair: Some(RepairStatus { history_lost: true, ..repair("waiting", "old_copy") }),
+            ..leaderless(2)
+        };
         let failure = verdict(&[waiting(1, &[]), lost, leaderless(3)], 3);
         assert!(failure.message.starts_with("unhealthy: history is lost"), "{failure}");
         assert!(failure.next.contains("`stampede recover`"), "{failure}");
@@ -250,8 +361,11 @@ mod tests {
 
     #[test]
     fn diverged_node_rebuilds_itself_or_is_replaced() {
-        let failure = verdict(&[follower(1), follower(2), Status { ledger_differs: true, ..follower(3) }], 3);
-        for part in ["level 2 it rebuilds itself", "`repair.automatic`", "`stampede member replace 3`"] {
+        let failure =
+            verdict(&[follower(1), follower(2), Status { ledger_differs: true, ..follower(3) }], 3);
+        for part in
+            ["level 2 it rebuilds itself", "`repair.automatic`", "`stampede member replace 3`"]
+        {
             assert!(failure.next.contains(part), "{failure}");
         }
     }

@@ -7,7 +7,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use super::page::{Page, as_f64};
 use crate::operations::backup::schedule::{BackupStats, TargetProblems};
 
-pub(super) fn encode(page: &mut Page<'_>, stats: &BackupStats, problems: &TargetProblems) -> fmt::Result {
+pub(super) fn encode(
+    page: &mut Page<'_>,
+    stats: &BackupStats,
+    problems: &TargetProblems,
+) -> fmt::Result {
     let seconds = |at_ms: &AtomicU64| as_f64(at_ms.load(Ordering::Relaxed)) / 1e3;
     page.gauge(
         "stampede_backup_interval_seconds",
@@ -16,7 +20,8 @@ pub(super) fn encode(page: &mut Page<'_>, stats: &BackupStats, problems: &Target
     )?;
     page.gauge(
         "stampede_backup_timestamp_seconds",
-        "Unix time of the newest complete backup; 0 unless this node leads and has found that a restore would work",
+        "Unix time of the newest complete backup; 0 unless this node leads and has found that a \
+         restore would work",
         seconds(&stats.backup_at_ms),
     )?;
     page.gauge(
@@ -26,7 +31,8 @@ pub(super) fn encode(page: &mut Page<'_>, stats: &BackupStats, problems: &Target
     )?;
     page.gauge(
         "stampede_backup_archive_timestamp_seconds",
-        "Unix time up to which every write is archived; 0 unless this node leads and has found that a restore would work",
+        "Unix time up to which every write is archived; 0 unless this node leads and has found \
+         that a restore would work",
         seconds(&stats.archived_at_ms),
     )?;
     page.gauge(
@@ -37,6 +43,9 @@ pub(super) fn encode(page: &mut Page<'_>, stats: &BackupStats, problems: &Target
     page.counters(
         "stampede_backup_failures",
         "Scheduled backups and rounds of archiving that failed",
-        [([("task", "backup")], stats.backup_failures.get()), ([("task", "archive")], stats.archive_failures.get())],
+        [
+            ([("task", "backup")], stats.backup_failures.get()),
+            ([("task", "archive")], stats.archive_failures.get()),
+        ],
     )
 }

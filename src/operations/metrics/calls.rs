@@ -10,10 +10,15 @@ use crate::transport::metrics::MethodCalls;
 
 pub(super) fn encode(page: &mut Page<'_>, calls: &CallMetrics) -> fmt::Result {
     let all = calls.all();
-    page.counters("grpc_server_started", "Calls started", all.iter().map(|call| (names(call), call.started())))?;
+    page.counters(
+        "grpc_server_started",
+        "Calls started",
+        all.iter().map(|call| (names(call), call.started())),
+    )?;
     let handled = all.iter().flat_map(|call| {
         let [kind, service, method] = names(call);
-        call.handled().map(move |(code, count)| ([kind, service, method, ("grpc_code", code)], count))
+        call.handled()
+            .map(move |(code, count)| ([kind, service, method, ("grpc_code", code)], count))
     });
     page.counters("grpc_server_handled", "Calls finished, by status code", handled)?;
     let took = all.iter().map(|call| (names(call), call.took()));
@@ -46,13 +51,21 @@ pub(super) fn encode(page: &mut Page<'_>, calls: &CallMetrics) -> fmt::Result {
 fn encode_drills(page: &mut Page<'_>, calls: &CallMetrics) -> fmt::Result {
     let all = calls.all();
     let started = all.iter().map(|call| call.started()).sum();
-    page.counter("stampede_drill_ledger_calls", "Calls to drill ledgers, which the other call metrics leave out", started)?;
+    page.counter(
+        "stampede_drill_ledger_calls",
+        "Calls to drill ledgers, which the other call metrics leave out",
+        started,
+    )?;
     let mut handled = BTreeMap::new();
     let mut buckets = BTreeMap::new();
     let mut sum_us = 0;
-    for call in all.iter().filter(|call| call.kind == "unary" && call.service.starts_with("stampede.v1.")) {
+    for call in
+        all.iter().filter(|call| call.kind == "unary" && call.service.starts_with("stampede.v1."))
+    {
         call.handled().for_each(|(code, count)| *handled.entry(code).or_insert(0_u64) += count);
-        call.took().buckets().for_each(|(bound, count)| *buckets.entry(bound).or_insert(0_u64) += count);
+        call.took()
+            .buckets()
+            .for_each(|(bound, count)| *buckets.entry(bound).or_insert(0_u64) += count);
         sum_us += call.took().sum_us();
     }
     page.counters(
@@ -61,7 +74,13 @@ fn encode_drills(page: &mut Page<'_>, calls: &CallMetrics) -> fmt::Result {
         handled.into_iter().map(|(code, count)| ([("grpc_code", code)], count)),
     )?;
     let help = "Latency of unary client calls to drill ledgers";
-    page.histogram_of("stampede_drill_ledger_handling_seconds", help, buckets.into_iter(), sum_us, US_PER_SECOND)
+    page.histogram_of(
+        "stampede_drill_ledger_handling_seconds",
+        help,
+        buckets.into_iter(),
+        sum_us,
+        US_PER_SECOND,
+    )
 }
 
 fn names(call: &MethodCalls) -> [Label<'static>; 3] {

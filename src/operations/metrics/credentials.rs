@@ -7,12 +7,24 @@ use crate::domain::LedgerTime;
 use crate::storage::access::AccessState;
 use crate::transport::security::Denials;
 
-pub(super) fn encode(page: &mut Page<'_>, access: &AccessState, denials: &Denials, now: LedgerTime) -> fmt::Result {
+pub(super) fn encode(
+    page: &mut Page<'_>,
+    access: &AccessState,
+    denials: &Denials,
+    now: LedgerTime,
+) -> fmt::Result {
     // The page needs no credentials, so it leaves out the holder's name, which may be a person's.
-    let keys: Vec<_> = access.expiring_keys(now).map(|(id, key, expires_at)| (hex::encode(id), key, expires_at)).collect();
+    let keys: Vec<_> = access
+        .expiring_keys(now)
+        .map(|(id, key, expires_at)| (hex::encode(id), key, expires_at))
+        .collect();
     let labelled = || {
         keys.iter().map(|(id, key, expires_at)| {
-            ([("key_id", id.as_str()), ("role", key.holder.role.name())], key.created_at.0 / 1_000, expires_at.0 / 1_000)
+            (
+                [("key_id", id.as_str()), ("role", key.holder.role.name())],
+                key.created_at.0 / 1_000,
+                expires_at.0 / 1_000,
+            )
         })
     };
     page.gauges(

@@ -10,15 +10,19 @@ pub(super) fn encode(page: &mut Page<'_>, metrics: &DeliveryMetrics) -> fmt::Res
     let by_portal = all.iter().map(|(portal, stats)| (("portal", portal.as_str()), stats));
     page.counters(
         "stampede_portal_webhook_attempts",
-        "Leader only: requests to a portal's endpoint, by result: delivered (2xx); throttled (429, 502 to 504); rejected (any other \
-         status); unreachable (no response)",
+        "Leader only: requests to a portal's endpoint, by result: delivered (2xx); throttled \
+         (429, 502 to 504); rejected (any other status); unreachable (no response)",
         by_portal.clone().flat_map(|(portal, stats)| {
-            EndpointStats::RESULTS.into_iter().zip(stats.attempts).map(move |(result, count)| ([portal, ("result", result)], count))
+            EndpointStats::RESULTS
+                .into_iter()
+                .zip(stats.attempts)
+                .map(move |(result, count)| ([portal, ("result", result)], count))
         }),
     )?;
     page.gauges(
         "stampede_portal_webhook_lag_seconds",
-        "Leader only: age of the oldest event that waits for an active endpoint, apart from its listed failures; 0 if none waits",
+        "Leader only: age of the oldest event that waits for an active endpoint, apart from its \
+         listed failures; 0 if none waits",
         by_portal.clone().map(|(portal, stats)| ([portal], as_f64(stats.lag_ms) / 1e3)),
     )?;
     page.gauges(

@@ -12,7 +12,11 @@ const YEAR_SECONDS: f64 = 365.0 * 24.0 * 3600.0;
 
 pub(super) fn encode(page: &mut Page<'_>, stats: &LeaseStats, ledger: &LedgerStats) -> fmt::Result {
     let is_active = ledger.totals.recovery.leases.target.is_some();
-    page.gauge("stampede_lease_active", "1 if the ledger issues only below the ceilings of a lease", u64::from(is_active))?;
+    page.gauge(
+        "stampede_lease_active",
+        "1 if the ledger issues only below the ceilings of a lease",
+        u64::from(is_active),
+    )?;
     let all = || ledger.series.iter().map(|series| ([("series", series.code.as_str())], series));
     let room = |series: &Series| match is_active {
         true => series.recovery.ceiling.saturating_sub(series.next_number() + series.reserved),
@@ -25,7 +29,8 @@ pub(super) fn encode(page: &mut Page<'_>, stats: &LeaseStats, ledger: &LedgerSta
     )?;
     let rates = stats.rates.lock().clone();
     let left = |series: &Series| {
-        let rate = rates.get(&series.code).filter(|rate| **rate > 0.0 && room(series) < series.free());
+        let rate =
+            rates.get(&series.code).filter(|rate| **rate > 0.0 && room(series) < series.free());
         rate.map_or(YEAR_SECONDS, |rate| (as_f64(room(series)) / rate).min(YEAR_SECONDS))
     };
     page.gauges(
@@ -33,8 +38,16 @@ pub(super) fn encode(page: &mut Page<'_>, stats: &LeaseStats, ledger: &LedgerSta
         "Time until the series reaches its ceiling at the recent rate; at most a year",
         all().map(|(labels, series)| (labels, left(series))),
     )?;
-    page.gauge("stampede_lease_failing", "1 if this node leads, and cannot keep the lease", u64::from(stats.is_failing()))?;
-    page.counter("stampede_lease_failures", "Failed attempts to keep the lease", stats.failures.get())?;
+    page.gauge(
+        "stampede_lease_failing",
+        "1 if this node leads, and cannot keep the lease",
+        u64::from(stats.is_failing()),
+    )?;
+    page.counter(
+        "stampede_lease_failures",
+        "Failed attempts to keep the lease",
+        stats.failures.get(),
+    )?;
     page.gauge(
         "stampede_history_unchecked",
         "1 if this node cannot compare its history with the backup target",

@@ -57,8 +57,16 @@ fn encode_recovery(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
         "1 from a restore until `recover finish`; refunds are held",
         u64::from(open.is_some()),
     )?;
-    page.gauge("stampede_traffic_held", "1 from a restore with --hold until `recover resume`", u64::from(terms.holds_traffic))?;
-    page.gauge("stampede_rehearsal", "1 if the cluster is the rehearsal of a restore", u64::from(terms.is_rehearsal))?;
+    page.gauge(
+        "stampede_traffic_held",
+        "1 from a restore with --hold until `recover resume`",
+        u64::from(terms.holds_traffic),
+    )?;
+    page.gauge(
+        "stampede_rehearsal",
+        "1 if the cluster is the rehearsal of a restore",
+        u64::from(terms.is_rehearsal),
+    )?;
     page.gauge(
         "stampede_restore_certain_loss_idr",
         "Value of the stampings that receipts put back when their order had no unused stamp left",
@@ -76,7 +84,8 @@ fn encode_recovery(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
 
 fn encode_money(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
     let totals = &stats.totals;
-    let due = || stats.refunds_due.by_reason().map(|(reason, due)| ([("reason", reason.name())], due));
+    let due =
+        || stats.refunds_due.by_reason().map(|(reason, due)| ([("reason", reason.name())], due));
     page.gauges(
         "stampede_refunds_due_orders",
         "Payments with a refund due, by reason",
@@ -87,7 +96,9 @@ fn encode_money(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
         "Amount of the refunds due, by reason",
         due().map(|(labels, due)| (labels, u64::try_from(due.amount_idr).unwrap_or(u64::MAX))),
     )?;
-    let oldest = stats.oldest_refund_due_at.map_or(0, |due_at| totals.ledger_time.0.saturating_sub(due_at.0));
+    let oldest = stats
+        .oldest_refund_due_at
+        .map_or(0, |due_at| totals.ledger_time.0.saturating_sub(due_at.0));
     page.gauge(
         "stampede_oldest_refund_due_age_seconds",
         "Age of the oldest refund due, in ledger time; 0 if none is due",
@@ -98,14 +109,23 @@ fn encode_money(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
         "Refunds that were paid out, including those that fell due again",
         totals.refunds_settled,
     )?;
-    page.gauge("stampede_refunded_idr", "Money refunded, less what has come back", totals.refunded.as_idr())?;
+    page.gauge(
+        "stampede_refunded_idr",
+        "Money refunded, less what has come back",
+        totals.refunded.as_idr(),
+    )?;
     page.gauge("stampede_held_idr", "Money retained from voided orders", totals.held.as_idr())?;
     page.gauge(
         "stampede_received_idr",
-        "Money received: issued value, fees, held, refunds due, refunded and reversed together, less lost",
+        "Money received: issued value, fees, held, refunds due, refunded and reversed together, \
+         less lost",
         totals.received.as_idr(),
     )?;
-    page.gauge("stampede_fees_idr", "Fees that buyers paid on top of the price and did not get back", totals.fees.as_idr())?;
+    page.gauge(
+        "stampede_fees_idr",
+        "Fees that buyers paid on top of the price and did not get back",
+        totals.fees.as_idr(),
+    )?;
     page.gauge(
         "stampede_reversed_idr",
         "Money that went back at a gateway without having been owed",
@@ -121,8 +141,16 @@ fn encode_money(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {
         "Refunds and chargebacks at a gateway that were recorded, including those undone since",
         totals.reversals,
     )?;
-    page.counter("stampede_corrections", "Wrong payments and settlements that were corrected", totals.corrections)?;
-    page.gauge("stampede_issued_value_idr", "Value of the issued stamps", totals.issued_value().as_idr())
+    page.counter(
+        "stampede_corrections",
+        "Wrong payments and settlements that were corrected",
+        totals.corrections,
+    )?;
+    page.gauge(
+        "stampede_issued_value_idr",
+        "Value of the issued stamps",
+        totals.issued_value().as_idr(),
+    )
 }
 
 fn encode_series(page: &mut Page<'_>, stats: &LedgerStats) -> fmt::Result {

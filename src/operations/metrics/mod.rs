@@ -137,22 +137,37 @@ impl<O: Observed> Metrics<O> {
     /// Reads the ledger: blocks.
     ///
     /// # Errors
-    /// The ledger could not be read, which is also reported to the node, or a value cannot be written as text.
+    /// The ledger could not be read, which is also reported to the node, or a value cannot be
+    /// written as text.
     pub fn render(self: &Arc<Self>) -> Result<String, String> {
         let begun = Instant::now();
-        let read =
-            || Ok::<_, StorageError>((self.observed.ledger()?, portals::Unpaid::read(&self.observed, &self.calls.portals)?));
+        let read = || {
+            Ok::<_, StorageError>((
+                self.observed.ledger()?,
+                portals::Unpaid::read(&self.observed, &self.calls.portals)?,
+            ))
+        };
         let (mut stats, unpaid) = read().map_err(|error| {
             (self.on_storage_error)(&error);
             error.to_string()
         })?;
         let survey = self.figures.refunds.load_full();
-        stats.oldest_refund_due_at = stats.oldest_refund_due_at.map(|first| survey.oldest_due_at.unwrap_or(first).min(first));
+        stats.oldest_refund_due_at = stats
+            .oldest_refund_due_at
+            .map(|first| survey.oldest_due_at.unwrap_or(first).min(first));
         let status = self.observed.status();
         let repairs = self.observed.repairs();
         let names = (self.names)();
         let mut registry = Registry::default();
-        registry.register_collector(Box::new(Scrape { metrics: self.clone(), status, repairs, stats, unpaid, survey, names }));
+        registry.register_collector(Box::new(Scrape {
+            metrics: self.clone(),
+            status,
+            repairs,
+            stats,
+            unpaid,
+            survey,
+            names,
+        }));
         let mut page = String::new();
         text::encode(&mut page, &registry).map_err(|error| error.to_string())?;
         self.scrape_us.record_us(begun.elapsed());
@@ -191,7 +206,12 @@ impl<O: Observed> Collector for Scrape<O> {
         refunds::encode(&mut page, &self.stats.totals, &self.survey, LedgerTime(clock::unix_ms()))?;
         refunds::encode_node(&mut page, &self.metrics.notices.refunds, &self.survey)?;
         let observed = &self.metrics.observed;
-        consensus::encode_state(&mut page, &self.status, observed.unheard_voters(), &self.metrics.seen)?;
+        consensus::encode_state(
+            &mut page,
+            &self.status,
+            observed.unheard_voters(),
+            &self.metrics.seen,
+        )?;
         consensus::encode_members(&mut page, &self.status, &self.metrics.seen)?;
         consensus::encode_client_results(&mut page, observed.counters())?;
         consensus::encode_work(&mut page, observed.counters())?;
@@ -202,10 +222,19 @@ impl<O: Observed> Collector for Scrape<O> {
         storage::encode_disk(&mut page, &self.metrics, &self.status)?;
         storage::encode(&mut page, &self.metrics.figures)?;
         repairs::encode(&mut page, &self.repairs)?;
-        backups::encode(&mut page, &self.metrics.backups, &self.metrics.lifecycle.backup_problems())?;
+        backups::encode(
+            &mut page,
+            &self.metrics.backups,
+            &self.metrics.lifecycle.backup_problems(),
+        )?;
         leases::encode(&mut page, &self.metrics.lifecycle.leases(), &self.stats)?;
         security::encode(&mut page, &self.metrics.security)?;
-        credentials::encode(&mut page, &observed.access(), &self.metrics.security.denials, LedgerTime(clock::unix_ms()))?;
+        credentials::encode(
+            &mut page,
+            &observed.access(),
+            &self.metrics.security.denials,
+            LedgerTime(clock::unix_ms()),
+        )?;
         calls::encode(&mut page, &self.metrics.calls)?;
         webhooks::encode(&mut page, &self.metrics.notices)?;
         deliveries::encode(&mut page, &self.metrics.notices.deliveries)?;
@@ -233,7 +262,11 @@ impl<O: Observed> Scrape<O> {
             ("profile", if cfg!(debug_assertions) { "dev" } else { "release" }),
             ("features", self.metrics.features.as_str()),
         ];
-        page.gauges("stampede_build_info", "Version, revision, profile and features of this binary", [(build, 1_u64)])?;
+        page.gauges(
+            "stampede_build_info",
+            "Version, revision, profile and features of this binary",
+            [(build, 1_u64)],
+        )?;
         let names = &self.names;
         let node = [
             ("node_id", names.node_id.as_str()),
@@ -241,14 +274,22 @@ impl<O: Observed> Scrape<O> {
             ("cluster_id", names.cluster_id.as_str()),
             ("cluster_name", names.cluster_name.as_str()),
         ];
-        page.gauges("stampede_node_info", "Identity of this node and its cluster", [(node, 1_u64)])?;
+        page.gauges(
+            "stampede_node_info",
+            "Identity of this node and its cluster",
+            [(node, 1_u64)],
+        )?;
         let checks = readiness_with(&self.status, &self.repairs, &self.metrics.lifecycle);
         page.gauges(
             "stampede_healthcheck",
             "Checks of /readyz: 1 passes, 0 fails",
             checks.into_iter().map(|check| ([("name", check.name)], u64::from(check.is_ok))),
         )?;
-        page.gauge("stampede_draining", "1 while new calls should go to other nodes", u64::from(self.status.draining))
+        page.gauge(
+            "stampede_draining",
+            "1 while new calls should go to other nodes",
+            u64::from(self.status.draining),
+        )
     }
 }
 

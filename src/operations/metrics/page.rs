@@ -2,7 +2,9 @@
 
 use std::fmt;
 
-use prometheus_client::encoding::{DescriptorEncoder, EncodeCounterValue, EncodeGaugeValue, EncodeMetric as _, MetricEncoder};
+use prometheus_client::encoding::{
+    DescriptorEncoder, EncodeCounterValue, EncodeGaugeValue, EncodeMetric as _, MetricEncoder,
+};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::ConstCounter;
 
@@ -20,7 +22,12 @@ impl<'e> Page<'e> {
         Self { encoder }
     }
 
-    pub(crate) fn gauge(&mut self, name: &str, help: &str, value: impl EncodeGaugeValue) -> fmt::Result {
+    pub(crate) fn gauge(
+        &mut self,
+        name: &str,
+        help: &str,
+        value: impl EncodeGaugeValue,
+    ) -> fmt::Result {
         self.encoder.encode_descriptor(name, help, None, MetricType::Gauge)?.encode_gauge(&value)
     }
 
@@ -40,12 +47,22 @@ impl<'e> Page<'e> {
 
     /// `_total` is added to the name.
     pub(crate) fn counter(&mut self, name: &str, help: &str, value: u64) -> fmt::Result {
-        ConstCounter::new(value).encode(self.encoder.encode_descriptor(name, help, None, MetricType::Counter)?)
+        ConstCounter::new(value).encode(self.encoder.encode_descriptor(
+            name,
+            help,
+            None,
+            MetricType::Counter,
+        )?)
     }
 
     /// Of a counter that is no whole number, such as seconds.
     pub(crate) fn counter_of_seconds(&mut self, name: &str, help: &str, value: f64) -> fmt::Result {
-        ConstCounter::new(value).encode(self.encoder.encode_descriptor(name, help, None, MetricType::Counter)?)
+        ConstCounter::new(value).encode(self.encoder.encode_descriptor(
+            name,
+            help,
+            None,
+            MetricType::Counter,
+        )?)
     }
 
     pub(crate) fn counters<'l, V: EncodeCounterValue, const N: usize>(
@@ -62,7 +79,13 @@ impl<'e> Page<'e> {
     }
 
     /// `per_unit` recorded units are one base unit: a million microseconds are a second.
-    pub(crate) fn histogram(&mut self, name: &str, help: &str, of: &Histogram, per_unit: f64) -> fmt::Result {
+    pub(crate) fn histogram(
+        &mut self,
+        name: &str,
+        help: &str,
+        of: &Histogram,
+        per_unit: f64,
+    ) -> fmt::Result {
         self.histogram_of(name, help, of.buckets(), of.sum(), per_unit)
     }
 

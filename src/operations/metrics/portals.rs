@@ -23,7 +23,10 @@ pub(super) struct Unpaid {
 
 impl Unpaid {
     /// Reads the ledger: blocks.
-    pub(super) fn read(observed: &impl Observed, counters: &PortalCounters) -> Result<Self, StorageError> {
+    pub(super) fn read(
+        observed: &impl Observed,
+        counters: &PortalCounters,
+    ) -> Result<Self, StorageError> {
         let known: Vec<_> = counters.get().labelled.into_keys().collect();
         let mut default = Limit::Inherited;
         let mut quotas = BTreeMap::new();
@@ -49,11 +52,18 @@ impl Unpaid {
 }
 
 pub(super) fn encode_unpaid(page: &mut Page<'_>, unpaid: &Unpaid) -> fmt::Result {
-    let all = || unpaid.labelled.iter().map(|(portal, stamps, limit)| ([("portal", portal.as_str())], *stamps, *limit));
+    let all = || {
+        unpaid
+            .labelled
+            .iter()
+            .map(|(portal, stamps, limit)| ([("portal", portal.as_str())], *stamps, *limit))
+    };
     page.gauges(
         "stampede_portal_unpaid_stamps",
         "Stamps that a portal's unpaid orders reserve",
-        all().map(|(labels, stamps, _)| (labels, stamps)).chain([([("portal", OTHER)], unpaid.other)]),
+        all()
+            .map(|(labels, stamps, _)| (labels, stamps))
+            .chain([([("portal", OTHER)], unpaid.other)]),
     )?;
     page.gauges(
         "stampede_portal_unpaid_stamps_limit",
@@ -63,7 +73,8 @@ pub(super) fn encode_unpaid(page: &mut Page<'_>, unpaid: &Unpaid) -> fmt::Result
 }
 
 pub(super) fn encode_orders(page: &mut Page<'_>, counts: &CountsByPortal) -> fmt::Result {
-    let labelled = || counts.labelled.iter().map(|(portal, counts)| (("portal", portal.as_str()), counts));
+    let labelled =
+        || counts.labelled.iter().map(|(portal, counts)| (("portal", portal.as_str()), counts));
     let all = || labelled().chain([(("portal", OTHER), &counts.other)]);
     page.counters(
         "stampede_portal_orders_admitted",
@@ -76,7 +87,14 @@ pub(super) fn encode_orders(page: &mut Page<'_>, counts: &CountsByPortal) -> fmt
         all().map(|(portal, counts)| ([portal], counts.shed)),
     )?;
     let refusals = all().flat_map(|(portal, counts)| {
-        [([portal, ("limit", "portal")], counts.over_portal_limit), ([portal, ("limit", "account")], counts.over_account_limit)]
+        [
+            ([portal, ("limit", "portal")], counts.over_portal_limit),
+            ([portal, ("limit", "account")], counts.over_account_limit),
+        ]
     });
-    page.counters("stampede_portal_quota_refusals", "New orders that a quota refused, by its limit", refusals)
+    page.counters(
+        "stampede_portal_quota_refusals",
+        "New orders that a quota refused, by its limit",
+        refusals,
+    )
 }

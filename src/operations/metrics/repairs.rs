@@ -8,8 +8,13 @@ use crate::consensus::repair::report::RepairReport;
 use crate::proto::storage::{HaltCause, RepairCause};
 
 /// The causes of the repairs that a data directory records.
-const CAUSES: [RepairCause; 5] =
-    [RepairCause::TornWrite, RepairCause::LostWrites, RepairCause::OldCopy, RepairCause::Corruption, RepairCause::Divergence];
+const CAUSES: [RepairCause; 5] = [
+    RepairCause::TornWrite,
+    RepairCause::LostWrites,
+    RepairCause::OldCopy,
+    RepairCause::Corruption,
+    RepairCause::Divergence,
+];
 
 pub(super) fn encode(page: &mut Page<'_>, report: &RepairReport) -> fmt::Result {
     let current = report.current.as_ref();
@@ -17,8 +22,11 @@ pub(super) fn encode(page: &mut Page<'_>, report: &RepairReport) -> fmt::Result 
     page.gauges(
         "stampede_repair_state",
         "1 for the state of this node's repair; all 0 unless it is in repair",
-        [([("state", "waiting")], is_waiting == Some(true)), ([("state", "catching_up")], is_waiting == Some(false))]
-            .map(|(labels, is_current)| (labels, u64::from(is_current))),
+        [
+            ([("state", "waiting")], is_waiting == Some(true)),
+            ([("state", "catching_up")], is_waiting == Some(false)),
+        ]
+        .map(|(labels, is_current)| (labels, u64::from(is_current))),
     )?;
     page.counter(
         "stampede_repairs",
@@ -31,19 +39,22 @@ pub(super) fn encode(page: &mut Page<'_>, report: &RepairReport) -> fmt::Result 
     };
     page.gauges(
         "stampede_repair_timestamp_seconds",
-        "Unix time at which the last repair with this cause finished, or began if it is unfinished; 0 if there is none",
+        "Unix time at which the last repair with this cause finished, or began if it is \
+         unfinished; 0 if there is none",
         CAUSES.map(|cause| ([("cause", cause.name())], as_f64(last_at_ms(cause)) / 1e3)),
     )?;
     page.gauge(
         "stampede_history_lost",
-        "1 if this node's repair cannot finish, because no node has all writes that may have been acknowledged",
+        "1 if this node's repair cannot finish, because no node has all writes that may have been \
+         acknowledged",
         u64::from(current.is_some_and(|repair| repair.is_history_lost)),
     )?;
     let is_halted_by = |cause| u64::from(report.fork.is_some_and(|fork| fork.cause() == cause));
     page.gauges(
         "stampede_history_halted",
         "1 for the evidence in the backup target that has halted the cluster",
-        [HaltCause::TargetHistory, HaltCause::RestoredElsewhere].map(|cause| ([("cause", cause.name())], is_halted_by(cause))),
+        [HaltCause::TargetHistory, HaltCause::RestoredElsewhere]
+            .map(|cause| ([("cause", cause.name())], is_halted_by(cause))),
     )?;
     page.gauge(
         "stampede_history_forked",

@@ -17,7 +17,9 @@ impl Runtimes {
     pub(super) fn encode(&self, page: &mut Page<'_>) -> fmt::Result {
         let each = || self.0.iter().map(|(name, runtime)| ([("runtime", *name)], runtime));
         let busy = |runtime: &RuntimeMetrics| -> f64 {
-            (0..runtime.num_workers()).map(|worker| runtime.worker_total_busy_duration(worker).as_secs_f64()).sum()
+            (0..runtime.num_workers())
+                .map(|worker| runtime.worker_total_busy_duration(worker).as_secs_f64())
+                .sum()
         };
         page.gauges(
             "stampede_runtime_threads",

@@ -58,22 +58,30 @@ pub(super) fn encode(page: &mut Page<'_>, stats: &SecurityStats) -> fmt::Result 
         ("ca", node.as_ref().map(|node| node.ca_validity)),
         ("webhook", stats.webhook.as_ref().map(|webhook| webhook.load().validity)),
     ];
-    let periods = periods.map(|(name, period)| ([("certificate", name)], period.unwrap_or_default()));
+    let periods =
+        periods.map(|(name, period)| ([("certificate", name)], period.unwrap_or_default()));
     page.gauges(
         "stampede_certificate_expiry_timestamp_seconds",
-        "Unix time at which a certificate in use expires, or the first of several; 0 if there is none",
+        "Unix time at which a certificate in use expires, or the first of several; 0 if there is \
+         none",
         periods.map(|(labels, period)| (labels, as_f64(period.not_after))),
     )?;
     page.gauges(
         "stampede_certificate_lifetime_seconds",
         "Time from the start to the end of that certificate's validity; 0 if there is none",
-        periods.map(|(labels, period)| (labels, as_f64(period.not_after.saturating_sub(period.not_before)))),
+        periods.map(|(labels, period)| {
+            (labels, as_f64(period.not_after.saturating_sub(period.not_before)))
+        }),
     )?;
     page.gauges(
         "stampede_reload_failing",
         "1 while changed files are refused, and their previous version stays in use",
-        Reloaded::ALL
-            .map(|files| ([("files", files.name())], i64::from(stats.is_reload_failing(files).load(Ordering::Relaxed)))),
+        Reloaded::ALL.map(|files| {
+            (
+                [("files", files.name())],
+                i64::from(stats.is_reload_failing(files).load(Ordering::Relaxed)),
+            )
+        }),
     )?;
     page.counters(
         "stampede_access_denied",

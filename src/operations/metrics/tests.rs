@@ -41,9 +41,17 @@ impl Observed for Fresh {
         use crate::domain::portal::{Limit, QuotaHolder, QuotaSetting, QuotaTerms};
         let terms = QuotaTerms { portal: Limit::Stamps(9), ..QuotaTerms::default() };
         let of_series = |series: Series| {
-            let default =
-                Quota { setting: Some(QuotaSetting { terms, place: series.opened }), ..Quota::unused(QuotaHolder::Default) };
-            [default, Quota { unpaid: 2, ..Quota::unused(QuotaHolder::Portal(PortalName::new("any").unwrap())) }]
+            let default = Quota {
+                setting: Some(QuotaSetting { terms, place: series.opened }),
+                ..Quota::unused(QuotaHolder::Default)
+            };
+            [
+                default,
+                Quota {
+                    unpaid: 2,
+                    ..Quota::unused(QuotaHolder::Portal(PortalName::new("any").unwrap()))
+                },
+            ]
         };
         Ok(self.ledger()?.series.into_iter().flat_map(of_series).collect())
     }
@@ -53,9 +61,16 @@ impl Observed for Fresh {
         use crate::domain::{Caller, Credential, Role};
         use crate::storage::access::life_cycle::LifeCycleChange::CreateExpiringKey;
         let mut access = AccessState::default();
-        for (number, role) in (0..).zip(Role::every().filter(|_| self.ledger.as_ref().is_ok_and(|it| !it.series.is_empty()))) {
+        for (number, role) in (0..).zip(
+            Role::every().filter(|_| self.ledger.as_ref().is_ok_and(|it| !it.series.is_empty())),
+        ) {
             let holder = Caller::new(role, "any", Credential::ApiKey).unwrap();
-            let key = CreateExpiringKey { id: [number; 8], secret: [0; 32], holder, expires_at: LedgerTime(u64::MAX) };
+            let key = CreateExpiringKey {
+                id: [number; 8],
+                secret: [0; 32],
+                holder,
+                expires_at: LedgerTime(u64::MAX),
+            };
             access.apply(key.into(), LedgerTime(0)).unwrap();
         }
         access.into()
@@ -70,7 +85,10 @@ fn page() -> String {
     render(Ok(LedgerStats::default()), Arc::new(|error| panic!("{error}"))).unwrap()
 }
 
-fn render(ledger: Result<LedgerStats, StorageError>, on_storage_error: OnStorageError) -> Result<String, String> {
+fn render(
+    ledger: Result<LedgerStats, StorageError>,
+    on_storage_error: OnStorageError,
+) -> Result<String, String> {
     render_with(ledger, RepairReport::default(), on_storage_error)
 }
 
@@ -79,11 +97,18 @@ fn render_with(
     repairs: RepairReport,
     on_storage_error: OnStorageError,
 ) -> Result<String, String> {
-    let names = NodeLabels { node_id: "2".into(), node_name: "b".into(), cluster_id: String::new(), cluster_name: "c".into() };
+    let names = NodeLabels {
+        node_id: "2".into(),
+        node_name: "b".into(),
+        cluster_id: String::new(),
+        cluster_name: "c".into(),
+    };
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     // With a series comes a portal's webhook endpoint.
     let notices = Arc::<WebhookMetrics>::default();
-    notices.deliveries.0.lock().extend(ledger.iter().flat_map(|it| &it.series).map(|_| (PortalName::NONE, Default::default())));
+    notices.deliveries.0.lock().extend(
+        ledger.iter().flat_map(|it| &it.series).map(|_| (PortalName::NONE, Default::default())),
+    );
     let metrics = Metrics {
         observed: Fresh { counters: crate::consensus::Metrics::default(), ledger, repairs },
         names: Box::new(move || names.clone()),
@@ -112,14 +137,16 @@ fn unreadable_ledger_is_reported_to_the_node() {
     let damaged = StorageError::Corrupt { what: "a series".to_owned(), cause: "bytes".to_owned() };
     let reported = Arc::new(parking_lot::Mutex::new(None));
     let report = reported.clone();
-    let rendered = render(Err(damaged.clone()), Arc::new(move |error| *report.lock() = Some(error.clone())));
+    let rendered =
+        render(Err(damaged.clone()), Arc::new(move |error| *report.lock() = Some(error.clone())));
     assert!(rendered.is_err());
     assert_eq!(*reported.lock(), Some(damaged));
 }
 
 /// Lines of a metric with their values, without the name.
 fn series(page: &str, name: &str) -> Vec<String> {
-    let is_of = |line: &&str| line.strip_prefix(name).is_some_and(|rest| rest.starts_with(['{', ' ']));
+    let is_of =
+        |line: &&str| line.strip_prefix(name).is_some_and(|rest| rest.starts_with(['{', ' ']));
     page.lines().filter(is_of).map(|line| line[name.len()..].trim().to_owned()).collect()
 }
 
@@ -127,16 +154,34 @@ fn series(page: &str, name: &str) -> Vec<String> {
 fn closed_label_sets_start_at_zero() {
     let page = page();
     let states = ["awaiting_payment", "issued", "cancelled", "expired", "voided"];
-    assert_eq!(series(&page, "stampede_orders"), states.map(|state| format!("{{state=\"{state}\"}} 0")), "{page}");
-    let reasons = ["order_unknown", "order_cancelled", "order_voided", "already_paid", "wrong_amount", "no_stock"];
+    assert_eq!(
+        series(&page, "stampede_orders"),
+        states.map(|state| format!("{{state=\"{state}\"}} 0")),
+        "{page}"
+    );
+    let reasons = [
+        "order_unknown",
+        "order_cancelled",
+        "order_voided",
+        "already_paid",
+        "wrong_amount",
+        "no_stock",
+    ];
     let refunds_due = reasons.map(|reason| format!("{{outcome=\"refund_due_{reason}\"}} 0"));
-    assert_eq!(series(&page, "stampede_payments_total"), [&["{outcome=\"applied\"} 0".to_owned()], &refunds_due[..]].concat());
+    assert_eq!(
+        series(&page, "stampede_payments_total"),
+        [&["{outcome=\"applied\"} 0".to_owned()], &refunds_due[..]].concat()
+    );
     for due in ["stampede_refunds_due_orders", "stampede_refunds_due_amount_idr"] {
         let reasons = [&reasons[..], &["void", "seller_fault", "reversal_undone"]].concat();
-        let expected: Vec<_> = reasons.iter().map(|reason| format!("{{reason=\"{reason}\"}} 0")).collect();
+        let expected: Vec<_> =
+            reasons.iter().map(|reason| format!("{{reason=\"{reason}\"}} 0")).collect();
         assert_eq!(series(&page, due), expected);
     }
-    assert_eq!(series(&page, "stampede_raft_replication_lag_entries"), ["{peer=\"1\"} 0.0", "{peer=\"3\"} 0.0"]);
+    assert_eq!(
+        series(&page, "stampede_raft_replication_lag_entries"),
+        ["{peer=\"1\"} 0.0", "{peer=\"3\"} 0.0"]
+    );
     assert_eq!(series(&page, "stampede_raft_proposals_total").len(), 4);
     let kinds = [
         "open_series",
@@ -151,8 +196,8 @@ fn closed_label_sets_start_at_zero() {
     let suppressed = kinds.map(|kind| format!("{{kind=\"{kind}\"}} 0"));
     assert_eq!(series(&page, "stampede_duplicates_suppressed_total"), suppressed);
     assert!(series(&page, "grpc_server_handled_total").iter().all(|line| line.ends_with(" 0")));
-    let one =
-        "{grpc_type=\"unary\",grpc_service=\"stampede.v1.IssuanceService\",grpc_method=\"PlaceOrder\",grpc_code=\"OK\"} 0";
+    let one = "{grpc_type=\"unary\",grpc_service=\"stampede.v1.IssuanceService\",grpc_method=\"\
+               PlaceOrder\",grpc_code=\"OK\"} 0";
     assert!(series(&page, "grpc_server_handled_total").contains(&one.to_owned()), "{page}");
     assert_eq!(series(&page, "stampede_raft_batch_commands_count"), ["0"]);
 }
@@ -164,13 +209,19 @@ fn state_is_one_hot_and_times_are_in_seconds() {
     let hot: Vec<&String> = states.iter().filter(|line| line.ends_with(" 1")).collect();
     assert_eq!(hot, ["{state=\"follower\"} 1"]);
     assert_eq!(series(&page, "process_start_time_seconds"), ["1.5"]);
-    assert!(page.contains("stampede_raft_apply_duration_seconds_bucket{le=\"0.000001\"} 0"), "{page}");
+    assert!(
+        page.contains("stampede_raft_apply_duration_seconds_bucket{le=\"0.000001\"} 0"),
+        "{page}"
+    );
     assert!(page.ends_with("# EOF\n"));
 }
 
 #[test]
 fn repairs_and_forks_are_exported() {
-    let page_of = |report| render_with(Ok(LedgerStats::default()), report, Arc::new(|error| panic!("{error}"))).unwrap();
+    let page_of = |report| {
+        render_with(Ok(LedgerStats::default()), report, Arc::new(|error| panic!("{error}")))
+            .unwrap()
+    };
     let repair = |number, cause: RepairCause, finished_at_ms| Repair {
         number,
         cause: cause.into(),
@@ -186,14 +237,20 @@ fn repairs_and_forks_are_exported() {
     let page = page_of(RepairReport { history, ..in_repair(false, false) });
     assert_eq!(series(&page, "stampede_repairs_total"), ["9"]);
     let times = series(&page, "stampede_repair_timestamp_seconds");
-    assert_eq!(times[..3], ["{cause=\"torn_write\"} 8.5", "{cause=\"lost_writes\"} 0.0", "{cause=\"old_copy\"} 9.0"]);
+    assert_eq!(
+        times[..3],
+        ["{cause=\"torn_write\"} 8.5", "{cause=\"lost_writes\"} 0.0", "{cause=\"old_copy\"} 9.0"]
+    );
 
     let forked = RepairReport { fork: Some(Fork::default()), ..RepairReport::default() };
-    for (report, expected) in [(in_repair(false, false), "0100"), (in_repair(true, true), "1010"), (forked, "0001")] {
+    for (report, expected) in
+        [(in_repair(false, false), "0100"), (in_repair(true, true), "1010"), (forked, "0001")]
+    {
         let page = page_of(report);
-        let lines =
-            ["stampede_repair_state", "stampede_history_lost", "stampede_history_forked"].map(|name| series(&page, name));
-        let values: String = lines.iter().flatten().filter_map(|line| line.chars().last()).collect();
+        let lines = ["stampede_repair_state", "stampede_history_lost", "stampede_history_forked"]
+            .map(|name| series(&page, name));
+        let values: String =
+            lines.iter().flatten().filter_map(|line| line.chars().last()).collect();
         assert_eq!(values, expected, "waiting, catching up, lost, forked");
         assert!(series(&page, "stampede_healthcheck").contains(&"{name=\"ledger\"} 0".to_owned()));
     }
@@ -219,8 +276,11 @@ fn refund_metrics_show_the_totals_and_the_survey() {
         ..RefundSurvey::default()
     };
     let page = ledger_page(LedgerStats { totals, ..LedgerStats::default() }, survey);
-    let is_set = |line: &&str| !line.starts_with('#') && ![" 0", " 0.0", " NaN"].iter().any(|end| line.ends_with(end));
-    let is_inner_bucket = |line: &&str| line.contains("_bucket") && !line.contains("\"60.0") && !line.contains("Inf");
+    let is_set = |line: &&str| {
+        !line.starts_with('#') && ![" 0", " 0.0", " NaN"].iter().any(|end| line.ends_with(end))
+    };
+    let is_inner_bucket =
+        |line: &&str| line.contains("_bucket") && !line.contains("\"60.0") && !line.contains("Inf");
     let expected = [
         "stampede_ledger_time_seconds 100.0",
         "stampede_refund_due_to_paid_seconds_sum 1.5",
@@ -238,14 +298,20 @@ fn refund_metrics_show_the_totals_and_the_survey() {
         r#"stampede_oldest_refund_attempt_age_seconds{stage="accepted"} 1.0"#,
         r#"stampede_refund_window_left_seconds{method="qris"} 30.0"#,
     ];
-    assert_eq!(page.lines().filter(is_set).filter(|line| !is_inner_bucket(line)).collect::<Vec<_>>(), expected);
+    assert_eq!(
+        page.lines().filter(is_set).filter(|line| !is_inner_bucket(line)).collect::<Vec<_>>(),
+        expected
+    );
 }
 
 #[test]
 fn prefix_of_an_account_earns_no_label() {
     let ledger = LedgerStats { series: vec![a_series()], ..LedgerStats::default() };
     let page = render(Ok(ledger), Arc::new(|error| panic!("{error}"))).unwrap();
-    assert_eq!(series(&page, "stampede_portal_unpaid_stamps"), [r#"{portal="_none"} 0"#, r#"{portal="_other"} 2"#]);
+    assert_eq!(
+        series(&page, "stampede_portal_unpaid_stamps"),
+        [r#"{portal="_none"} 0"#, r#"{portal="_other"} 2"#]
+    );
     assert_eq!(series(&page, "stampede_portal_unpaid_stamps_limit"), [r#"{portal="_none"} 9"#]);
 }
 
@@ -275,9 +341,13 @@ const NOT_ZERO: [&str; 18] = [
 #[test]
 fn fresh_node_exports_every_counter_at_zero() {
     let page = page();
-    let is_free = |line: &&str| !line.starts_with('#') && !NOT_ZERO.iter().any(|name| line.starts_with(name));
-    let others: Vec<&str> =
-        page.lines().filter(is_free).filter(|line| !line.ends_with(" 0") && !line.ends_with(" 0.0")).collect();
+    let is_free =
+        |line: &&str| !line.starts_with('#') && !NOT_ZERO.iter().any(|name| line.starts_with(name));
+    let others: Vec<&str> = page
+        .lines()
+        .filter(is_free)
+        .filter(|line| !line.ends_with(" 0") && !line.ends_with(" 0.0"))
+        .collect();
     assert_eq!(others, Vec::<&str>::new());
     let is_of_a_setting = |name: &str| {
         name == "stampede_portal_unpaid_stamps_limit"
@@ -286,7 +356,9 @@ fn fresh_node_exports_every_counter_at_zero() {
     };
     let is_there = |name: &str| assert!(!series(&page, name).is_empty(), "{name} has no series");
     let metrics = page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split_once(' '));
-    for (name, kind) in metrics.filter(|(name, _)| !OF_A_SERIES.contains(name) && !is_of_a_setting(name)) {
+    for (name, kind) in
+        metrics.filter(|(name, _)| !OF_A_SERIES.contains(name) && !is_of_a_setting(name))
+    {
         match kind {
             "counter" => is_there(&format!("{name}_total")),
             "histogram" => is_there(&format!("{name}_count")),
@@ -317,7 +389,10 @@ fn metrics_reference_is_up_to_date() {
         std::fs::write(path, &made).unwrap();
     }
     let written = std::fs::read_to_string(path).unwrap();
-    assert!(written == made, "{path} is not what the code says: run this test with {UPDATE}=1, and read what changed");
+    assert!(
+        written == made,
+        "{path} is not what the code says: run this test with {UPDATE}=1, and read what changed"
+    );
 }
 
 const METRICS_MD_HEAD: &str = "\
@@ -327,11 +402,13 @@ This file is generated. After changing the code, run `STAMPEDE_UPDATE_METRICS_MD
 The name, type, unit, kind and labels of each metric here are a contract.
 
 - Kind **R** describes the replicated ledger and is equal on all nodes at the same log index. Read
-  it with `max`, never `sum`, and use `delta` of the maximum in place of `rate` (`rules.yml` says why).
+  it with `max`, never `sum`, and use `delta` of the maximum in place of `rate` (`rules.yml` says \
+                               why).
 - A meaning that begins with \"Survey\" comes from each node's background
   [survey of the refunds due](../../docs/operate/monitoring.md#refunds), so it lags behind the log.
 - Kind **N** describes one node. Add it up with `sum`.
-- Every series exists from the start, at 0. Those with a `series` label appear when the stamp series
+- Every series exists from the start, at 0. Those with a `series` label appear when the stamp \
+                               series
   is opened. A histogram has `_bucket{le}`, `_sum` and `_count`.
 - Those with a `key_id` label exist for each valid API key that expires, a quota's limit once it is
   set, and those of a portal's webhooks for each endpoint.
@@ -345,17 +422,25 @@ The name, type, unit, kind and labels of each metric here are a contract.
 ";
 
 fn metrics_md() -> String {
-    let page =
-        render(Ok(LedgerStats { series: vec![a_series()], ..LedgerStats::default() }), Arc::new(|error| panic!("{error}")));
+    let page = render(
+        Ok(LedgerStats { series: vec![a_series()], ..LedgerStats::default() }),
+        Arc::new(|error| panic!("{error}")),
+    );
     let page = page.unwrap();
     let of_the_ledger = types(&ledger_page(LedgerStats::default(), RefundSurvey::default()));
     let mut text = METRICS_MD_HEAD.to_owned();
     for (name, kind) in types(&page) {
         let shown = if kind == "counter" { format!("{name}_total") } else { name.clone() };
         let scope = if of_the_ledger.iter().any(|(of_it, _)| *of_it == name) { "R" } else { "N" };
-        let help = page.lines().find_map(|line| line.strip_prefix("# HELP ")?.strip_prefix(&name)?.strip_prefix(' '));
+        let help = page
+            .lines()
+            .find_map(|line| line.strip_prefix("# HELP ")?.strip_prefix(&name)?.strip_prefix(' '));
         let help = help.unwrap().trim_end_matches('.');
-        text.push_str(&format!("| `{shown}` | {kind} | {} | {scope} | {} | {help} |\n", unit(&name), labels(&page, &name)));
+        text.push_str(&format!(
+            "| `{shown}` | {kind} | {} | {scope} | {} | {help} |\n",
+            unit(&name),
+            labels(&page, &name)
+        ));
     }
     text
 }
@@ -404,11 +489,25 @@ fn ledger_page(stats: LedgerStats, survey: RefundSurvey) -> String {
 
 /// The name says it.
 fn unit(name: &str) -> &'static str {
-    let table =
-        [("_seconds", "seconds"), ("_bytes", "bytes"), ("_idr", "rupiah"), ("_entries", "entries"), ("_commands", "commands")];
-    let table = table.into_iter().chain([("_commands_max", "commands"), ("_serials", "stamps"), ("_orders", "orders")]);
+    let table = [
+        ("_seconds", "seconds"),
+        ("_bytes", "bytes"),
+        ("_idr", "rupiah"),
+        ("_entries", "entries"),
+        ("_commands", "commands"),
+    ];
+    let table = table.into_iter().chain([
+        ("_commands_max", "commands"),
+        ("_serials", "stamps"),
+        ("_orders", "orders"),
+    ]);
     let table = table.chain([("_stamps", "stamps"), ("_stamps_limit", "stamps")]);
-    let table = table.chain([("_index", "log index"), ("_info", "1"), ("_fds", "descriptors"), ("_ratio", "ratio")]);
+    let table = table.chain([
+        ("_index", "log index"),
+        ("_info", "1"),
+        ("_fds", "descriptors"),
+        ("_ratio", "ratio"),
+    ]);
     table.into_iter().find(|(end, _)| name.ends_with(end)).map_or("count", |(_, unit)| unit)
 }
 
@@ -432,7 +531,9 @@ fn labels(page: &str, name: &str) -> String {
     const VALUES_MAX: usize = 13;
     let mut known: Vec<(String, Vec<String>)> = Vec::new();
     for line in page.lines() {
-        let rest = ["", "_total", "_bucket"].iter().find_map(|end| line.strip_prefix(&format!("{name}{end}{{")));
+        let rest = ["", "_total", "_bucket"]
+            .iter()
+            .find_map(|end| line.strip_prefix(&format!("{name}{end}{{")));
         let Some((inside, _)) = rest.and_then(|rest| rest.rsplit_once('}')) else { continue };
         for pair in inside.split("\",") {
             let (label, value) = pair.split_once("=\"").unwrap();
@@ -446,9 +547,11 @@ fn labels(page: &str, name: &str) -> String {
             }
         }
     }
-    let descriptions = known.into_iter().filter(|(label, _)| label != "le").map(|(label, values)| {
-        let is_open = OPEN.contains(&label.as_str()) || label == "portal" || values.len() > VALUES_MAX;
-        if is_open { format!("`{label}`") } else { format!("`{label}`: {}", values.join(" ")) }
-    });
+    let descriptions =
+        known.into_iter().filter(|(label, _)| label != "le").map(|(label, values)| {
+            let is_open =
+                OPEN.contains(&label.as_str()) || label == "portal" || values.len() > VALUES_MAX;
+            if is_open { format!("`{label}`") } else { format!("`{label}`: {}", values.join(" ")) }
+        });
     descriptions.collect::<Vec<_>>().join("; ")
 }

@@ -14,8 +14,16 @@ pub(super) fn encode(page: &mut Page<'_>, notices: &WebhookMetrics) -> fmt::Resu
     });
     let elsewhere = [("gateway", OTHER_GATEWAY), ("outcome", Outcome::NotConfigured.name())];
     let all = all.chain([(elsewhere, notices.elsewhere.get())]);
-    page.counters("stampede_webhook_notices", "Webhook notifications from payment gateways, by outcome", all)?;
-    let polls = [("paid", &notices.polled_paid), ("unpaid", &notices.polled_unpaid), ("failed", &notices.polls_failed)];
+    page.counters(
+        "stampede_webhook_notices",
+        "Webhook notifications from payment gateways, by outcome",
+        all,
+    )?;
+    let polls = [
+        ("paid", &notices.polled_paid),
+        ("unpaid", &notices.polled_unpaid),
+        ("failed", &notices.polls_failed),
+    ];
     page.counters(
         "stampede_midtrans_polls",
         "Status requests to Midtrans about unpaid orders that are about to expire, by result",

@@ -18,7 +18,9 @@ use crate::limits::{CALL_DEADLINE_DEFAULT, PEERS_POLL_INTERVAL};
 use crate::operations::config::Config;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::storage::{AddressChange, MemberNode};
-use crate::storage::{DataDir, LedgerMeta, LedgerStore as _, MemoryBudget, OpenError, StorageError};
+use crate::storage::{
+    DataDir, LedgerMeta, LedgerStore as _, MemoryBudget, OpenError, StorageError,
+};
 use crate::transport::peers::contact::ConfiguredMembers;
 use crate::transport::{ClusterIdentity, ClusterNode};
 
@@ -41,22 +43,37 @@ pub(crate) fn set_offline(config: &Config) -> Result<OfflineChange, Failure> {
         error => Failure { code: Code::Failed, ..fatal::from_open_error(error) },
     };
     let failure = |error: StorageError| open_failure(error.into());
-    let found = DataDir::identity_at(path).map_err(failure)?.filter(|found| !found.cluster_id.is_empty());
+    let found =
+        DataDir::identity_at(path).map_err(failure)?.filter(|found| !found.cluster_id.is_empty());
     let Some(found) = found else {
         let message = format!("{} is not the data directory of a cluster member", path.display());
-        return Err(refuse(message, "check node.data_dir; before `stampede init`, editing the configuration is enough"));
+        return Err(refuse(
+            message,
+            "check node.data_dir; before `stampede init`, editing the configuration is enough",
+        ));
     };
     let node_id = if config.node.id == 0 { found.node_id } else { config.node.id };
     let data = DataDir::open(path, node_id).map_err(failure)?;
     let known = data.open_log_and_ledger(MemoryBudget::default()).map_err(open_failure)?.1.meta();
     let nodes = configured_addresses(config, node_id)?;
     let after = with_addresses(known.members(), &nodes).map_err(|error| {
-        Failure::new(Code::Configuration, error.to_string(), "list every member in cluster.members, each at its own addresses")
+        Failure::new(
+            Code::Configuration,
+            error.to_string(),
+            "list every member in cluster.members, each at its own addresses",
+        )
     })?;
-    let unlisted =
-        after.iter().map(|member| member.node_id).filter(|id| nodes.iter().all(|node| node.node_id != *id)).collect();
-    let change =
-        AddressChange { cluster_id: found.cluster_id, nodes, base_index: known.membership_index(), superseded_index: None };
+    let unlisted = after
+        .iter()
+        .map(|member| member.node_id)
+        .filter(|id| nodes.iter().all(|node| node.node_id != *id))
+        .collect();
+    let change = AddressChange {
+        cluster_id: found.cluster_id,
+        nodes,
+        base_index: known.membership_index(),
+        superseded_index: None,
+    };
     change.save(data.path()).map_err(failure)?;
     Ok(OfflineChange { before: known.members().to_vec(), after, unlisted })
 }
@@ -66,9 +83,14 @@ fn configured_addresses(config: &Config, node_id: u64) -> Result<Vec<MemberNode>
     let mut nodes = super::members(config);
     let at = join::advertised_addresses(config)?;
     match nodes.iter().find(|node| node.node_id == node_id) {
-        None => nodes.push(MemberNode { node_id, peer_address: at.peer, client_address: at.client }),
+        None => {
+            nodes.push(MemberNode { node_id, peer_address: at.peer, client_address: at.client })
+        }
         Some(me) if me.peer_address != at.peer => {
-            let message = format!("cluster.members lists node {node_id} at {}, but it advertises {}", me.peer_address, at.peer);
+            let message = format!(
+                "cluster.members lists node {node_id} at {}, but it advertises {}",
+                me.peer_address, at.peer
+            );
             return Err(Failure::new(
                 Code::Configuration,
                 message,
@@ -82,20 +104,32 @@ fn configured_addresses(config: &Config, node_id: u64) -> Result<Vec<MemberNode>
 
 /// Puts the addresses that were set offline in force and returns them, or removes them if the
 /// applied membership supersedes them.
-pub(super) fn load(identity: &ClusterIdentity, known: &LedgerMeta) -> Result<Option<AddressChange>, StorageError> {
+pub(super) fn load(
+    identity: &ClusterIdentity,
+    known: &LedgerMeta,
+) -> Result<Option<AddressChange>, StorageError> {
     let data = identity.data();
-    let Some(change) = AddressChange::load(data.path(), &data.identity().cluster_id)? else { return Ok(None) };
+    let Some(change) = AddressChange::load(data.path(), &data.identity().cluster_id)? else {
+        return Ok(None);
+    };
     if change.superseded_index.is_some_and(|index| known.membership_index() >= index) {
         AddressChange::remove(data.path())?;
         return Ok(None);
     }
-    tracing::info!(event = "addresses_overridden", "using the addresses that were set offline until the log has them");
+    tracing::info!(
+        event = "addresses_overridden",
+        "using the addresses that were set offline until the log has them"
+    );
     identity.addresses().set_overrides(change.nodes.clone());
     Ok(Some(change))
 }
 
 /// Spawns the task that completes an offline change, if there is one. It ends with `closed`.
-pub(super) fn start(config: &Config, running: &RunningNode, closed: impl Future<Output = ()> + Send + 'static) {
+pub(super) fn start(
+    config: &Config,
+    running: &RunningNode,
+    closed: impl Future<Output = ()> + Send + 'static,
+) {
     let Some(change) = running.address_change.clone() else { return };
     let node = running.node.clone();
     let identity = running.identity.clone();
@@ -123,9 +157,13 @@ async fn wait_until_superseded(
         // A member without overrides whose membership is no newer may just have been left out of
         // the change. If it leads, the cluster works without the change.
         let members = named.survey(identity, &node.ledger().meta()).await.into_iter();
-        let superseding = members.filter(|member| !member.overrides_addresses).filter_map(|member| {
-            member.membership.map(|applied| applied.index()).filter(|index| member.leads || *index > change.base_index)
-        });
+        let superseding =
+            members.filter(|member| !member.overrides_addresses).filter_map(|member| {
+                member
+                    .membership
+                    .map(|applied| applied.index())
+                    .filter(|index| member.leads || *index > change.base_index)
+            });
         match superseding.max() {
             Some(index) if node.ledger().meta().membership_index() >= index => return,
             Some(_) => {}
@@ -144,16 +182,27 @@ async fn wait_until_superseded(
 }
 
 /// Returns to the addresses in the log, which `known` has applied.
-async fn retire(change: AddressChange, known: &LedgerMeta, identity: &ClusterIdentity) -> Result<(), StorageError> {
+async fn retire(
+    change: AddressChange,
+    known: &LedgerMeta,
+    identity: &ClusterIdentity,
+) -> Result<(), StorageError> {
     let data = identity.data().clone();
     let index = known.membership_index();
     let superseded = AddressChange { superseded_index: Some(index), ..change };
     let saved = tokio::task::spawn_blocking(move || superseded.save(data.path())).await;
-    saved.map_err(|error| StorageError::Io { operation: "save the addresses", cause: error.to_string() })??;
+    saved.map_err(|error| StorageError::Io {
+        operation: "save the addresses",
+        cause: error.to_string(),
+    })??;
     if let Some(applied) = &known.membership {
         identity.confirm_address(applied);
     }
     identity.addresses().set_overrides(Vec::new());
-    tracing::info!(event = "addresses_recorded", log_index = index, "using the addresses in the log again");
+    tracing::info!(
+        event = "addresses_recorded",
+        log_index = index,
+        "using the addresses in the log again"
+    );
     Ok(())
 }

@@ -21,7 +21,11 @@ pub(super) fn stats(config: &Config) -> Arc<BackupStats> {
     if backup.target.is_empty() {
         return Arc::default();
     }
-    Arc::new(BackupStats { interval: backup.interval, archive_interval: backup.archive_interval, ..BackupStats::default() })
+    Arc::new(BackupStats {
+        interval: backup.interval,
+        archive_interval: backup.archive_interval,
+        ..BackupStats::default()
+    })
 }
 
 /// Runs the schedule until `closed`, if a target is configured.
@@ -35,29 +39,51 @@ pub(super) fn start(
     if config.backup.target.is_empty() {
         return Ok(());
     }
-    let invalid =
-        |problem| Failure::new(Code::Configuration, format!("backup.target: {problem}"), "see docs/operate/backup.md");
+    let invalid = |problem| {
+        Failure::new(
+            Code::Configuration,
+            format!("backup.target: {problem}"),
+            "see docs/operate/backup.md",
+        )
+    };
     let location: Location = config.backup.target.parse().map_err(invalid)?;
     // Wrong S3 settings stop the start. An unavailable target does not, because it may come back.
     if matches!(location, Location::S3 { .. }) {
         Target::open(&location)?;
     }
-    let schedule =
-        Schedule { source: admin.backup_source(), location, bytes_per_second: config.backup.max_rate.bytes(), stats };
+    let schedule = Schedule {
+        source: admin.backup_source(),
+        location,
+        bytes_per_second: config.backup.max_rate.bytes(),
+        stats,
+    };
     let node = running.node.clone();
     let leases = running.lifecycle.leases();
     let settings = Settings {
         recipients: Recipients::parse(&config.backup.recipients).map_err(|problem| {
-            Failure::new(Code::Configuration, format!("backup.recipients: {problem}"), "see docs/operate/backup.md")
+            Failure::new(
+                Code::Configuration,
+                format!("backup.recipients: {problem}"),
+                "see docs/operate/backup.md",
+            )
         })?,
         check_interval: config.backup.check_interval,
         data_dir: Some(config.node.data_dir.clone()),
         is_halted: Box::new(move || node.is_halted() || leases.is_held()),
         problems: running.lifecycle.backup_problems(),
     };
-    let cannot =
-        |error| Failure::new(Code::Failed, format!("cannot start threads: {error}"), "check the machine's resource limits");
-    let runtime = tokio::runtime::Builder::new_current_thread().thread_name("backup").enable_all().build().map_err(cannot)?;
+    let cannot = |error| {
+        Failure::new(
+            Code::Failed,
+            format!("cannot start threads: {error}"),
+            "check the machine's resource limits",
+        )
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .thread_name("backup")
+        .enable_all()
+        .build()
+        .map_err(cannot)?;
     let run = move || {
         runtime.block_on(async {
             tokio::select! {

@@ -11,18 +11,28 @@ use crate::storage::{LedgerStore as _, RocksView, StorageError};
 use crate::transport::{ClusterNode, OnStorageError};
 
 /// Runs until `closed` completes.
-pub(super) async fn run(node: ClusterNode, on_storage_error: OnStorageError, closed: impl Future<Output = ()>) {
+pub(super) async fn run(
+    node: ClusterNode,
+    on_storage_error: OnStorageError,
+    closed: impl Future<Output = ()>,
+) {
     let mut closed = std::pin::pin!(closed);
     let mut searched = None;
     while tokio::time::timeout(limits::EARLY_PAYMENT_POLL_INTERVAL, &mut closed).await.is_err() {
         let view = node.ledger().view();
         let is_open = view.totals().is_ok_and(|totals| totals.recovery.open.is_some());
-        if !is_open || searched == view.index() || !node.status().leads() || RestoreBug::RefundEarlyPayment.is_active() {
+        if !is_open
+            || searched == view.index()
+            || !node.status().leads()
+            || RestoreBug::RefundEarlyPayment.is_active()
+        {
             continue;
         }
         let index = view.index();
         // A panic was reported where it happened.
-        let Ok(found) = tokio::task::spawn_blocking(move || commands_for(&view)).await else { return };
+        let Ok(found) = tokio::task::spawn_blocking(move || commands_for(&view)).await else {
+            return;
+        };
         match found {
             Ok(commands) if commands.is_empty() => searched = index,
             // Whatever the result, the next search shows what is left.
@@ -36,7 +46,8 @@ pub(super) async fn run(node: ClusterNode, on_storage_error: OnStorageError, clo
 fn commands_for(view: &RocksView) -> Result<Vec<Command>, StorageError> {
     let totals = view.totals()?;
     let next = Place { log_index: view.index().unwrap_or_default() + 1, offset: 0 };
-    let mut after = totals.recovery.open.map(|open| Place { log_index: open.since_index, offset: 0 });
+    let mut after =
+        totals.recovery.open.map(|open| Place { log_index: open.since_index, offset: 0 });
     let mut commands = Vec::new();
     while after.is_some() && commands.len() < limits::BATCH_COMMANDS_MAX {
         let page = view.refunds_due(after, limits::BATCH_COMMANDS_MAX - commands.len())?;
@@ -44,7 +55,8 @@ fn commands_for(view: &RocksView) -> Result<Vec<Command>, StorageError> {
         for refund in page {
             if refund.reason == RefundReason::OrderUnknown && view.order(refund.order)?.is_some() {
                 let command = RecoveryCommand::ReapplyPayment { payment: refund.payment }.into();
-                let outcome = domain::apply(view, next, totals.ledger_time, &command)?.reply.outcome;
+                let outcome =
+                    domain::apply(view, next, totals.ledger_time, &command)?.reply.outcome;
                 commands.extend(matches!(outcome, Outcome::Recovery(_)).then_some(command));
             }
         }

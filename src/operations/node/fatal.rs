@@ -7,14 +7,18 @@ use crate::operations::exit::{Code, Failure};
 use crate::storage::{NoRepair, OpenError, StorageError};
 
 const DISK: &str = "check the disk and the kernel log; restart the node once the disk is healthy";
-const CORRUPT: &str = "do not restart the node on this data: replace it with a new member with a new id, and keep the \
-                       data until `stampede health` reports a healthy cluster";
-const TORN: &str = "after a power cut, run `stampede repair log`; if there was none, the disk is faulty: replace the node";
-const UNUSABLE: &str = "use the node's own data directory, or the node id and version that this directory belongs to; if the \
-                        node's own directory is lost, replace the node";
+const CORRUPT: &str = "do not restart the node on this data: replace it with a new member with a \
+                       new id, and keep the data until `stampede health` reports a healthy cluster";
+const TORN: &str = "after a power cut, run `stampede repair log`; if there was none, the disk is \
+                    faulty: replace the node";
+const UNUSABLE: &str = "use the node's own data directory, or the node id and version that this \
+                        directory belongs to; if the node's own directory is lost, replace the \
+                        node";
 const FORKED: &str = "keep this data directory, and run `stampede recover compare`";
-const RESTORE_AGAIN: &str = "wait for it, or run `stampede backup restore` or `stampede recover apply` again";
-const UNEXPECTED: &str = "see the node's log for details; restart the node, and report this as a bug";
+const RESTORE_AGAIN: &str =
+    "wait for it, or run `stampede backup restore` or `stampede recover apply` again";
+const UNEXPECTED: &str =
+    "see the node's log for details; restart the node, and report this as a bug";
 
 #[must_use]
 pub fn of_storage(error: &StorageError) -> Failure {
@@ -48,10 +52,14 @@ pub(super) fn from_open_error(error: OpenError) -> Failure {
 pub fn of_start(error: &StartError) -> Failure {
     match error {
         StartError::Storage(error) => of_storage(error),
-        StartError::Settings(problem) => {
-            Failure::new(Code::Configuration, problem.clone(), "run `stampede config validate` to find the keys at fault")
+        StartError::Settings(problem) => Failure::new(
+            Code::Configuration,
+            problem.clone(),
+            "run `stampede config validate` to find the keys at fault",
+        ),
+        StartError::Consensus(problem) => {
+            Failure::new(Code::ConsensusStopped, problem.clone(), UNEXPECTED)
         }
-        StartError::Consensus(problem) => Failure::new(Code::ConsensusStopped, problem.clone(), UNEXPECTED),
     }
 }
 
@@ -88,13 +96,31 @@ mod tests {
         let restore = OpenError::UnfinishedRestore("/data".into());
         let torn = OpenError::TornWrite { cause: "9 bytes".to_owned() };
         let table = [
-            (restore, Code::StorageUnusable, "/data holds an unfinished restore", RESTORE_AGAIN, UNUSABLE),
-            (torn, Code::StorageCorrupt, "the last write to the log is corrupt: 9 bytes", TORN, CORRUPT),
+            (
+                restore,
+                Code::StorageUnusable,
+                "/data holds an unfinished restore",
+                RESTORE_AGAIN,
+                UNUSABLE,
+            ),
+            (
+                torn,
+                Code::StorageCorrupt,
+                "the last write to the log is corrupt: 9 bytes",
+                TORN,
+                CORRUPT,
+            ),
         ];
         for (error, code, message, specific, general) in table {
             let same_text = OpenError::Other(error.clone().into_storage_error());
-            assert_eq!(from_open_error(error).to_string(), Failure::new(code, message, specific).to_string());
-            assert_eq!(from_open_error(same_text).to_string(), Failure::new(code, message, general).to_string());
+            assert_eq!(
+                from_open_error(error).to_string(),
+                Failure::new(code, message, specific).to_string()
+            );
+            assert_eq!(
+                from_open_error(same_text).to_string(),
+                Failure::new(code, message, general).to_string()
+            );
         }
     }
 }

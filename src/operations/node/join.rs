@@ -21,15 +21,19 @@ use crate::transport::peers::contact::{self, AdvertisedAddresses};
 use crate::transport::peers::{Ban, token};
 use crate::transport::security::{Dialer, KEY_REFUSED};
 
-const HOW_TO_JOIN: &str = "create a token with `stampede member add` on a member, and start the node with `stampede node --join \
-                           TOKEN`; for a cluster that `stampede init` creates, set node.id to this node's id in cluster.members";
+const HOW_TO_JOIN: &str = "create a token with `stampede member add` on a member, and start the \
+                           node with `stampede node --join TOKEN`; for a cluster that `stampede \
+                           init` creates, set node.id to this node's id in cluster.members";
 /// A node that exits cannot know whether its directory holds the last copy of the ledger.
-const KEEP_DATA: &str = "keep this data directory until `stampede health` reports a healthy cluster without it; to add this machine as a \
-                         new node, create a token with `stampede member add`, and start it on another, new directory with `stampede \
-                         node --join TOKEN`";
-const RESTORE_ONE_NODE: &str = "a restore is run on one node only: keep the data directory that was restored last, empty those of \
-                                the other members, start all nodes, and run `stampede init` on the restored one";
-const USE_NEW_DIRECTORY: &str = "set node.data_dir to a new directory, and retry with the same --join TOKEN";
+const KEEP_DATA: &str = "keep this data directory until `stampede health` reports a healthy \
+                         cluster without it; to add this machine as a new node, create a token \
+                         with `stampede member add`, and start it on another, new directory with \
+                         `stampede node --join TOKEN`";
+const RESTORE_ONE_NODE: &str = "a restore is run on one node only: keep the data directory that \
+                                was restored last, empty those of the other members, start all \
+                                nodes, and run `stampede init` on the restored one";
+const USE_NEW_DIRECTORY: &str =
+    "set node.data_dir to a new directory, and retry with the same --join TOKEN";
 
 /// Returns this node's data directory, bound to its cluster if it has one, and its advertised
 /// addresses.
@@ -43,7 +47,10 @@ pub(super) async fn resolve_identity(
     key_checks: &[KeyCheck],
     dialer: &Dialer,
 ) -> Result<(Arc<DataDir>, AdvertisedAddresses), Failure> {
-    let join = join.map(token::parse).transpose().map_err(|problem| Failure::new(Code::Usage, problem, HOW_TO_JOIN))?;
+    let join = join
+        .map(token::parse)
+        .transpose()
+        .map_err(|problem| Failure::new(Code::Usage, problem, HOW_TO_JOIN))?;
     let at = advertised_addresses(config)?;
     let path = config.node.data_dir.clone();
     check_owner(&path)?;
@@ -60,17 +67,30 @@ pub(super) async fn resolve_identity(
         (0, Some(found), _) if is_bound => Ok((open(&path, found.node_id, None).await?, at)),
         // Fail before requesting an id, which would be wasted.
         (0, Some(found), Some(_)) if !DataDir::is_joining(&path) => {
-            let message = format!("{} was created for node {} and belongs to no cluster yet", path.display(), found.node_id);
+            let message = format!(
+                "{} was created for node {} and belongs to no cluster yet",
+                path.display(),
+                found.node_id
+            );
             Err(Failure::new(Code::StorageUnusable, message, USE_NEW_DIRECTORY))
         }
         (0, _, Some(join)) => join_with_token(config, &join, at, key_checks, dialer).await,
         (0, _, None) => {
-            let message = format!("the node id is unknown: neither node.id nor {} provides it", path.join("NODE").display());
+            let message = format!(
+                "the node id is unknown: neither node.id nor {} provides it",
+                path.join("NODE").display()
+            );
             Err(Failure::new(Code::Configuration, message, HOW_TO_JOIN))
         }
         (id, _, Some(_)) if !is_bound => {
-            let message = format!("node.id is {id}, but a node that joins with a token gets its id from the cluster");
-            Err(Failure::new(Code::Configuration, message, "remove node.id from this node's configuration"))
+            let message = format!(
+                "node.id is {id}, but a node that joins with a token gets its id from the cluster"
+            );
+            Err(Failure::new(
+                Code::Configuration,
+                message,
+                "remove node.id from this node's configuration",
+            ))
         }
         (id, ..) => Ok((open(&path, id, None).await?, at)),
     }
@@ -79,10 +99,22 @@ pub(super) async fn resolve_identity(
 /// Names the owner of a directory that another user wrote, for example by a restore under `sudo`.
 fn check_owner(path: &Path) -> Result<(), Failure> {
     let lock = path.join("LOCK");
-    let is_denied = OpenOptions::new().write(true).open(&lock).is_err_and(|error| error.kind() == ErrorKind::PermissionDenied);
-    let Some(stat) = lock.metadata().or_else(|_| path.metadata()).ok().filter(|_| is_denied) else { return Ok(()) };
-    let message = format!("failed to open {}: permission denied; it belongs to user {}", lock.display(), stat.uid());
-    let next = format!("give the data directory to the node's user, with `chown -R USER {}`", path.display());
+    let is_denied = OpenOptions::new()
+        .write(true)
+        .open(&lock)
+        .is_err_and(|error| error.kind() == ErrorKind::PermissionDenied);
+    let Some(stat) = lock.metadata().or_else(|_| path.metadata()).ok().filter(|_| is_denied) else {
+        return Ok(());
+    };
+    let message = format!(
+        "failed to open {}: permission denied; it belongs to user {}",
+        lock.display(),
+        stat.uid()
+    );
+    let next = format!(
+        "give the data directory to the node's user, with `chown -R USER {}`",
+        path.display()
+    );
     Err(Failure::new(Code::StorageIo, message, next))
 }
 
@@ -108,24 +140,33 @@ async fn join_with_token(
     dialer: &Dialer,
 ) -> Result<(Arc<DataDir>, AdvertisedAddresses), Failure> {
     let path = config.node.data_dir.clone();
-    let joiner = DataDir::joiner(&path, || *uuid::Uuid::now_v7().as_bytes()).map_err(|error| fatal::of_storage(&error))?;
-    tracing::info!(event = "joining", cluster_name = join.cluster_name, "requesting a node id from the cluster");
-    let admitted = contact::request_admission(join, joiner, &at, key_checks, dialer).await.map_err(|refused| {
-        let next = if refused.is_about_serial_key {
-            format!(
-                "copy the cluster's serial key to {}, list any further keys in serials.more_key_files, and retry with the same --join TOKEN",
-                config.serials.key_file.display()
-            )
-        } else if refused.message.contains(KEY_REFUSED) {
-            "issue a certificate with a new key, as with `stampede cert create-node HOST --overwrite`, and retry with the same \
-             --join TOKEN"
-                .to_owned()
-        } else {
-            "create a new token with `stampede member add`; a node whose disk was wiped is a new node and needs its own"
-                .to_owned()
-        };
-        Failure::new(Code::RefusedForSafety, refused.message, next)
-    })?;
+    let joiner = DataDir::joiner(&path, || *uuid::Uuid::now_v7().as_bytes())
+        .map_err(|error| fatal::of_storage(&error))?;
+    tracing::info!(
+        event = "joining",
+        cluster_name = join.cluster_name,
+        "requesting a node id from the cluster"
+    );
+    let admitted = contact::request_admission(join, joiner, &at, key_checks, dialer)
+        .await
+        .map_err(|refused| {
+            let next = if refused.is_about_serial_key {
+                format!(
+                    "copy the cluster's serial key to {}, list any further keys in \
+                     serials.more_key_files, and retry with the same --join TOKEN",
+                    config.serials.key_file.display()
+                )
+            } else if refused.message.contains(KEY_REFUSED) {
+                "issue a certificate with a new key, as with `stampede cert create-node HOST \
+                 --overwrite`, and retry with the same --join TOKEN"
+                    .to_owned()
+            } else {
+                "create a new token with `stampede member add`; a node whose disk was wiped is a \
+                 new node and needs its own"
+                    .to_owned()
+            };
+            Failure::new(Code::RefusedForSafety, refused.message, next)
+        })?;
     tracing::info!(
         event = "admitted",
         node = admitted.node_id,
@@ -137,7 +178,11 @@ async fn join_with_token(
 }
 
 /// Opens the data directory on a blocking thread, because it waits for the disk.
-async fn open(path: &Path, node_id: u64, cluster: Option<(String, String)>) -> Result<Arc<DataDir>, Failure> {
+async fn open(
+    path: &Path,
+    node_id: u64,
+    cluster: Option<(String, String)>,
+) -> Result<Arc<DataDir>, Failure> {
     let path = path.to_owned();
     let opened = tokio::task::spawn_blocking(move || {
         let data = DataDir::open(&path, node_id)?;
@@ -156,7 +201,9 @@ pub(super) fn advertised_addresses(config: &Config) -> Result<AdvertisedAddresse
     }
     let one = |name: &str, advertised: &str, listens: std::net::SocketAddr| match advertised {
         "" if listens.ip().is_unspecified() => {
-            let message = format!("listen.{name} is {listens}, which is not an address that others can connect to");
+            let message = format!(
+                "listen.{name} is {listens}, which is not an address that others can connect to"
+            );
             Err(Failure::new(
                 Code::Configuration,
                 message,
@@ -184,7 +231,9 @@ pub(super) fn banned(ban: Ban) -> Failure {
 /// to be restored.
 pub(super) fn banned_at(ban: Ban, awaits_init: bool) -> Failure {
     match ban {
-        Ban::Foreign(message) if awaits_init => Failure { next: RESTORE_ONE_NODE.to_owned(), ..wrong_disk(message) },
+        Ban::Foreign(message) if awaits_init => {
+            Failure { next: RESTORE_ONE_NODE.to_owned(), ..wrong_disk(message) }
+        }
         ban => banned(ban),
     }
 }

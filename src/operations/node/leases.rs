@@ -34,15 +34,31 @@ pub(super) fn start(
         has_leases: backup.serial_leases,
         lease_ahead: backup.lease_ahead,
         lease_stamps_min: backup.lease_stamps_min,
-        poll_interval: archive_interval.unwrap_or(LEASE_POLL_MAX).clamp(LEASE_POLL_MIN, LEASE_POLL_MAX),
+        poll_interval: archive_interval
+            .unwrap_or(LEASE_POLL_MAX)
+            .clamp(LEASE_POLL_MIN, LEASE_POLL_MAX),
         check_interval: backup.check_interval,
     };
-    let task = Task { node: running.node.clone(), source: admin.backup_source(), settings, stats: running.lifecycle.leases() };
+    let task = Task {
+        node: running.node.clone(),
+        source: admin.backup_source(),
+        settings,
+        stats: running.lifecycle.leases(),
+    };
     let admin = admin.with_leases(task.stats.hints.clone());
     task.prepare();
-    let cannot =
-        |error| Failure::new(Code::Failed, format!("cannot start threads: {error}"), "check the machine's resource limits");
-    let runtime = tokio::runtime::Builder::new_current_thread().thread_name("leases").enable_all().build().map_err(cannot)?;
+    let cannot = |error| {
+        Failure::new(
+            Code::Failed,
+            format!("cannot start threads: {error}"),
+            "check the machine's resource limits",
+        )
+    };
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .thread_name("leases")
+        .enable_all()
+        .build()
+        .map_err(cannot)?;
     let run = move || {
         runtime.block_on(async {
             tokio::select! {

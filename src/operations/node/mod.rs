@@ -120,13 +120,22 @@ pub(crate) async fn run_once(
         midtrans_status: midtrans_status(config)?,
         xendit_api: refunds::xendit_api(config)?,
     };
-    tracing::info!(event = "node_starting", node = config.node.id, version = env!("CARGO_PKG_VERSION"), "starting");
+    tracing::info!(
+        event = "node_starting",
+        node = config.node.id,
+        version = env!("CARGO_PKG_VERSION"),
+        "starting"
+    );
     let features = super::build::features().join(",");
     for warning in &loaded.warnings {
         tracing::warn!(event = "configuration", "{warning}");
     }
     if !features.is_empty() {
-        tracing::warn!(event = "defects_built_in", features, "this build is for drills: it contains deliberate defects");
+        tracing::warn!(
+            event = "defects_built_in",
+            features,
+            "this build is for drills: it contains deliberate defects"
+        );
     }
     let (running, repairs_before) = tokio::select! {
         started = start(config, join, secrets.serial_keys.checks(), secrets.protection.dialer()) => started?,
@@ -162,14 +171,20 @@ pub(crate) async fn run_once(
 }
 
 fn not_stopped(within: Duration) -> Failure {
-    let message = format!("consensus did not stop within node.shutdown_timeout ({})", humantime::format_duration(within));
+    let message = format!(
+        "consensus did not stop within node.shutdown_timeout ({})",
+        humantime::format_duration(within)
+    );
     Failure::new(Code::Failed, message, "no acknowledged write is lost; check the disk")
 }
 
 fn announce_ready(running: &RunningNode, config: &Config) {
     running.lifecycle.started();
     if !running.node.status().initialized {
-        tracing::info!(event = "waiting_for_init", "the cluster is not initialised: run `stampede init` on one node");
+        tracing::info!(
+            event = "waiting_for_init",
+            "the cluster is not initialised: run `stampede init` on one node"
+        );
     }
     tracing::info!(event = "node_ready", node = running.identity.data().identity().node_id, client = %config.listen.client, "all ports are open");
     supervisor::notify(NotifyState::Ready);
@@ -200,10 +215,17 @@ async fn serve_and_stop(
 /// A file cannot be read, or holds no key of its own.
 pub fn read_keys(config: &Config) -> Result<KeyRing, Failure> {
     let (keys, has_development_key) = serial_key::read_all(&config.serials).map_err(|problem| {
-        Failure::new(Code::Configuration, problem, "see docs/operate/deploy.md for how to generate a key")
+        Failure::new(
+            Code::Configuration,
+            problem,
+            "see docs/operate/deploy.md for how to generate a key",
+        )
     })?;
     if has_development_key {
-        tracing::warn!(event = "development_key", "a serial key is marked as a development key: anyone can forge codes");
+        tracing::warn!(
+            event = "development_key",
+            "a serial key is marked as a development key: anyone can forge codes"
+        );
     }
     Ok(keys)
 }
@@ -220,7 +242,11 @@ struct Secrets {
 /// Names the file and the key.
 pub fn read_gateway_secrets(config: &Config) -> Result<gateways::Secrets, Failure> {
     gateway_secrets::read(&config.gateways).map_err(|problem| {
-        Failure::new(Code::Configuration, problem, "write one secret per line, as shown in the gateway's dashboard")
+        Failure::new(
+            Code::Configuration,
+            problem,
+            "write one secret per line, as shown in the gateway's dashboard",
+        )
     })
 }
 
@@ -228,7 +254,11 @@ pub fn read_gateway_secrets(config: &Config) -> Result<gateways::Secrets, Failur
 /// There is no usable CA for Midtrans' status API.
 pub fn midtrans_status(config: &Config) -> Result<Option<gateways::StatusClient>, Failure> {
     gateway_secrets::midtrans_status(&config.gateways).map_err(|problem| {
-        Failure::new(Code::Configuration, problem, "set gateways.midtrans_ca_file to a PEM file of CA certificates")
+        Failure::new(
+            Code::Configuration,
+            problem,
+            "set gateways.midtrans_ca_file to a PEM file of CA certificates",
+        )
     })
 }
 
@@ -241,14 +271,17 @@ async fn start(
 ) -> Result<(RunningNode, u64), Ended> {
     let started = std::time::Instant::now();
     let (data, at) = join::resolve_identity(config, join, &key_checks, &dialer).await?;
-    let identity = ClusterIdentity::new(data.clone(), config.cluster.members.iter().map(|member| member.id));
+    let identity =
+        ClusterIdentity::new(data.clone(), config.cluster.members.iter().map(|member| member.id));
     let identity = identity.reached_at(&at.peer).with_serial_keys(&key_checks).with_dialer(dialer);
-    let peers = GrpcPeers::new(identity.clone(), dial(config)).with_heartbeat(config.raft.heartbeat);
+    let peers =
+        GrpcPeers::new(identity.clone(), dial(config)).with_heartbeat(config.raft.heartbeat);
     let peers = peers.with_snapshot_rate(config.raft.snapshot_max_rate.bytes());
     let repairer = Repairer::new(config, data.clone())?;
     let named = configured_members(config);
     let check_disk = async |known: LedgerMeta| {
-        let address_change = addresses::load(&identity, &known).map_err(|error| fatal::of_storage(&error))?;
+        let address_change =
+            addresses::load(&identity, &known).map_err(|error| fatal::of_storage(&error))?;
         contact::check_disk(&identity, &at.peer, &known, &named).await.map_err(join::wrong_disk)?;
         Ok::<_, Failure>(address_change)
     };
@@ -276,7 +309,15 @@ async fn start(
     }
     let budget = log_budget(config);
     let settings = settings(config, node_id);
-    let node = Node::start_within(budget, settings, log.clone(), ledger, peers.clone(), Arc::new(clock::unix_ms)).await;
+    let node = Node::start_within(
+        budget,
+        settings,
+        log.clone(),
+        ledger,
+        peers.clone(),
+        Arc::new(clock::unix_ms),
+    )
+    .await;
     let node = match node {
         Ok(node) => node,
         Err(error) => return Err(repairer.after_start_error(&error).await),
@@ -346,7 +387,8 @@ impl RunningNode {
         if !hand_over(self, begun + within / 2).await {
             tracing::warn!(
                 event = "leadership_kept",
-                "no node took over leadership: the others will elect a leader after this node exits"
+                "no node took over leadership: the others will elect a leader after this node \
+                 exits"
             );
         }
         let all_answered = ports.close(begun + within * 3 / 4).await;
@@ -371,11 +413,16 @@ impl RunningNode {
             return Err(not_stopped(within));
         }
         let late = |_| {
-            let message =
-                format!("the ledger was not flushed within node.shutdown_timeout ({})", humantime::format_duration(within));
+            let message = format!(
+                "the ledger was not flushed within node.shutdown_timeout ({})",
+                humantime::format_duration(within)
+            );
             Failure::new(Code::Failed, message, "no acknowledged write is lost; check the disk")
         };
-        timeout_at(begun + within, self.node.ledger().flush()).await.map_err(late)?.map_err(|error| fatal::of_storage(&error))
+        timeout_at(begun + within, self.node.ledger().flush())
+            .await
+            .map_err(late)?
+            .map_err(|error| fatal::of_storage(&error))
     }
 
     /// Fails if this node has applied its own removal. If it missed the removal, its peers report
@@ -385,8 +432,10 @@ impl RunningNode {
             return Ok(());
         }
         let NodeIdentity { node_id, cluster_id, cluster_name, .. } = self.data.identity();
-        let message =
-            format!("node {node_id} was removed from cluster {cluster_id} ({cluster_name}), and its id cannot be reused");
+        let message = format!(
+            "node {node_id} was removed from cluster {cluster_id} ({cluster_name}), and its id \
+             cannot be reused"
+        );
         Err(join::removed(message))
     }
 
@@ -402,7 +451,9 @@ impl RunningNode {
     }
 
     /// Returns a blocking function that reads the storage statistics.
-    fn stats_reader(&self) -> impl Fn() -> Result<StorageSample, StorageError> + Send + Sync + use<> {
+    fn stats_reader(
+        &self,
+    ) -> impl Fn() -> Result<StorageSample, StorageError> + Send + Sync + use<> {
         let node = self.node.clone();
         let data = self.data.clone();
         let log = self.log.clone();

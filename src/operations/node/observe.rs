@@ -14,7 +14,9 @@ use crate::domain::portal::{PortalName, Quota, QuotaHolder};
 use crate::limits::REFUND_SURVEY_PAUSE;
 use crate::operations::config::{Config, MemberAddresses};
 use crate::operations::health::{Lifecycle, backups};
-use crate::operations::metrics::{LedgerStats, Metrics, NodeLabels, Observed, Runtimes, SecurityStats};
+use crate::operations::metrics::{
+    LedgerStats, Metrics, NodeLabels, Observed, Runtimes, SecurityStats,
+};
 use crate::operations::peer_watch::SharedFindings;
 use crate::operations::status_watcher::StatusWatcher;
 use crate::operations::storage_stats::{RefundSurvey, StorageStatsCache};
@@ -46,7 +48,8 @@ impl Observed for ClusterNode {
 
     fn quotas(&self, portals: &[PortalName]) -> Result<Vec<Quota>, StorageError> {
         let view = self.ledger().view();
-        let holders = portals.iter().copied().map(QuotaHolder::Portal).chain([QuotaHolder::Default]);
+        let holders =
+            portals.iter().copied().map(QuotaHolder::Portal).chain([QuotaHolder::Default]);
         let first = view.portal_quotas(crate::limits::QUOTAS_LISTED_MAX)?.into_iter().map(Ok);
         holders.map(|holder| view.quota_or_unused(holder)).chain(first).collect()
     }
@@ -76,7 +79,11 @@ pub(super) fn node_metrics(
     let node_id = running.data.identity().node_id;
     let others = config.cluster.members.iter().map(|member| member.id).filter(|id| *id != node_id);
     let data = running.data.clone();
-    let node_name = if config.node.name.is_empty() { format!("node-{node_id}") } else { config.node.name.clone() };
+    let node_name = if config.node.name.is_empty() {
+        format!("node-{node_id}")
+    } else {
+        config.node.name.clone()
+    };
     Metrics {
         observed: running.node.clone(),
         names: Box::new(move || {
@@ -142,16 +149,25 @@ pub(super) fn complete_status(
     findings: SharedFindings,
     lifecycle: &Lifecycle,
 ) -> impl Fn(GetStatusResponse) -> GetStatusResponse + use<> {
-    let address = |member: &MemberAddresses| Some(AdminAddress { node_id: member.id, address: member.admin.clone()? });
+    let address = |member: &MemberAddresses| {
+        Some(AdminAddress { node_id: member.id, address: member.admin.clone()? })
+    };
     let addresses: Vec<AdminAddress> = config.cluster.members.iter().filter_map(address).collect();
     let backup_problems = lifecycle.backup_problems();
     let leases = lifecycle.leases();
     move |status| {
         let mut findings = findings.lock().clone();
-        findings.problems.extend(backup_problems.first().map(|failure| backups::problem(status.node_id, failure)));
+        findings.problems.extend(
+            backup_problems.first().map(|failure| backups::problem(status.node_id, failure)),
+        );
         findings.problems.extend(leases.problems(status.hears_leader));
         let round_trip = findings.round_trips.into_values().max().unwrap_or_default();
         let round_trip_us = u64::try_from(round_trip.as_micros()).unwrap_or(u64::MAX);
-        GetStatusResponse { problems: findings.problems, admin_addresses: addresses.clone(), round_trip_us, ..status }
+        GetStatusResponse {
+            problems: findings.problems,
+            admin_addresses: addresses.clone(),
+            round_trip_us,
+            ..status
+        }
     }
 }

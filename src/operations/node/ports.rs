@@ -38,7 +38,9 @@ use crate::transport::portals::events::Feed;
 use crate::transport::portals::webhooks::Deliveries;
 use crate::transport::security::Port;
 use crate::transport::server::serve_peer_service;
-use crate::transport::{CallMetrics, ClusterNode, Handler, Listener, Signals, serve_admin, serve_client_with_links};
+use crate::transport::{
+    CallMetrics, ClusterNode, Handler, Listener, Signals, serve_admin, serve_client_with_links,
+};
 
 /// Name of a port, and how its task ended.
 type Ended = (&'static str, Result<(), String>);
@@ -69,16 +71,32 @@ impl Ports {
         let grpc = |tcp, port| protection.grpc(tcp, port, config, &running.node);
         let calls = CallMetrics::new();
         let notices = Arc::<WebhookMetrics>::default();
-        let metrics =
-            observe::node_metrics(config, running, calls.clone(), notices.clone(), protection.stats.clone(), features, clients);
+        let metrics = observe::node_metrics(
+            config,
+            running,
+            calls.clone(),
+            notices.clone(),
+            protection.stats.clone(),
+            features,
+            clients,
+        );
         let metrics = Arc::new(metrics);
         let close_outer = watch::Sender::new(false);
         let close_peers = watch::Sender::new(false);
         let is_ready = watch_readiness(metrics.clone());
-        let signals = |close: &watch::Sender<bool>| Signals { serving: is_ready.clone(), stop: close.subscribe() };
+        let signals = |close: &watch::Sender<bool>| Signals {
+            serving: is_ready.clone(),
+            stop: close.subscribe(),
+        };
 
         let inside = node_internals(running, loaded, log, metrics.clone());
-        let peers = serve_peers(grpc(bind("peer", listen.peer).await?, Port::Peer), running, &calls, &inside, &close_peers);
+        let peers = serve_peers(
+            grpc(bind("peer", listen.peer).await?, Port::Peer),
+            running,
+            &calls,
+            &inside,
+            &close_peers,
+        );
         // The node votes and appends meanwhile. All else needs its ledger as it was.
         if !running.node.replayed().await {
             return Err(running.fatal(&running.node.status()));
@@ -89,7 +107,13 @@ impl Ports {
         start_watchers(config, running, &edge, &metrics, &close_outer);
         protection.lock_out_removed_nodes(running, wait_for(close_peers.subscribe()));
         let refunds = (edge.clone(), apis, notices.refunds.clone());
-        let refunder = super::refunds::start(config, running, refunds, clients, wait_for(close_outer.subscribe()));
+        let refunder = super::refunds::start(
+            config,
+            running,
+            refunds,
+            clients,
+            wait_for(close_outer.subscribe()),
+        );
 
         let mut outer = JoinSet::new();
         let client = bind("client", listen.client).await?;
@@ -100,9 +124,18 @@ impl Ports {
         let admin = Listener { local, ..grpc(admin, Port::Grpc) };
         let metrics_listener = protection.metrics(bind("metrics", listen.metrics).await?, config);
         let feed = start_deliveries(&edge, &notices, clients, close_outer.subscribe());
-        let served =
-            serve_client_with_links(client, edge.clone(), refunder.clone(), feed, calls.clone(), signals(&close_outer));
-        outer.spawn_on(async { ("client", served.await.map_err(|error| error.to_string())) }, clients);
+        let served = serve_client_with_links(
+            client,
+            edge.clone(),
+            refunder.clone(),
+            feed,
+            calls.clone(),
+            signals(&close_outer),
+        );
+        outer.spawn_on(
+            async { ("client", served.await.map_err(|error| error.to_string())) },
+            clients,
+        );
         if config.gateways.has_webhooks() {
             let listener = protection.webhook(bind("webhook", listen.webhook).await?, config);
             let server = WebhookServer {
@@ -116,20 +149,50 @@ impl Ports {
             let served = webhooks::serve(listener, server, close_outer.subscribe());
             outer.spawn_on(served.map(|()| ("webhook", Ok(()))), clients);
         }
-        let service =
-            Admin::new(edge, running.identity.clone(), super::members(config), calls, running.started, close_outer.subscribe());
-        let service = service.with_peers(running.peers.clone()).encrypting_backups(!config.backup.recipients.is_empty());
-        let service = service.completing_status(observe::complete_status(config, metrics.findings.clone(), &running.lifecycle));
+        let service = Admin::new(
+            edge,
+            running.identity.clone(),
+            super::members(config),
+            calls,
+            running.started,
+            close_outer.subscribe(),
+        );
+        let service = service
+            .with_peers(running.peers.clone())
+            .encrypting_backups(!config.backup.recipients.is_empty());
+        let service = service.completing_status(observe::complete_status(
+            config,
+            metrics.findings.clone(),
+            &running.lifecycle,
+        ));
         let service = super::leases::start(config, running, service, close_outer.subscribe())?;
-        super::backups::start(config, running, &service, metrics.backups.clone(), close_outer.subscribe())?;
+        super::backups::start(
+            config,
+            running,
+            &service,
+            metrics.backups.clone(),
+            close_outer.subscribe(),
+        )?;
         let served = serve_admin(admin, service, inside, signals(&close_outer));
         outer.spawn(async { ("admin", served.await.map_err(|error| error.to_string())) });
         let seen = metrics.seen.clone();
         let closed = wait_for(close_outer.subscribe());
         outer.spawn(async {
-            ("metrics", http::serve(metrics_listener, metrics, closed).await.map_err(|error| error.to_string()))
+            (
+                "metrics",
+                http::serve(metrics_listener, metrics, closed)
+                    .await
+                    .map_err(|error| error.to_string()),
+            )
         });
-        Ok(Self { outer, peers, close_outer, close_peers, status_watcher: seen, _local_socket: socket_file })
+        Ok(Self {
+            outer,
+            peers,
+            close_outer,
+            close_peers,
+            status_watcher: seen,
+            _local_socket: socket_file,
+        })
     }
 
     pub(super) fn status_watcher(&self) -> Arc<StatusWatcher> {
@@ -169,15 +232,25 @@ fn serve_peers(
 ) -> JoinSet<Ended> {
     let node = running.node.clone();
     let identity = running.identity.clone();
-    let service = Peers::new(node, identity, calls.clone(), running.on_storage_error(), close.subscribe());
-    let served = serve_peer_service(listener, service.with_diagnostics(inside.clone()), close.subscribe());
+    let service =
+        Peers::new(node, identity, calls.clone(), running.on_storage_error(), close.subscribe());
+    let served =
+        serve_peer_service(listener, service.with_diagnostics(inside.clone()), close.subscribe());
     JoinSet::from_iter([async { ("peer", served.await.map_err(|error| error.to_string())) }])
 }
 
-async fn start_handler(running: &RunningNode, keys: KeyRing) -> Result<Handler<ClusterNode>, Failure> {
-    let handler = Handler::start_with_keys(running.node.clone(), keys, running.on_storage_error()).map_err(|error| {
-        Failure::new(Code::Failed, format!("cannot start threads: {error}"), "check the machine's resource limits")
-    })?;
+async fn start_handler(
+    running: &RunningNode,
+    keys: KeyRing,
+) -> Result<Handler<ClusterNode>, Failure> {
+    let handler = Handler::start_with_keys(running.node.clone(), keys, running.on_storage_error())
+        .map_err(|error| {
+            Failure::new(
+                Code::Failed,
+                format!("cannot start threads: {error}"),
+                "check the machine's resource limits",
+            )
+        })?;
     // Load the series before the first code is requested. A read error either stops the node
     // elsewhere or is retried.
     let _ = handler.meet_all_series().await;
@@ -192,7 +265,12 @@ fn start_deliveries(
     closed: watch::Receiver<bool>,
 ) -> Arc<Feed> {
     let feed = Arc::<Feed>::default();
-    let task = Deliveries { handler: edge.clone(), feed: feed.clone(), metrics: notices.deliveries.clone() }.run();
+    let task = Deliveries {
+        handler: edge.clone(),
+        feed: feed.clone(),
+        metrics: notices.deliveries.clone(),
+    }
+    .run();
     clients.spawn(async {
         tokio::select! {
             () = task => {}
@@ -202,14 +280,22 @@ fn start_deliveries(
     feed
 }
 
-fn midtrans_settings(config: &Config, running: &RunningNode, status: Option<StatusClient>) -> MidtransSettings {
+fn midtrans_settings(
+    config: &Config,
+    running: &RunningNode,
+    status: Option<StatusClient>,
+) -> MidtransSettings {
     let node = running.node.clone();
     let is_leader = Box::new(move || node.status().role == crate::consensus::Role::Leader);
     let polling = usize::try_from(config.gateways.midtrans_polls_per_second)
         .ok()
         .and_then(NonZero::new)
         .map(|per_second| Polling { per_second, is_leader });
-    MidtransSettings { status, unconfirmed_fee_max: Rupiah::from_idr(config.gateways.midtrans_fee_max_idr), polling }
+    MidtransSettings {
+        status,
+        unconfirmed_fee_max: Rupiah::from_idr(config.gateways.midtrans_fee_max_idr),
+        polling,
+    }
 }
 
 /// Starts the background tasks that run until the outer ports close.
@@ -220,12 +306,28 @@ fn start_watchers(
     metrics: &Metrics<ClusterNode>,
     close_outer: &watch::Sender<bool>,
 ) {
-    tokio::spawn(watch_serial_key(edge.clone(), running.lifecycle.clone(), close_outer.subscribe()));
+    tokio::spawn(watch_serial_key(
+        edge.clone(),
+        running.lifecycle.clone(),
+        close_outer.subscribe(),
+    ));
     tokio::spawn(watch_disk_space(config.node.disk_floor, running, close_outer.subscribe()));
-    tokio::spawn(watch_storage_stats(metrics.figures.clone(), running.stats_reader(), close_outer.subscribe()));
-    observe::start_refund_survey(running, metrics.figures.clone(), wait_for(close_outer.subscribe()));
+    tokio::spawn(watch_storage_stats(
+        metrics.figures.clone(),
+        running.stats_reader(),
+        close_outer.subscribe(),
+    ));
+    observe::start_refund_survey(
+        running,
+        metrics.figures.clone(),
+        wait_for(close_outer.subscribe()),
+    );
     let scrubber = running.node.ledger().scrubber();
-    tokio::spawn(super::scrub::run(scrubber, running.on_storage_error(), wait_for(close_outer.subscribe())));
+    tokio::spawn(super::scrub::run(
+        scrubber,
+        running.on_storage_error(),
+        wait_for(close_outer.subscribe()),
+    ));
     let node = running.node.clone();
     let closed = wait_for(close_outer.subscribe());
     tokio::spawn(super::early_payments::run(node, running.on_storage_error(), closed));
@@ -243,7 +345,14 @@ fn node_internals(
     let node = running.node.clone();
     let log_store = running.log.clone();
     let data = running.data.clone();
-    Arc::new(NodeInternals { node, log_store, data, metrics, loaded: loaded.clone(), log: log.clone() })
+    Arc::new(NodeInternals {
+        node,
+        log_store,
+        data,
+        metrics,
+        loaded: loaded.clone(),
+        log: log.clone(),
+    })
 }
 
 async fn drain(tasks: &mut JoinSet<Ended>, deadline: Instant) -> bool {
@@ -276,21 +385,29 @@ async fn bind(name: &'static str, address: std::net::SocketAddr) -> Result<TcpLi
 
 /// Marks the node not ready if it lacks one of the ledger's serial keys, because it can then
 /// neither print nor verify that key's codes.
-async fn watch_serial_key(edge: Handler<ClusterNode>, lifecycle: Arc<Lifecycle>, closed: watch::Receiver<bool>) {
+async fn watch_serial_key(
+    edge: Handler<ClusterNode>,
+    lifecycle: Arc<Lifecycle>,
+    closed: watch::Receiver<bool>,
+) {
     let watching = async {
         let mut ticks = interval(SERIAL_KEY_INTERVAL);
         loop {
             ticks.tick().await;
             // A read error either stops the node elsewhere or is retried on the next tick.
             let _ = edge.meet_all_series().await;
-            let others: Vec<String> = edge.series_of_other_keys().iter().map(ToString::to_string).collect();
+            let others: Vec<String> =
+                edge.series_of_other_keys().iter().map(ToString::to_string).collect();
             let keys = crate::operations::serial_key::list(&edge.missing_keys());
-            if lifecycle.set_series_of_other_keys(others.clone()) | lifecycle.set_missing_serial_keys(&keys) {
+            if lifecycle.set_series_of_other_keys(others.clone())
+                | lifecycle.set_missing_serial_keys(&keys)
+            {
                 tracing::error!(
                     event = "serial_key_mismatch",
                     series = others.join(","),
                     keys,
-                    "serials.key_file and serials.more_key_files lack keys of the ledger: cannot print or verify their codes"
+                    "serials.key_file and serials.more_key_files lack keys of the ledger: cannot \
+                     print or verify their codes"
                 );
             }
         }
@@ -309,7 +426,8 @@ fn watch_disk_space(
 ) -> impl Future<Output = ()> + Send + use<> {
     let node = running.node.clone();
     let data = running.data.clone();
-    let watching = DiskFloor::new(floor.bytes()).watch(move || data.disk_stats(), move |is_low| node.set_disk_low(is_low));
+    let watching = DiskFloor::new(floor.bytes())
+        .watch(move || data.disk_stats(), move |is_low| node.set_disk_low(is_low));
     async {
         tokio::select! {
             () = watching => {}
@@ -326,8 +444,8 @@ fn watch_peers(
     closed: watch::Receiver<bool>,
 ) -> impl Future<Output = ()> + Send + use<> {
     let node = running.node.clone();
-    let watching =
-        PeerWatch::new(running.peers.clone(), config.raft.timing(), running.log.times()).run(move || node.status(), findings);
+    let watching = PeerWatch::new(running.peers.clone(), config.raft.timing(), running.log.times())
+        .run(move || node.status(), findings);
     async {
         tokio::select! {
             () = watching => {}

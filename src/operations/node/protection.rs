@@ -23,7 +23,8 @@ use crate::operations::tls_dir::{self, check};
 use crate::transport::gateways::{Secret, SharedSecrets, SharedSnapKeys, SnapKey};
 use crate::transport::peers::node_keys;
 use crate::transport::security::{
-    Acceptor, Access, Certificate, Dialer, Findings, HttpsCertificate, Port, Recorder, Tls, format_time,
+    Acceptor, Access, Certificate, Dialer, Findings, HttpsCertificate, Port, Recorder, Tls,
+    format_time,
 };
 use crate::transport::{ClusterNode, Listener};
 
@@ -37,26 +38,41 @@ pub fn read_certificates(config: &Config) -> Result<SecurityStats, Failure> {
 
 /// Like [`read_certificates`], with what is wrong in the files that could be loaded.
 pub(crate) fn check_certificates(config: &Config) -> Result<(SecurityStats, Findings), Failure> {
-    let refused = |key: &'static str| move |problem| certificate_failure(format!("{key}: {problem}"));
-    let node = config.security.tls_dir.as_deref().map(|folder| check::node(folder, &client_hosts(config)));
+    let refused =
+        |key: &'static str| move |problem| certificate_failure(format!("{key}: {problem}"));
+    let node =
+        config.security.tls_dir.as_deref().map(|folder| check::node(folder, &client_hosts(config)));
     let (node, of_node) = node.transpose().map_err(refused("security.tls_dir"))?.unzip();
     let webhook = config.gateways.tls_dir.as_deref().map(check::https);
     let (webhook, of_webhook) = webhook.transpose().map_err(refused("gateways.tls_dir"))?.unzip();
     let mut findings = of_node.unwrap_or_default();
     findings.add(of_webhook.unwrap_or_default());
-    let webhook = webhook.map(|pair| Arc::new(ArcSwap::from_pointee(HttpsCertificate::from(&pair))));
-    Ok((SecurityStats::new(node.map(|node| Tls::new(node, config.security.tls)), webhook), findings))
+    let webhook =
+        webhook.map(|pair| Arc::new(ArcSwap::from_pointee(HttpsCertificate::from(&pair))));
+    Ok((
+        SecurityStats::new(node.map(|node| Tls::new(node, config.security.tls)), webhook),
+        findings,
+    ))
 }
 
 pub(crate) fn certificate_failure(message: String) -> Failure {
-    Failure::new(Code::Configuration, message, "see `stampede cert inspect` and docs/operate/certificates.md")
+    Failure::new(
+        Code::Configuration,
+        message,
+        "see `stampede cert inspect` and docs/operate/certificates.md",
+    )
 }
 
 /// Returns the hosts at which the configuration tells clients to call this node.
 fn client_hosts(config: &Config) -> Vec<String> {
     let me = config.cluster.members.iter().find(|member| member.id == config.node.id);
-    let addresses = advertised_addresses(config).ok().map(|at| at.client).into_iter().chain(me.and_then(|me| me.admin.clone()));
-    let mut hosts: Vec<_> = addresses.filter_map(|address| Some(address.rsplit_once(':')?.0.to_owned())).collect();
+    let addresses = advertised_addresses(config)
+        .ok()
+        .map(|at| at.client)
+        .into_iter()
+        .chain(me.and_then(|me| me.admin.clone()));
+    let mut hosts: Vec<_> =
+        addresses.filter_map(|address| Some(address.rsplit_once(':')?.0.to_owned())).collect();
     hosts.dedup();
     hosts
 }
@@ -71,9 +87,17 @@ fn log_findings(findings: &Findings) {
 fn log_reload(files: Reloaded, previous: &[String], own: &Certificate, mut findings: Findings) {
     let names = own.hosts.join(",");
     let expires_at = format_time(own.not_after);
-    tracing::info!(event = "reloaded", files = files.name(), names, expires_at, "certificates reloaded");
+    tracing::info!(
+        event = "reloaded",
+        files = files.name(),
+        names,
+        expires_at,
+        "certificates reloaded"
+    );
     let dropped = previous.iter().filter(|host| !own.hosts.contains(host));
-    findings.warnings.extend(dropped.map(|host| format!("the new certificate no longer has the name {host:?}")));
+    findings
+        .warnings
+        .extend(dropped.map(|host| format!("the new certificate no longer has the name {host:?}")));
     log_findings(&findings);
 }
 
@@ -91,10 +115,18 @@ async fn watch_authorities(tls: Tls) {
 }
 
 /// Reads the key of Xendit's API, and those of Midtrans' SNAP notifications.
-pub(super) fn read_gateway_keys(config: &Config) -> Result<(Option<Secret>, Vec<SnapKey>), Failure> {
+pub(super) fn read_gateway_keys(
+    config: &Config,
+) -> Result<(Option<Secret>, Vec<SnapKey>), Failure> {
     gateway_secrets::xendit_api_key(&config.gateways)
         .and_then(|api_key| Ok((api_key, gateway_secrets::snap_keys(&config.gateways)?)))
-        .map_err(|problem| Failure::new(Code::Configuration, problem, "write the key as shown in the gateway's dashboard"))
+        .map_err(|problem| {
+            Failure::new(
+                Code::Configuration,
+                problem,
+                "write the key as shown in the gateway's dashboard",
+            )
+        })
 }
 
 pub(super) struct Protection {
@@ -115,8 +147,9 @@ impl Protection {
             &gateways.xendit_api_key_file,
         ];
         let secret_files = Files::new(secret_files.into_iter().flatten().cloned());
-        let in_folder =
-            |folder: &Option<PathBuf>| folder.clone().map(|at| (Files::new(tls_dir::FILES.map(|name| at.join(name))), at));
+        let in_folder = |folder: &Option<PathBuf>| {
+            folder.clone().map(|at| (Files::new(tls_dir::FILES.map(|name| at.join(name))), at))
+        };
         let node_files = in_folder(&config.security.tls_dir);
         let webhook_files = in_folder(&gateways.tls_dir);
         let hangups = reload::hangups()?;
@@ -152,27 +185,54 @@ impl Protection {
         if let Some(((files, folder), tls)) = node_files.zip(stats.node.clone()) {
             let hosts = client_hosts(config);
             tokio::spawn(watch_authorities(tls.clone()));
-            reload::watch(Reloaded::NodeCertificates, files, reload::hangups()?, stats.clone(), move || {
-                let previous = tls.current();
-                let (certificates, findings) = check::node(&folder, &hosts)?;
-                tls.replace(certificates).map_err(|problem| tls_dir::within(&folder, &problem))?;
-                log_reload(Reloaded::NodeCertificates, &previous.own.hosts, &tls.current().own, findings);
-                Ok(())
-            });
+            reload::watch(
+                Reloaded::NodeCertificates,
+                files,
+                reload::hangups()?,
+                stats.clone(),
+                move || {
+                    let previous = tls.current();
+                    let (certificates, findings) = check::node(&folder, &hosts)?;
+                    tls.replace(certificates)
+                        .map_err(|problem| tls_dir::within(&folder, &problem))?;
+                    log_reload(
+                        Reloaded::NodeCertificates,
+                        &previous.own.hosts,
+                        &tls.current().own,
+                        findings,
+                    );
+                    Ok(())
+                },
+            );
         }
         if let Some(((files, folder), certificate)) = webhook_files.zip(stats.webhook.clone()) {
-            reload::watch(Reloaded::WebhookCertificate, files, reload::hangups()?, stats.clone(), move || {
-                let (pair, findings) = check::https(&folder)?;
-                let previous = certificate.swap(Arc::new((&pair).into()));
-                log_reload(Reloaded::WebhookCertificate, &previous.hosts, &pair.certificate()?, findings);
-                Ok(())
-            });
+            reload::watch(
+                Reloaded::WebhookCertificate,
+                files,
+                reload::hangups()?,
+                stats.clone(),
+                move || {
+                    let (pair, findings) = check::https(&folder)?;
+                    let previous = certificate.swap(Arc::new((&pair).into()));
+                    log_reload(
+                        Reloaded::WebhookCertificate,
+                        &previous.hosts,
+                        &pair.certificate()?,
+                        findings,
+                    );
+                    Ok(())
+                },
+            );
         }
         Ok(Self { gateway_secrets, xendit_api_key, snap_keys, stats })
     }
 
     /// Records the members' keys and enforces the refused ones, until `closed`.
-    pub(super) fn lock_out_removed_nodes(&self, running: &RunningNode, closed: impl Future<Output = ()> + Send + 'static) {
+    pub(super) fn lock_out_removed_nodes(
+        &self,
+        running: &RunningNode,
+        closed: impl Future<Output = ()> + Send + 'static,
+    ) {
         let Some(tls) = self.stats.node.clone() else { return };
         let keeping = node_keys::keep(running.node.clone(), running.peers.clone(), tls);
         tokio::spawn(async {
@@ -187,17 +247,32 @@ impl Protection {
         Dialer::of_node(self.stats.node.as_ref())
     }
 
-    pub(super) fn grpc(&self, tcp: TcpListener, port: Port, config: &Config, node: &ClusterNode) -> Listener {
+    pub(super) fn grpc(
+        &self,
+        tcp: TcpListener,
+        port: Port,
+        config: &Config,
+        node: &ClusterNode,
+    ) -> Listener {
         let tls = self.stats.node.as_ref();
         let denials = self.stats.denials.clone();
-        let access =
-            Access::new(config.security.enforces_roles(), tls, node.ledger().clone(), is_behind(node.clone()), denials);
+        let access = Access::new(
+            config.security.enforces_roles(),
+            tls,
+            node.ledger().clone(),
+            is_behind(node.clone()),
+            denials,
+        );
         let access = access.recording_with(Recorder::of(node));
         Listener { acceptor: self.acceptor(port), access, ..tcp.into() }
     }
 
     pub(super) fn metrics(&self, tcp: TcpListener, config: &Config) -> Listener {
-        let acceptor = if config.security.metrics_tls { self.acceptor(Port::Http) } else { Acceptor::Plaintext };
+        let acceptor = if config.security.metrics_tls {
+            self.acceptor(Port::Http)
+        } else {
+            Acceptor::Plaintext
+        };
         Listener { acceptor, ..tcp.into() }
     }
 
@@ -211,7 +286,9 @@ impl Protection {
     }
 
     fn acceptor(&self, port: Port) -> Acceptor {
-        self.stats.node.clone().map_or(Acceptor::Plaintext, |tls| Acceptor::Node(tls, port, self.stats.denials.clone()))
+        self.stats.node.clone().map_or(Acceptor::Plaintext, |tls| {
+            Acceptor::Node(tls, port, self.stats.denials.clone())
+        })
     }
 }
 
@@ -236,8 +313,13 @@ impl SocketFile {
     /// Returns the file, the socket and its owner.
     pub(super) fn bind(path: PathBuf) -> Result<(Self, (UnixListener, u32)), Failure> {
         let bound = bind_socket(&path).map_err(|error| {
-            let message = format!("listen.local_socket: cannot listen on {}: {error}", path.display());
-            Failure::new(Code::Failed, message, "set it to an unused path of at most 107 bytes, in a folder of the node's user")
+            let message =
+                format!("listen.local_socket: cannot listen on {}: {error}", path.display());
+            Failure::new(
+                Code::Failed,
+                message,
+                "set it to an unused path of at most 107 bytes, in a folder of the node's user",
+            )
         })?;
         Ok((Self(path), bound))
     }

@@ -21,15 +21,25 @@ pub(crate) fn check_gateway_files(config: &Config) -> Result<(), Failure> {
 
 pub(super) fn xendit_api(config: &Config) -> Result<Option<Endpoint>, Failure> {
     gateway_secrets::endpoint(config.gateways.xendit_api()).map_err(|problem| {
-        Failure::new(Code::Configuration, problem, "set gateways.xendit_ca_file to a PEM file of CA certificates")
+        Failure::new(
+            Code::Configuration,
+            problem,
+            "set gateways.xendit_ca_file to a PEM file of CA certificates",
+        )
     })
 }
 
 pub(super) fn apis(secrets: &Secrets) -> Apis {
     let protection = &secrets.protection;
     Apis {
-        midtrans: secrets.midtrans_status.as_ref().map(|it| (it.endpoint.clone(), protection.gateway_secrets.clone())),
-        xendit: secrets.xendit_api.clone().map(|endpoint| (endpoint, protection.xendit_api_key.clone())),
+        midtrans: secrets
+            .midtrans_status
+            .as_ref()
+            .map(|it| (it.endpoint.clone(), protection.gateway_secrets.clone())),
+        xendit: secrets
+            .xendit_api
+            .clone()
+            .map(|endpoint| (endpoint, protection.xendit_api_key.clone())),
     }
 }
 
@@ -44,8 +54,11 @@ pub(super) fn start(
 ) -> Arc<Refunder<ClusterNode>> {
     let node = running.node.clone();
     let keys = &config.refunds;
-    let settings =
-        Settings { request_timeout: keys.request_timeout, retry_interval: keys.retry_interval, per_second: keys.per_second };
+    let settings = Settings {
+        request_timeout: keys.request_timeout,
+        retry_interval: keys.retry_interval,
+        per_second: keys.per_second,
+    };
     let refunder = Refunder::new(handler, apis, settings, metrics);
     let task = Arc::clone(&refunder).run(move || {
         let status = node.status();

@@ -34,7 +34,8 @@ fn hash_contents(paths: &[PathBuf]) -> blake3::Hash {
     let mut hasher = blake3::Hasher::new();
     for path in paths {
         // Reading a pipe would block.
-        let is_small_file = path.metadata().is_ok_and(|stat| stat.is_file() && stat.len() <= PEM_FILE_BYTES_MAX);
+        let is_small_file =
+            path.metadata().is_ok_and(|stat| stat.is_file() && stat.len() <= PEM_FILE_BYTES_MAX);
         let content = is_small_file.then(|| std::fs::read(path).ok()).flatten();
         hasher.update(blake3::hash(&content.unwrap_or_default()).as_bytes());
     }
@@ -44,7 +45,11 @@ fn hash_contents(paths: &[PathBuf]) -> blake3::Hash {
 /// Listens for SIGHUP, which would otherwise end the process.
 pub(crate) fn hangups() -> Result<Signal, Failure> {
     signal(SignalKind::hangup()).map_err(|error| {
-        Failure::new(Code::Failed, format!("cannot handle SIGHUP: {error}"), "check the machine's resource limits")
+        Failure::new(
+            Code::Failed,
+            format!("cannot handle SIGHUP: {error}"),
+            "check the machine's resource limits",
+        )
     })
 }
 
@@ -65,7 +70,9 @@ pub(super) fn watch(
     stats: Arc<SecurityStats>,
     load: impl Fn() -> Result<(), String> + Send + 'static,
 ) {
-    let report = move |attempt: Attempt| stats.is_reload_failing(what).store(attempt != Attempt::Loaded, Ordering::Relaxed);
+    let report = move |attempt: Attempt| {
+        stats.is_reload_failing(what).store(attempt != Attempt::Loaded, Ordering::Relaxed)
+    };
     watch_files(what.name(), files, hangups, report, load);
 }
 
@@ -87,7 +94,10 @@ pub(crate) fn watch_files(
                 Some(()) = hangups.recv() => true,
             };
             // A panic was reported where it happened.
-            let Ok(polled) = tokio::task::spawn_blocking(move || watch.poll(is_forced)).await else { return };
+            let Ok(polled) = tokio::task::spawn_blocking(move || watch.poll(is_forced)).await
+            else {
+                return;
+            };
             watch = polled;
         }
     });
@@ -118,7 +128,12 @@ impl<R: Fn(Attempt), L: Fn() -> Result<(), String>> Watch<R, L> {
             });
             if let Some(error) = loaded.err().filter(|_| is_news) {
                 let files = self.name;
-                tracing::error!(event = "reload_failed", files, error, "the previous files stay in use: correct the new ones");
+                tracing::error!(
+                    event = "reload_failed",
+                    files,
+                    error,
+                    "the previous files stay in use: correct the new ones"
+                );
             }
         }
         self

@@ -17,7 +17,8 @@ use crate::planted;
 use crate::proto::storage::{AppliedMembership, Repair, RepairCause};
 use crate::storage::offline::SelfRepair;
 use crate::storage::{
-    DataDir, LedgerMeta, LogPosition, MemoryBudget, OpenError, RepairPolicy, RocksLedger, RocksLog, StorageError,
+    DataDir, LedgerMeta, LogPosition, MemoryBudget, OpenError, RepairPolicy, RocksLedger, RocksLog,
+    StorageError,
 };
 use crate::transport::{ClusterIdentity, GrpcPeers};
 
@@ -43,12 +44,16 @@ impl Repairer {
             automatic: config.repair.automatic && !planted::disables_repair(),
             max_per_day: config.repair.max_per_day,
             // A node that belongs to no cluster yet has nothing to forget.
-            distrust_restarts: config.repair.distrust_restarts && !data.identity().cluster_id.is_empty(),
+            distrust_restarts: config.repair.distrust_restarts
+                && !data.identity().cluster_id.is_empty(),
         };
         SelfRepair::new(data, policy).map(Self).map_err(|error| fatal::of_storage(&error))
     }
 
-    async fn blocking<T: Send + 'static>(&self, work: impl FnOnce(&SelfRepair) -> T + Send + 'static) -> Result<T, Failure> {
+    async fn blocking<T: Send + 'static>(
+        &self,
+        work: impl FnOnce(&SelfRepair) -> T + Send + 'static,
+    ) -> Result<T, Failure> {
         let repair = self.0.clone();
         let done = tokio::task::spawn_blocking(move || work(&repair)).await;
         done.map_err(|panic| fatal::of_consensus(&panic.to_string(), None))
@@ -57,7 +62,8 @@ impl Repairer {
     /// The members as this node last applied them, if its ledger is unusable or not yet rebuilt.
     pub(super) fn members_during_rebuild(&self) -> Option<LedgerMeta> {
         let record = self.0.record();
-        let was_rebuilt = |repair: &Repair| repair.must_set_aside || repair.cause().discards_stores();
+        let was_rebuilt =
+            |repair: &Repair| repair.must_set_aside || repair.cause().discards_stores();
         record
             .unfinished()
             .is_some_and(was_rebuilt)
@@ -72,7 +78,9 @@ impl Repairer {
         identity: &ClusterIdentity,
         peers: &GrpcPeers,
     ) -> Result<(RocksLog, RocksLedger), Ended> {
-        if let Some(repair) = self.0.due().map_err(fatal::from_open_error)?.filter(|repair| repair.must_set_aside) {
+        if let Some(repair) =
+            self.0.due().map_err(fatal::from_open_error)?.filter(|repair| repair.must_set_aside)
+        {
             let committed = self.0.committed().map_err(|error| fatal::of_storage(&error))?;
             tokio::select! {
                 () = self.wait_for_permit(config, identity, peers, &repair, committed) => {}
@@ -82,7 +90,8 @@ impl Repairer {
             let moved = self.blocking(move |it| it.set_aside(repair.number, spare_bytes)).await?;
             moved.map_err(|error| fatal::of_storage(&error))?;
         }
-        let memory = MemoryBudget(usize::try_from(config.node.storage_memory.bytes()).unwrap_or(usize::MAX));
+        let memory =
+            MemoryBudget(usize::try_from(config.node.storage_memory.bytes()).unwrap_or(usize::MAX));
         match self.blocking(move |it| it.open_stores(memory)).await? {
             Ok(stores) => Ok(stores),
             Err(OpenError::Gap(error) | OpenError::Other(error @ StorageError::Corrupt { .. })) => {
@@ -108,12 +117,14 @@ impl Repairer {
         members.retain(|(node_id, _)| *node_id != me);
         members.sort_unstable();
         members.dedup();
-        let links: Vec<_> = members.iter().map(|(node_id, address)| peers.link(*node_id, address)).collect();
+        let links: Vec<_> =
+            members.iter().map(|(node_id, address)| peers.link(*node_id, address)).collect();
         tracing::warn!(
             event = "repair_waiting",
             cause = repair.cause().name(),
             detail = repair.detail,
-            "this node needs new stores: it keeps the old ones until a leader confirms that a majority has all their data"
+            "this node needs new stores: it keeps the old ones until a leader confirms that a \
+             majority has all their data"
         );
         let within = limits::scaled_timeout(limits::REBUILD_PERMIT_TIMEOUT, config.raft.heartbeat);
         while !may_discard(me, committed, &links, within).await {
@@ -126,7 +137,10 @@ impl Repairer {
         let detail = error.to_string();
         match self.blocking(move |it| it.begin(RepairCause::Corruption, detail)).await {
             Ok(Ok(Ok(()))) => Ended { failure: fatal::of_storage(error), restarts: true },
-            Ok(Ok(Err(obstacle))) => fatal::from_open_error(OpenError::NotRepaired { error: error.clone(), obstacle }).into(),
+            Ok(Ok(Err(obstacle))) => {
+                fatal::from_open_error(OpenError::NotRepaired { error: error.clone(), obstacle })
+                    .into()
+            }
             // The disk does not even take the record.
             Ok(Err(_)) | Err(_) => fatal::of_storage(error).into(),
         }
@@ -146,7 +160,12 @@ impl Repairer {
 
     /// Decides how a running node ends after `failure`. It had started after `count` repairs, and
     /// `error` is its first storage error.
-    pub(super) async fn after_failure(&self, failure: Failure, count: u64, error: Option<StorageError>) -> Ended {
+    pub(super) async fn after_failure(
+        &self,
+        failure: Failure,
+        count: u64,
+        error: Option<StorageError>,
+    ) -> Ended {
         match error {
             // Consensus has recorded one.
             Some(_) if self.count() > count => match self.0.due() {

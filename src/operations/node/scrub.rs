@@ -8,7 +8,11 @@ use crate::storage::ledger::snapshot::Scrubber;
 use crate::transport::OnStorageError;
 
 /// Runs until `closed` completes. Corruption stops the node. An I/O error may pass, and does not.
-pub(super) async fn run(mut scrubber: Scrubber, on_storage_error: OnStorageError, closed: impl Future<Output = ()>) {
+pub(super) async fn run(
+    mut scrubber: Scrubber,
+    on_storage_error: OnStorageError,
+    closed: impl Future<Output = ()>,
+) {
     let mut closed = std::pin::pin!(closed);
     while tokio::time::timeout(limits::SCRUB_STEP_INTERVAL, &mut closed).await.is_err() {
         let step = move || (scrubber.step(limits::SCRUB_STEP_CHUNKS, Instant::now()), scrubber);
@@ -18,7 +22,9 @@ pub(super) async fn run(mut scrubber: Scrubber, on_storage_error: OnStorageError
         match result {
             Ok(()) => {}
             Err(error @ StorageError::Corrupt { .. }) => return on_storage_error(&error),
-            Err(error) => tracing::warn!(event = "scrub_failed", %error, "the scrub skipped a file: check the disk"),
+            Err(error) => {
+                tracing::warn!(event = "scrub_failed", %error, "the scrub skipped a file: check the disk")
+            }
         }
     }
 }

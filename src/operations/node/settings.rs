@@ -7,14 +7,16 @@ use crate::transport::peers::DialOverrides;
 use crate::transport::peers::contact::ConfiguredMembers;
 
 pub(super) fn configured_members(config: &Config) -> ConfiguredMembers {
-    let members = config.cluster.members.iter().map(|member| (member.id, member.peer.clone())).collect();
+    let members =
+        config.cluster.members.iter().map(|member| (member.id, member.peer.clone())).collect();
     ConfiguredMembers { members, dial: dial(config) }
 }
 
 /// Returns the dial overrides from `cluster.members`. They also apply to a node that replaces a
 /// member at the same address under a new id.
 pub(super) fn dial(config: &Config) -> DialOverrides {
-    let dialled = || config.cluster.members.iter().filter_map(|member| Some((member, member.dial.clone()?)));
+    let dialled =
+        || config.cluster.members.iter().filter_map(|member| Some((member, member.dial.clone()?)));
     DialOverrides {
         by_id: dialled().map(|(member, dial)| (member.id, dial)).collect(),
         by_peer_address: dialled().map(|(member, dial)| (member.peer.clone(), dial)).collect(),

@@ -99,7 +99,10 @@ pub trait LeadershipTransfer: Sync {
     fn attempt_timeout(&self) -> Duration {
         TRANSFER_ATTEMPT_TIMEOUT
     }
-    fn transfer_leader(&self, within: Duration) -> impl Future<Output = Result<u64, TransferError>> + Send;
+    fn transfer_leader(
+        &self,
+        within: Duration,
+    ) -> impl Future<Output = Result<u64, TransferError>> + Send;
 }
 
 /// Tries to transfer leadership until this node is no longer the leader, no node can take over, or
@@ -112,7 +115,11 @@ pub async fn hand_over(node: &impl LeadershipTransfer, deadline: Instant) -> boo
         if !status.leads() {
             return true;
         }
-        let others = status.members.iter().filter(|member| member.voter && member.node_id != status.node_id).count();
+        let others = status
+            .members
+            .iter()
+            .filter(|member| member.voter && member.node_id != status.node_id)
+            .count();
         let left = deadline.saturating_duration_since(Instant::now());
         // A single voter has no successor.
         if others == 0 || left.is_zero() {
@@ -156,8 +163,18 @@ mod tests {
     impl Scripted {
         fn leader(voters: u64, answers: &[Result<u64, TransferError>]) -> Self {
             let members = (1..=voters).map(member).collect();
-            let status = NodeStatus { node_id: 1, role: Role::Leader, leader: Some(1), members, ..healthy() };
-            Self { answers: Mutex::new(answers.to_vec()), status: Mutex::new(status), hears_a_majority: true }
+            let status = NodeStatus {
+                node_id: 1,
+                role: Role::Leader,
+                leader: Some(1),
+                members,
+                ..healthy()
+            };
+            Self {
+                answers: Mutex::new(answers.to_vec()),
+                status: Mutex::new(status),
+                hears_a_majority: true,
+            }
         }
     }
 
@@ -186,7 +203,10 @@ mod tests {
 
     #[tokio::test]
     async fn transfer_is_retried_until_it_succeeds() {
-        let node = Scripted::leader(3, &[Err(TransferError::Deadline), Err(TransferError::NotEligible(2)), Ok(3)]);
+        let node = Scripted::leader(
+            3,
+            &[Err(TransferError::Deadline), Err(TransferError::NotEligible(2)), Ok(3)],
+        );
         assert!(hand_over(&node, in_a_while()).await);
         assert!(!node.status().leads());
     }
@@ -201,7 +221,10 @@ mod tests {
 
     #[tokio::test]
     async fn leader_without_majority_tries_only_once() {
-        let node = Scripted { hears_a_majority: false, ..Scripted::leader(3, &[Err(TransferError::Deadline)]) };
+        let node = Scripted {
+            hears_a_majority: false,
+            ..Scripted::leader(3, &[Err(TransferError::Deadline)])
+        };
         // It would wait a minute.
         let deadline = in_a_while();
         assert!(!hand_over(&node, deadline).await);

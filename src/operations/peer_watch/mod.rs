@@ -76,8 +76,13 @@ impl PeerWatch {
         let me = status.node_id;
         let mut known = std::mem::take(&mut self.peers);
         // A restored node has members before `init`, but they belong to no cluster until then.
-        for member in status.members.iter().filter(|member| status.initialized && member.node_id != me) {
-            let key = (member.node_id, self.links.moved_to(member.node_id).unwrap_or_else(|| member.peer_address.clone()));
+        for member in
+            status.members.iter().filter(|member| status.initialized && member.node_id != me)
+        {
+            let key = (
+                member.node_id,
+                self.links.moved_to(member.node_id).unwrap_or_else(|| member.peer_address.clone()),
+            );
             let peer = known.remove(&key).unwrap_or_else(|| Peer {
                 probe: self.links.probe(key.0, &key.1),
                 round_trips: Window::default(),
@@ -86,25 +91,49 @@ impl PeerWatch {
             });
             self.peers.insert(key, peer);
         }
-        let problems = join_all(self.peers.iter_mut().map(|((id, _), peer)| peer.examine(me, *id))).await;
-        let round_trips = self.peers.iter().filter_map(|((id, _), peer)| Some((*id, peer.round_trips.median()?))).collect();
-        let mut findings = Findings { round_trips, timing_usage: 0.0, problems: problems.into_iter().flatten().collect() };
+        let problems =
+            join_all(self.peers.iter_mut().map(|((id, _), peer)| peer.examine(me, *id))).await;
+        let round_trips = self
+            .peers
+            .iter()
+            .filter_map(|((id, _), peer)| Some((*id, peer.round_trips.median()?)))
+            .collect();
+        let mut findings = Findings {
+            round_trips,
+            timing_usage: 0.0,
+            problems: problems.into_iter().flatten().collect(),
+        };
         self.check_timing(me, &mut findings);
         findings
     }
 
     fn check_timing(&mut self, me: u64, findings: &mut Findings) {
-        self.syncs.advance(Instant::now(), self.sync_times.mean_since_last(&self.log_times.sync_us));
-        let Some((&peer, &round_trip)) = findings.round_trips.iter().max_by_key(|(_, round_trip)| **round_trip) else { return };
+        self.syncs
+            .advance(Instant::now(), self.sync_times.mean_since_last(&self.log_times.sync_us));
+        let Some((&peer, &round_trip)) =
+            findings.round_trips.iter().max_by_key(|(_, round_trip)| **round_trip)
+        else {
+            return;
+        };
         let delays = Delays { peer, round_trip, sync: self.syncs.median().unwrap_or_default() };
         findings.timing_usage = delays.usage(&self.timing);
         let misfit = delays.misfit(me, &self.timing);
         match (&misfit, std::mem::replace(&mut self.is_misfit, misfit.is_some())) {
-            (Some((description, next)), false) => tracing::warn!(event = "timing_too_short", peer, next, "{description}"),
-            (None, true) => tracing::info!(event = "timing_fits", "round trips and syncs fit the Raft timing again"),
+            (Some((description, next)), false) => {
+                tracing::warn!(event = "timing_too_short", peer, next, "{description}")
+            }
+            (None, true) => tracing::info!(
+                event = "timing_fits",
+                "round trips and syncs fit the Raft timing again"
+            ),
             _ => {}
         }
-        let problem = |(description, next_step)| Problem { cause: TIMING.to_owned(), peer_id: peer, description, next_step };
+        let problem = |(description, next_step)| Problem {
+            cause: TIMING.to_owned(),
+            peer_id: peer,
+            description,
+            next_step,
+        };
         findings.problems.extend(misfit.map(problem));
     }
 }
@@ -117,7 +146,12 @@ impl Peer {
         let Some(fault) = probed.fault else {
             self.failures = 0;
             if self.fault.take().is_some() {
-                tracing::info!(event = "peer_problem_ended", peer, address, "the problem with this peer has ended");
+                tracing::info!(
+                    event = "peer_problem_ended",
+                    peer,
+                    address,
+                    "the problem with this peer has ended"
+                );
             }
             return None;
         };
@@ -128,13 +162,20 @@ impl Peer {
         let cause = fault.cause.name();
         let next = fault.cause.next_step();
         let description = match fault.cause {
-            Cause::SerialKey => format!("node {me} disagrees with node {peer} at {address}: {fault}"),
+            Cause::SerialKey => {
+                format!("node {me} disagrees with node {peer} at {address}: {fault}")
+            }
             _ => format!("node {me} cannot reach node {peer} at {address}: {fault}"),
         };
         if self.fault.as_ref().is_none_or(|logged| logged.cause != fault.cause) {
             tracing::warn!(event = "peer_problem", peer, address, cause, next, "{description}");
         }
         self.fault = Some(fault);
-        Some(Problem { cause: cause.to_owned(), peer_id: peer, description, next_step: next.to_owned() })
+        Some(Problem {
+            cause: cause.to_owned(),
+            peer_id: peer,
+            description,
+            next_step: next.to_owned(),
+        })
     }
 }

@@ -40,7 +40,8 @@ pub(super) struct SyncTimes {
 impl SyncTimes {
     /// Returns the mean of the syncs since the last call, if there were any.
     pub(super) fn mean_since_last(&mut self, sync_us: &Histogram) -> Option<Duration> {
-        let now = Self { count: sync_us.buckets().map(|(_, count)| count).sum(), sum_us: sync_us.sum() };
+        let now =
+            Self { count: sync_us.buckets().map(|(_, count)| count).sum(), sum_us: sync_us.sum() };
         let mean = now.sum_us.saturating_sub(self.sum_us).checked_div(now.count - self.count);
         *self = now;
         mean.map(Duration::from_micros)
@@ -65,7 +66,9 @@ impl Delays {
     /// Returns the share of `timing` that the delays use. Above 1 they do not fit.
     pub(super) fn usage(&self, timing: &Timing) -> f64 {
         let (heartbeat, election) = self.needs();
-        heartbeat.div_duration_f64(timing.heartbeat).max(election.div_duration_f64(timing.election_timeout_min))
+        heartbeat
+            .div_duration_f64(timing.heartbeat)
+            .max(election.div_duration_f64(timing.election_timeout_min))
     }
 
     /// Returns the description and the next step, if the delays do not fit `timing`.
@@ -75,25 +78,35 @@ impl Delays {
         }
         let ms = |duration: Duration| format!("{}ms", duration.as_micros().div_ceil(1_000));
         let (heartbeat, election) = self.needs();
-        let trip = format!("the round trip from node {node_id} to node {} takes {}", self.peer, ms(self.round_trip));
+        let trip = format!(
+            "the round trip from node {node_id} to node {} takes {}",
+            self.peer,
+            ms(self.round_trip)
+        );
         let description = if heartbeat > timing.heartbeat {
             format!("{trip}, more than half of raft.heartbeat ({})", ms(timing.heartbeat))
         } else {
             let limit = ms(timing.election_timeout_min);
-            format!("{trip} and a disk sync {}, together more than half of raft.election_timeout_min ({limit})", ms(self.sync))
+            format!(
+                "{trip} and a disk sync {}, together more than half of raft.election_timeout_min \
+                 ({limit})",
+                ms(self.sync)
+            )
         };
-        let next = match Profile::ALL.into_iter().find(|profile| self.usage(&profile.timing()) <= 1.0) {
-            Some(profile) => format!(
-                "set raft.profile = \"{}\" on all nodes, remove shorter timing keys from [raft], and restart the nodes",
-                profile.name()
-            ),
-            None => format!(
-                "no raft.profile allows for this: repair the network or the disk, or on all nodes raise raft.heartbeat above \
-                 {} and the election timeouts above {}",
-                ms(heartbeat),
-                ms(election.max(2 * heartbeat))
-            ),
-        };
+        let next =
+            match Profile::ALL.into_iter().find(|profile| self.usage(&profile.timing()) <= 1.0) {
+                Some(profile) => format!(
+                    "set raft.profile = \"{}\" on all nodes, remove shorter timing keys from \
+                     [raft], and restart the nodes",
+                    profile.name()
+                ),
+                None => format!(
+                    "no raft.profile allows for this: repair the network or the disk, or on all \
+                     nodes raise raft.heartbeat above {} and the election timeouts above {}",
+                    ms(heartbeat),
+                    ms(election.max(2 * heartbeat))
+                ),
+            };
         Some((description, next))
     }
 }
@@ -109,17 +122,27 @@ mod tests {
         let misfit = |profile: Profile, trip: u32, sync: u32| {
             Delays { peer: 2, round_trip: trip * MS, sync: sync * MS }.misfit(1, &profile.timing())
         };
-        for (profile, trip, sync) in [(Profile::Local, 15, 34), (Profile::Zone, 50, 199), (Profile::Region, 200, 399)] {
+        for (profile, trip, sync) in
+            [(Profile::Local, 15, 34), (Profile::Zone, 50, 199), (Profile::Region, 200, 399)]
+        {
             assert_eq!(misfit(profile, trip, sync), None, "{profile:?}");
         }
         for (trip, sync, setting, advice) in [
             (25, 0, "raft.heartbeat (30ms)", "raft.profile = \"zone\""),
             (1, 75, "raft.election_timeout_min (100ms)", "raft.profile = \"zone\""),
             (100, 1, "raft.heartbeat (30ms)", "raft.profile = \"region\""),
-            (300, 0, "raft.heartbeat (30ms)", "raft.heartbeat above 600ms and the election timeouts above 1200ms"),
+            (
+                300,
+                0,
+                "raft.heartbeat (30ms)",
+                "raft.heartbeat above 600ms and the election timeouts above 1200ms",
+            ),
         ] {
             let (description, next) = misfit(Profile::Local, trip, sync).unwrap();
-            assert!(description.contains(setting) && next.contains(advice), "{description}; {next}");
+            assert!(
+                description.contains(setting) && next.contains(advice),
+                "{description}; {next}"
+            );
         }
     }
 
@@ -141,7 +164,10 @@ mod tests {
         let mut times = SyncTimes::default();
         let histogram = Histogram::default();
         histogram.record_us(MS);
-        assert_eq!([times.mean_since_last(&histogram), times.mean_since_last(&histogram)], [Some(MS), None]);
+        assert_eq!(
+            [times.mean_since_last(&histogram), times.mean_since_last(&histogram)],
+            [Some(MS), None]
+        );
         histogram.record_us(70 * MS);
         histogram.record_us(90 * MS);
         assert_eq!(times.mean_since_last(&histogram), Some(80 * MS));

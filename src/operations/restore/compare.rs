@@ -60,11 +60,20 @@ impl Comparison {
     pub(crate) async fn open(dirs: &[PathBuf]) -> Result<Self, Failure> {
         if Directories::distinct(dirs).len() < 2 {
             let next = "pass one --from for the data directory of each stopped node";
-            return Err(Failure::new(Code::Usage, "a comparison needs at least two different directories", next));
+            return Err(Failure::new(
+                Code::Usage,
+                "a comparison needs at least two different directories",
+                next,
+            ));
         }
         let directories = Directories::open(dirs).await?;
-        let mut comparison =
-            Self { directories, relation: Relation::OneHistory, common_index: None, floors: Floors::new(), parts: Vec::new() };
+        let mut comparison = Self {
+            directories,
+            relation: Relation::OneHistory,
+            common_index: None,
+            floors: Floors::new(),
+            parts: Vec::new(),
+        };
         comparison.group()?;
         if comparison.relation != Relation::OneHistory {
             comparison.read_sales()?;
@@ -91,10 +100,12 @@ impl Comparison {
                 if overlap.relation != Relation::OneHistory {
                     contradicted.insert(part.history);
                     self.relation = self.relation.max(overlap.relation);
-                    common = Some(common.map_or(overlap.shared, |common| common.min(overlap.shared)));
+                    common =
+                        Some(common.map_or(overlap.shared, |common| common.min(overlap.shared)));
                 }
             }
-            let fitting = shared.iter().rev().filter(|(history, _)| !contradicted.contains(*history));
+            let fitting =
+                shared.iter().rev().filter(|(history, _)| !contradicted.contains(*history));
             let (history, first_index) = fitting
                 .max_by_key(|(_, shared)| **shared)
                 .map_or((shared.len() + 1, 0), |(history, shared)| (*history, *shared));
@@ -114,42 +125,61 @@ impl Comparison {
         for (part, survivor) in self.parts.iter_mut().zip(&self.directories.all) {
             for record in survivor.records(part.first_index..survivor.end()) {
                 let record = record?;
-                for audited in record.body.commands().iter().filter(|audited| is_executed(audited)) {
+                for audited in record.body.commands().iter().filter(|audited| is_executed(audited))
+                {
                     later.note(&audited.command, &audited.reply.outcome);
                 }
-                for (order, Serials { series, numbers }) in record.body.commands().iter().filter_map(Event::sale) {
+                for (order, Serials { series, numbers }) in
+                    record.body.commands().iter().filter_map(Event::sale)
+                {
                     part.sales.insert((series, numbers.start), (numbers.end, order));
                 }
             }
         }
-        let is_fork_missing = self.directories.recorded_fork().is_some() && self.relation != Relation::Fork;
+        let is_fork_missing =
+            self.directories.recorded_fork().is_some() && self.relation != Relation::Fork;
         if is_fork_missing || self.directories.check_readable().is_err() {
             return Ok(());
         }
-        let all_series = || self.directories.all.iter().flat_map(|survivor| survivor.node.committed.series.values());
+        let all_series = || {
+            self.directories.all.iter().flat_map(|survivor| survivor.node.committed.series.values())
+        };
         for series in all_series() {
             let floor = self.floors.entry(series.code).or_default();
             *floor = later.lowest_floor(series.code, series.next_number()).max(*floor);
         }
         // A floor at the end seals a series, as no floor does.
-        self.floors.retain(|code, floor| all_series().all(|series| series.code != *code || *floor < series.end_number()));
+        self.floors.retain(|code, floor| {
+            all_series().all(|series| series.code != *code || *floor < series.end_number())
+        });
         Ok(())
     }
 
     /// Reads the events of one history after another. There are none if there is one history.
     pub(crate) fn events(&self) -> impl Iterator<Item = Result<Listed, Failure>> {
-        let mut parts: Vec<_> =
-            self.parts.iter().zip(&self.directories.all).filter(|_| self.relation != Relation::OneHistory).collect();
+        let mut parts: Vec<_> = self
+            .parts
+            .iter()
+            .zip(&self.directories.all)
+            .filter(|_| self.relation != Relation::OneHistory)
+            .collect();
         parts.sort_by_key(|(part, _)| part.history);
         parts.into_iter().flat_map(move |(part, survivor)| {
-            survivor.records(part.first_index..survivor.end()).flat_map(move |record| match record {
-                Ok(record) => self.list(part.history, survivor, &record),
-                Err(failure) => vec![Err(failure)],
-            })
+            survivor.records(part.first_index..survivor.end()).flat_map(
+                move |record| match record {
+                    Ok(record) => self.list(part.history, survivor, &record),
+                    Err(failure) => vec![Err(failure)],
+                },
+            )
         })
     }
 
-    fn list(&self, history: usize, survivor: &Survivor, record: &AuditRecord) -> Vec<Result<Listed, Failure>> {
+    fn list(
+        &self,
+        history: usize,
+        survivor: &Survivor,
+        record: &AuditRecord,
+    ) -> Vec<Result<Listed, Failure>> {
         let listed = |event| {
             let (sold_twice, other_orders) = self.sold_elsewhere(history, &event);
             let is_committed = record.position.index <= survivor.committed_index();
@@ -163,7 +193,11 @@ impl Comparison {
                 other_orders,
             }
         };
-        let events = record.body.commands().iter().filter_map(|audited| Event::read(audited, &survivor.node).transpose());
+        let events = record
+            .body
+            .commands()
+            .iter()
+            .filter_map(|audited| Event::read(audited, &survivor.node).transpose());
         events.map(|event| event.map(listed).map_err(|error| survivor.failure(&error))).collect()
     }
 
@@ -171,11 +205,15 @@ impl Comparison {
     fn sold_elsewhere(&self, history: usize, event: &Event) -> (Vec<Serials>, BTreeSet<OrderId>) {
         let mut overlaps = Vec::new();
         let mut orders = BTreeSet::new();
-        let Some(Serials { series, numbers }) = event.serials.clone() else { return (Vec::new(), orders) };
+        let Some(Serials { series, numbers }) = event.serials.clone() else {
+            return (Vec::new(), orders);
+        };
         for part in self.parts.iter().filter(|part| part.history != history) {
             let sales = part.sales.range((series, 0)..(series, numbers.end)).rev();
             // Ends are exclusive, so a sale that ends at the first number has none of them.
-            for (&(_, first), &(end, order)) in sales.take_while(|(_, (end, _))| *end > numbers.start) {
+            for (&(_, first), &(end, order)) in
+                sales.take_while(|(_, (end, _))| *end > numbers.start)
+            {
                 if Some(order) != event.order {
                     overlaps.push(first.max(numbers.start)..end.min(numbers.end));
                     orders.insert(order);

@@ -14,12 +14,14 @@ use super::evidence::is_executed;
 use super::transfers::Transfers;
 use crate::domain::ledger::payment_ids;
 use crate::domain::payment::{PaymentDetails, Undone};
-use crate::domain::recovery::{LostSale, LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects};
+use crate::domain::recovery::{
+    LostSale, LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects,
+};
 use crate::domain::serial_keys::KeyRing;
 use crate::domain::stamping::{DocumentCommand, SealedFile};
 use crate::domain::{
-    AccountId, Command, DocumentDigest, LedgerTime, LedgerView, OrderId, Outcome, PaymentName, PaymentOutcome, Rupiah,
-    SerialRange, SeriesCode, StampNumber, Stamping,
+    AccountId, Command, DocumentDigest, LedgerTime, LedgerView, OrderId, Outcome, PaymentName,
+    PaymentOutcome, Rupiah, SerialRange, SeriesCode, StampNumber, Stamping,
 };
 use crate::operations::audit::render_line;
 use crate::operations::exit::{Code, Failure};
@@ -48,7 +50,11 @@ impl Draft {
     fn create(path: PathBuf, header: &str) -> Result<Self, Failure> {
         if path.symlink_metadata().is_ok() {
             let next = "nothing was changed; keep that file, and give --discarded another name";
-            return Err(Failure::new(Code::RefusedForSafety, format!("{} already exists", path.display()), next));
+            return Err(Failure::new(
+                Code::RefusedForSafety,
+                format!("{} already exists", path.display()),
+                next,
+            ));
         }
         let file = tempfile::Builder::new().prefix("discarded-").tempfile_in(folder_of(&path));
         let mut file = BufWriter::new(file.map_err(|error| unwritable(&path, &error))?);
@@ -65,7 +71,9 @@ impl Draft {
 
     fn sync(&mut self) -> Result<(), Failure> {
         let written = std::mem::replace(&mut self.result, Ok(())).and_then(|()| self.file.flush());
-        written.and_then(|()| self.file.get_ref().as_file().sync_all()).map_err(|error| unwritable(&self.path, &error))
+        written
+            .and_then(|()| self.file.get_ref().as_file().sync_all())
+            .map_err(|error| unwritable(&self.path, &error))
     }
 
     fn publish(self) -> Result<Option<PathBuf>, Failure> {
@@ -74,7 +82,9 @@ impl Draft {
             return Ok(None);
         }
         file.into_parts().0.persist_noclobber(&path).map_err(|error| unwritable(&path, &error))?;
-        File::open(folder_of(&path)).and_then(|folder| folder.sync_all()).map_err(|error| unwritable(&path, &error))?;
+        File::open(folder_of(&path))
+            .and_then(|folder| folder.sync_all())
+            .map_err(|error| unwritable(&path, &error))?;
         Ok(Some(path))
     }
 }
@@ -116,7 +126,10 @@ impl DiscardedWrites {
         Ok(Self {
             records: Draft::create(path.to_owned(), "")?,
             receipts: Draft::create(path.with_extension("receipts.csv"), "recovery_receipt\n")?,
-            payouts: Draft::create(path.with_extension("payouts.csv"), "payment,amount,reference\n")?,
+            payouts: Draft::create(
+                path.with_extension("payouts.csv"),
+                "payment,amount,reference\n",
+            )?,
             accounts: BTreeMap::new(),
             sales: Vec::new(),
             latest_sales: BTreeMap::new(),
@@ -132,7 +145,9 @@ impl DiscardedWrites {
     /// Its payouts are listed, because they are recorded after the transfer.
     pub(super) fn add(&mut self, record: &AuditRecord, bytes: &[u8], is_committed: bool) {
         self.records.add(render_line(bytes).map_err(io::Error::other));
-        for AuditedCommand { command, reply, .. } in record.body.commands().iter().filter(|audited| is_executed(audited)) {
+        for AuditedCommand { command, reply, .. } in
+            record.body.commands().iter().filter(|audited| is_executed(audited))
+        {
             let (None, command) = command.in_ledger() else { continue };
             self.transfers.add(command, &reply.outcome);
             if is_committed {
@@ -143,8 +158,13 @@ impl DiscardedWrites {
 
     fn add_receipt(&mut self, command: &Command, outcome: &Outcome, at: LedgerTime) {
         match (command, outcome) {
-            (Command::PlaceOrder { order, account, .. }, _) => _ = self.accounts.insert(*order, account.clone()),
-            (Command::RecordPayment { payment, order, amount }, Outcome::PaymentRecorded(PaymentOutcome::Applied(serials))) => {
+            (Command::PlaceOrder { order, account, .. }, _) => {
+                _ = self.accounts.insert(*order, account.clone())
+            }
+            (
+                Command::RecordPayment { payment, order, amount },
+                Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)),
+            ) => {
                 self.add_paid(*order, *serials, payment, *amount, PaymentDetails::default());
             }
             (
@@ -166,19 +186,27 @@ impl DiscardedWrites {
                     self.add_seal(seal);
                 }
             }
-            (Command::Recovery(command), Outcome::Recovery(outcome)) => match (&**command, &**outcome) {
-                (RecoveryCommand::RestoreSale(sale), _) => self.add_sale(sale.clone()),
-                (RecoveryCommand::RestoreStamping(stamping), _) => self.add_stamping(*stamping),
-                (
-                    _,
-                    RecoveryOutcome::Sold(SaleEffects {
-                        order,
-                        recorded: Some((payment, amount, fee, PaymentOutcome::Applied(serials))),
-                        ..
-                    }),
-                ) => self.add_paid(*order, *serials, payment, *amount, PaymentDetails { fee: *fee, ..Default::default() }),
-                _ => {}
-            },
+            (Command::Recovery(command), Outcome::Recovery(outcome)) => {
+                match (&**command, &**outcome) {
+                    (RecoveryCommand::RestoreSale(sale), _) => self.add_sale(sale.clone()),
+                    (RecoveryCommand::RestoreStamping(stamping), _) => self.add_stamping(*stamping),
+                    (
+                        _,
+                        RecoveryOutcome::Sold(SaleEffects {
+                            order,
+                            recorded: Some((payment, amount, fee, PaymentOutcome::Applied(serials))),
+                            ..
+                        }),
+                    ) => self.add_paid(
+                        *order,
+                        *serials,
+                        payment,
+                        *amount,
+                        PaymentDetails { fee: *fee, ..Default::default() },
+                    ),
+                    _ => {}
+                }
+            }
             (_, Outcome::EntryCorrected(correction)) => {
                 if matches!(correction.undone, Undone::Payment(PaymentOutcome::Applied(_))) {
                     self.corrected_sales.extend(self.latest_sales.get(&correction.order));
@@ -197,7 +225,14 @@ impl DiscardedWrites {
         details: PaymentDetails,
     ) {
         let account = self.accounts.get(&order).cloned();
-        self.add_sale(LostSale { order, account, serials, payment: payment.clone(), amount, details });
+        self.add_sale(LostSale {
+            order,
+            account,
+            serials,
+            payment: payment.clone(),
+            amount,
+            details,
+        });
     }
 
     fn add_sale(&mut self, sale: LostSale) {
@@ -206,17 +241,26 @@ impl DiscardedWrites {
     }
 
     fn add_stamping(&mut self, stamping: LostStamping) {
-        self.latest_stampings.insert((stamping.series, stamping.number, stamping.document), self.stampings.len());
+        self.latest_stampings
+            .insert((stamping.series, stamping.number, stamping.document), self.stampings.len());
         self.stampings.push((stamping, self.latest_sales.get(&stamping.order).copied()));
     }
 
     fn add_seal(&mut self, seal: SealedFile) {
-        self.seals.push((seal, self.latest_stampings.get(&(seal.series, seal.number, seal.document)).copied()));
+        self.seals.push((
+            seal,
+            self.latest_stampings.get(&(seal.series, seal.number, seal.document)).copied(),
+        ));
     }
 
     /// Completes the files. `restored` is the new ledger, which has the lost series too.
-    pub(super) fn write(&mut self, restored: &impl LedgerView<Error = StorageError>, keys: &KeyRing) -> Result<(), Failure> {
-        self.write_receipts(restored, keys).map_err(|error| unwritable(&self.receipts.path, &error))?;
+    pub(super) fn write(
+        &mut self,
+        restored: &impl LedgerView<Error = StorageError>,
+        keys: &KeyRing,
+    ) -> Result<(), Failure> {
+        self.write_receipts(restored, keys)
+            .map_err(|error| unwritable(&self.receipts.path, &error))?;
         for (payment, amount, reference) in self.transfers.iter() {
             let quoted = |text: &str| format!("\"{}\"", text.replace('"', "\"\""));
             self.payouts.add(Ok(format!(
@@ -226,25 +270,43 @@ impl DiscardedWrites {
                 quoted(reference.as_str())
             )));
         }
-        [&mut self.records, &mut self.receipts, &mut self.payouts].into_iter().try_for_each(Draft::sync)
+        [&mut self.records, &mut self.receipts, &mut self.payouts]
+            .into_iter()
+            .try_for_each(Draft::sync)
     }
 
-    fn write_receipts(&mut self, restored: &impl LedgerView<Error = StorageError>, keys: &KeyRing) -> Result<(), StorageError> {
-        let key_of = |code| Ok::<_, StorageError>(restored.series(code)?.and_then(|series| keys.get(series.key_check)));
-        for (_, sale) in self.sales.iter().enumerate().filter(|(nth, _)| !self.corrected_sales.contains(nth)) {
+    fn write_receipts(
+        &mut self,
+        restored: &impl LedgerView<Error = StorageError>,
+        keys: &KeyRing,
+    ) -> Result<(), StorageError> {
+        let key_of = |code| {
+            Ok::<_, StorageError>(
+                restored.series(code)?.and_then(|series| keys.get(series.key_check)),
+            )
+        };
+        for (_, sale) in
+            self.sales.iter().enumerate().filter(|(nth, _)| !self.corrected_sales.contains(nth))
+        {
             if let Some(key) = key_of(sale.serials.series)? {
                 self.receipts.add(Ok(receipt::encode((sale, key), None)));
             }
         }
-        let mut add = |(stamping, sale): (LostStamping, Option<usize>), sealed: Option<DocumentDigest>| {
+        let mut add = |(stamping, sale): (LostStamping, Option<usize>),
+                       sealed: Option<DocumentDigest>| {
             let sale = match sale {
                 Some(nth) => Some(self.sales[nth].clone()),
                 None => kept_sale(restored, stamping.order)?,
             };
             if let Some(sale) = sale
-                && let Some((sale_key, key)) = key_of(sale.serials.series)?.zip(key_of(stamping.series)?)
+                && let Some((sale_key, key)) =
+                    key_of(sale.serials.series)?.zip(key_of(stamping.series)?)
             {
-                self.receipts.add(Ok(receipt::encode_with_seal((&sale, sale_key), Some((&stamping, key)), sealed)));
+                self.receipts.add(Ok(receipt::encode_with_seal(
+                    (&sale, sale_key),
+                    Some((&stamping, key)),
+                    sealed,
+                )));
             }
             Ok::<_, StorageError>(())
         };
@@ -270,12 +332,24 @@ impl DiscardedWrites {
 
 fn kept_sale<V: LedgerView>(view: &V, order: OrderId) -> Result<Option<LostSale>, V::Error> {
     let Some(order) = view.order(order)? else { return Ok(None) };
-    let payment = order.issue().map(|issue| payment_ids::find(view, &issue.paid_by)).transpose()?.flatten();
+    let payment =
+        order.issue().map(|issue| payment_ids::find(view, &issue.paid_by)).transpose()?.flatten();
     Ok(LostSale::of(&order, payment.as_ref()))
 }
 
-fn kept_stamping<V: LedgerView>(view: &V, seal: &SealedFile) -> Result<Option<LostStamping>, V::Error> {
+fn kept_stamping<V: LedgerView>(
+    view: &V,
+    seal: &SealedFile,
+) -> Result<Option<LostStamping>, V::Error> {
     let SealedFile { series, number, document, .. } = *seal;
-    let stamping = view.stamping_with(series, number)?.filter(|stamping| stamping.document == document);
-    Ok(stamping.map(|Stamping { order, at, reference, .. }| LostStamping { order, document, series, number, at, reference }))
+    let stamping =
+        view.stamping_with(series, number)?.filter(|stamping| stamping.document == document);
+    Ok(stamping.map(|Stamping { order, at, reference, .. }| LostStamping {
+        order,
+        document,
+        series,
+        number,
+        at,
+        reference,
+    }))
 }

@@ -7,8 +7,8 @@ use crate::domain::payment::refund_command::{PaidOut, RefundCommand, RefundOutco
 use crate::domain::recovery::LostStamping;
 use crate::domain::stamping::{DocumentCommand, DocumentRef, SealedFile};
 use crate::domain::{
-    AccountId, Command, DocumentDigest, LedgerTime, OrderId, Outcome, PaymentName, PaymentOutcome, Rupiah, SerialRange,
-    SeriesCode, StampNumber,
+    AccountId, Command, DocumentDigest, LedgerTime, OrderId, Outcome, PaymentName, PaymentOutcome,
+    Rupiah, SerialRange, SeriesCode, StampNumber,
 };
 use crate::storage::StorageError;
 use crate::storage::audit::AuditedCommand;
@@ -23,7 +23,10 @@ pub(crate) struct Serials {
 
 impl Serials {
     pub(super) fn of(range: SerialRange) -> Self {
-        Self { series: range.series, numbers: range.first.get()..range.first.get() + u64::from(range.quantity.get()) }
+        Self {
+            series: range.series,
+            numbers: range.first.get()..range.first.get() + u64::from(range.quantity.get()),
+        }
     }
 
     fn one(series: SeriesCode, number: StampNumber) -> Self {
@@ -50,14 +53,16 @@ impl Event {
     /// Returns `None` for a refusal, a repetition, a drill's command, and one that no buyer sees.
     fn of(audited: &AuditedCommand) -> Option<Self> {
         let (None, command) = audited.command.in_ledger() else { return None };
-        let of_order = |name, order: &OrderId| Self { name, order: Some(*order), ..Self::default() };
-        let of_money = |name, order: Option<&OrderId>, payment: &PaymentName, amount: &Rupiah| Self {
-            name,
-            order: order.copied(),
-            payment: Some(payment.clone()),
-            amount: Some(*amount),
-            ..Self::default()
-        };
+        let of_order =
+            |name, order: &OrderId| Self { name, order: Some(*order), ..Self::default() };
+        let of_money =
+            |name, order: Option<&OrderId>, payment: &PaymentName, amount: &Rupiah| Self {
+                name,
+                order: order.copied(),
+                payment: Some(payment.clone()),
+                amount: Some(*amount),
+                ..Self::default()
+            };
         Some(match (command, &audited.reply.outcome) {
             _ if audited.reply.replayed => return None,
             (Command::PlaceOrder { order, .. }, Outcome::OrderPlaced { amount, .. }) => {
@@ -68,16 +73,23 @@ impl Event {
                 | Command::RecordDetailedPayment { payment, order, amount, .. },
                 Outcome::PaymentRecorded(outcome),
             ) => match outcome {
-                PaymentOutcome::Applied(range) => {
-                    Self { serials: Some(Serials::of(*range)), ..of_money(ORDER_PAID, Some(order), payment, amount) }
-                }
+                PaymentOutcome::Applied(range) => Self {
+                    serials: Some(Serials::of(*range)),
+                    ..of_money(ORDER_PAID, Some(order), payment, amount)
+                },
                 _ => of_money("refund_due", Some(order), payment, amount),
             },
-            (Command::CancelOrder { order }, Outcome::OrderCancelled) => of_order("order_cancelled", order),
-            (Command::VoidOrder { order } | Command::VoidForSellerFault { order }, Outcome::OrderVoided { refund }) => {
-                Self { amount: Some(*refund), ..of_order(ORDER_VOIDED, order) }
+            (Command::CancelOrder { order }, Outcome::OrderCancelled) => {
+                of_order("order_cancelled", order)
             }
-            (_, outcome @ (Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. })) => {
+            (
+                Command::VoidOrder { order } | Command::VoidForSellerFault { order },
+                Outcome::OrderVoided { refund },
+            ) => Self { amount: Some(*refund), ..of_order(ORDER_VOIDED, order) },
+            (
+                _,
+                outcome @ (Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. }),
+            ) => {
                 let made = LostStamping::made_by(command, outcome, LedgerTime::default())?;
                 Self {
                     serials: Some(Serials::one(made.series, made.number)),
@@ -90,7 +102,13 @@ impl Event {
                 let DocumentCommand::RecordSeal(seal) = **command else { return None };
                 let serials = Some(Serials::one(seal.series, seal.number));
                 let document = Some(seal.document);
-                Self { name: "seal_recorded", serials, document, seal: Some(seal), ..Self::default() }
+                Self {
+                    name: "seal_recorded",
+                    serials,
+                    document,
+                    seal: Some(seal),
+                    ..Self::default()
+                }
             }
             (Command::SettleRefund { payment, amount, .. }, Outcome::RefundSettled) => {
                 of_money("refund_settled", None, payment, amount)
@@ -98,15 +116,21 @@ impl Event {
             (_, Outcome::PaymentReversed(it)) => {
                 of_money("payment_reversed", Some(&it.order), &it.payment, &it.reversal.amount)
             }
-            (_, Outcome::EntryCorrected(it)) => of_money("entry_corrected", Some(&it.order), &it.payment, &it.amount),
+            (_, Outcome::EntryCorrected(it)) => {
+                of_money("entry_corrected", Some(&it.order), &it.payment, &it.amount)
+            }
             (Command::Refund(command), outcome) => match (&**command, outcome) {
                 (
-                    RefundCommand::Of(payment, RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), .. }),
+                    RefundCommand::Of(
+                        payment,
+                        RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), .. },
+                    ),
                     Outcome::RefundSettled,
                 ) => of_money("refund_settled", None, payment, amount),
-                (RefundCommand::Of(payment, RefundStep::Start { amount, .. }), Outcome::Refund(_)) => {
-                    of_money("refund_started", None, payment, amount)
-                }
+                (
+                    RefundCommand::Of(payment, RefundStep::Start { amount, .. }),
+                    Outcome::Refund(_),
+                ) => of_money("refund_started", None, payment, amount),
                 (_, Outcome::Refund(outcome)) => {
                     let RefundOutcome::TransferFailed(it) = &**outcome else { return None };
                     of_money("transfer_failed", Some(&it.order), &it.payment, &it.failure.amount)
@@ -119,11 +143,16 @@ impl Event {
 
     /// Returns the order and the serials, if the command issued stamps.
     pub(super) fn sale(audited: &AuditedCommand) -> Option<(OrderId, Serials)> {
-        Self::of(audited).filter(|event| event.name == ORDER_PAID).and_then(|event| event.order.zip(event.serials))
+        Self::of(audited)
+            .filter(|event| event.name == ORDER_PAID)
+            .and_then(|event| event.order.zip(event.serials))
     }
 
     /// Like [`Self::of`], with the facts that only earlier commands of `node` state.
-    pub(super) fn read(audited: &AuditedCommand, node: &StoppedNode) -> Result<Option<Self>, StorageError> {
+    pub(super) fn read(
+        audited: &AuditedCommand,
+        node: &StoppedNode,
+    ) -> Result<Option<Self>, StorageError> {
         let Some(mut event) = Self::of(audited) else { return Ok(None) };
         if let (None, Some(payment)) = (event.order, &event.payment) {
             event.order = node.order_paid_by(payment)?;

@@ -113,12 +113,22 @@ impl Evidence {
     }
 
     /// Whether the record is kept, or has been noted.
-    pub(super) fn knows(&self, kept: &Trail<'_>, index: u64, hash: AuditHash) -> Result<bool, Failure> {
+    pub(super) fn knows(
+        &self,
+        kept: &Trail<'_>,
+        index: u64,
+        hash: AuditHash,
+    ) -> Result<bool, Failure> {
         Ok(self.seen.contains(&hash.0) || kept.has(index, hash)?)
     }
 
     /// Takes note of every record of `trail` that is not kept.
-    pub(super) fn read_trail(&mut self, kept: &Trail<'_>, trail: &Trail<'_>, origin: Origin<'_>) -> Result<(), Failure> {
+    pub(super) fn read_trail(
+        &mut self,
+        kept: &Trail<'_>,
+        trail: &Trail<'_>,
+        origin: Origin<'_>,
+    ) -> Result<(), Failure> {
         let mut next = trail.first_not_in(kept)?;
         let mut chain = Chain::from_anywhere();
         while next < trail.end {
@@ -130,7 +140,12 @@ impl Evidence {
     }
 
     /// Takes note of consecutive records, none of which is kept.
-    pub(super) fn note_all(&mut self, records: &[Vec<u8>], chain: &mut Chain, origin: Origin<'_>) -> Result<(), StorageError> {
+    pub(super) fn note_all(
+        &mut self,
+        records: &[Vec<u8>],
+        chain: &mut Chain,
+        origin: Origin<'_>,
+    ) -> Result<(), StorageError> {
         for bytes in records {
             let record = chain.follow(bytes)?;
             if self.seen.insert(chain.head().0) {
@@ -147,7 +162,9 @@ impl Evidence {
         if is_own {
             self.last_index = self.last_index.max(record.position.index);
             executed().for_each(|audited| self.note_leases(audited.command.action()));
-            if is_committed && self.continuation.as_mut().is_some_and(|kept| kept.take(record, bytes, hash)) {
+            if is_committed
+                && self.continuation.as_mut().is_some_and(|kept| kept.take(record, bytes, hash))
+            {
                 return;
             }
         }
@@ -158,7 +175,9 @@ impl Evidence {
             executed().for_each(|audited| self.note_money_returned(audited));
         }
         match &record.body {
-            AuditBody::Membership(membership) => self.members.extend(OldMember::all(origin.cluster_id, &membership.nodes)),
+            AuditBody::Membership(membership) => {
+                self.members.extend(OldMember::all(origin.cluster_id, &membership.nodes))
+            }
             AuditBody::Commands { batch, cluster: Some(ClusterOutcome::Done), .. } => {
                 self.revocations.extend(batch.cluster.filter(is_revocation));
             }
@@ -217,20 +236,29 @@ impl Evidence {
                     amount: *amount,
                     reference: reference.clone(),
                 };
-                self.payouts.push(Returned { command: payout.into(), ..returned(payment, reference, Some(*amount)) });
+                self.payouts.push(Returned {
+                    command: payout.into(),
+                    ..returned(payment, reference, Some(*amount))
+                });
             }
             (Command::Recovery(recovery), _) => {
-                if let RecoveryCommand::RecordLostPayout { payment, amount, reference } = &**recovery {
+                if let RecoveryCommand::RecordLostPayout { payment, amount, reference } =
+                    &**recovery
+                {
                     self.payouts.push(returned(payment, reference, Some(*amount)));
                 }
             }
             (Command::Refund(refund), outcome) => {
-                if let RefundCommand::Of(payment, RefundStep::RecordPayout { reference, .. }) = &**refund {
+                if let RefundCommand::Of(payment, RefundStep::RecordPayout { reference, .. }) =
+                    &**refund
+                {
                     self.payouts.push(returned(payment, reference, None));
                 } else if let Outcome::Refund(outcome) = outcome
                     && let RefundOutcome::TransferFailed(failed) = &**outcome
                 {
-                    let stands = |it: &Returned| it.payment != failed.payment || it.reference != failed.failure.reference;
+                    let stands = |it: &Returned| {
+                        it.payment != failed.payment || it.reference != failed.failure.reference
+                    };
                     self.reversals.retain(stands);
                     self.payouts.retain(stands);
                     self.failures.push(returned(&failed.payment, &failed.failure.reference, None));
@@ -275,7 +303,11 @@ impl Evidence {
     /// Takes note of records that exist or existed, but cannot be read.
     pub(super) fn note_unreadable(&mut self, cause: &str) {
         let message = format!("a floor cannot be checked, because {cause}");
-        self.unreadable.push(Failure::new(Code::RefusedForSafety, message, "leave out --floor to seal the series"));
+        self.unreadable.push(Failure::new(
+            Code::RefusedForSafety,
+            message,
+            "leave out --floor to seal the series",
+        ));
     }
 }
 
@@ -296,13 +328,27 @@ mod tests {
     /// As a lost payout it would be a settlement by hand, and the link's key would be used again.
     #[test]
     fn payout_of_an_attempt_is_repeated_unchanged() {
-        let payment = PaymentName { gateway: Gateway::new("xendit").unwrap(), payment_id: PaymentId::new("p").unwrap() };
+        let payment = PaymentName {
+            gateway: Gateway::new("xendit").unwrap(),
+            payment_id: PaymentId::new("p").unwrap(),
+        };
         let paid = PaidOut::Link(2, Rupiah::from_idr(7_500));
         let reference = SettlementReference::new("po-1").unwrap();
         let command = RefundStep::RecordPayout { number: 3, paid, reference }.of(payment);
-        let reply = Reply { place: Place { log_index: 9, offset: 0 }, replayed: false, outcome: Outcome::RefundSettled };
+        let reply = Reply {
+            place: Place { log_index: 9, offset: 0 },
+            replayed: false,
+            outcome: Outcome::RefundSettled,
+        };
         let mut evidence = Evidence::default();
-        evidence.note_money_returned(&AuditedCommand { command: command.clone(), reply, expired: Vec::new() });
-        assert_eq!(evidence.payouts.iter().map(|it| (&it.command, it.amount)).collect::<Vec<_>>(), [(&command, None)]);
+        evidence.note_money_returned(&AuditedCommand {
+            command: command.clone(),
+            reply,
+            expired: Vec::new(),
+        });
+        assert_eq!(
+            evidence.payouts.iter().map(|it| (&it.command, it.amount)).collect::<Vec<_>>(),
+            [(&command, None)]
+        );
     }
 }

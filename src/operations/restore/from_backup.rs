@@ -53,7 +53,8 @@ pub async fn restore(
     floors: &Floors,
     observer: &dyn Observer,
 ) -> Result<Restored, Failure> {
-    restore_with(source, node, &Options::with_floors(floors), &BackupOptions::default(), observer).await
+    restore_with(source, node, &Options::with_floors(floors), &BackupOptions::default(), observer)
+        .await
 }
 
 pub(crate) async fn restore_with(
@@ -75,7 +76,8 @@ pub(crate) async fn restore_with(
         node.probe.check_stopped(&inquiry.evidence.members, &()).await?;
     }
     let rebuild = Rebuild::start(node, source.point, &mut inquiry)?;
-    let (mut rebuild, started_from) = read_backup(source, rebuild, more.is_full_replay, &mut inquiry).await?;
+    let (mut rebuild, started_from) =
+        read_backup(source, rebuild, more.is_full_replay, &mut inquiry).await?;
     if source.with_archive {
         replay_archive(source, &mut rebuild, observer).await?;
     }
@@ -83,11 +85,15 @@ pub(crate) async fn restore_with(
     let kept = rebuild.trail();
     inquiry.read_given(source.target, &kept, &rebuild.dir.scratch()).await?;
     survivors.add_evidence(&mut inquiry, &kept, survivors.relation()?)?;
-    if let Some(ahead) =
-        survivors.all.first().filter(|best| source.point == RestorePoint::End && best.committed_index() >= kept.end)
+    if let Some(ahead) = survivors
+        .all
+        .first()
+        .filter(|best| source.point == RestorePoint::End && best.committed_index() >= kept.end)
     {
         let dir = ahead.dir.display();
-        observer.note(&format!("warning: {dir} has later entries than the target, which `stampede recover` would keep"));
+        observer.note(&format!(
+            "warning: {dir} has later entries than the target, which `stampede recover` would keep"
+        ));
     }
     // It holds the ledger open.
     drop(kept);
@@ -102,8 +108,14 @@ async fn open_survivors(dirs: &[PathBuf], cluster_id: &str) -> Result<Directorie
         Some(other) => {
             let dir = other.dir.display();
             let theirs = &other.node.identity.cluster_id;
-            let message = format!("{dir} belongs to cluster {theirs}, but the backup is of cluster {cluster_id}");
-            Err(Failure::new(Code::RefusedForSafety, message, "pass only the directories of the cluster to restore"))
+            let message = format!(
+                "{dir} belongs to cluster {theirs}, but the backup is of cluster {cluster_id}"
+            );
+            Err(Failure::new(
+                Code::RefusedForSafety,
+                message,
+                "pass only the directories of the cluster to restore",
+            ))
         }
         None => Ok(survivors),
     }
@@ -122,17 +134,34 @@ async fn read_backup<'a>(
     let files = rebuild.dir.scratch().join("backup");
     let base_files = rebuild.dir.scratch().join("base");
     let ledger = fetch(source.target, backup, &files, observer).await?;
-    let mut base = if is_full_replay { None } else { newest_base(source, &Trail::of_backup(backup, &ledger)).await? };
+    let mut base = if is_full_replay {
+        None
+    } else {
+        newest_base(source, &Trail::of_backup(backup, &ledger)).await?
+    };
     if let Some(verified) = &base {
         let is_source = verified.id == backup.id;
-        match check_base(source.target, verified, is_source, if is_source { &files } else { &base_files }, observer).await {
+        match check_base(
+            source.target,
+            verified,
+            is_source,
+            if is_source { &files } else { &base_files },
+            observer,
+        )
+        .await
+        {
             Ok(()) if is_source => {
                 drop(ledger);
                 return Ok((rebuild.start_from(&files)?, Some(backup.id.clone())));
             }
             Ok(()) => rebuild = rebuild.start_from(&base_files)?,
-            Err(failure) if failure.code == Code::VerificationFailed || failure.code == Code::Denied => {
-                observer.note(&format!("warning: {}; the whole history is replayed instead", failure.message));
+            Err(failure)
+                if failure.code == Code::VerificationFailed || failure.code == Code::Denied =>
+            {
+                observer.note(&format!(
+                    "warning: {}; the whole history is replayed instead",
+                    failure.message
+                ));
                 base = None;
             }
             Err(failure) => return Err(failure),
@@ -143,7 +172,11 @@ async fn read_backup<'a>(
     if rebuild.end() == trail.end {
         verify::check_replayed(backup, &rebuild.meta())?;
     } else {
-        inquiry.evidence.read_trail(&rebuild.trail(), &trail, Origin::target_of(&backup.manifest.cluster_id))?;
+        inquiry.evidence.read_trail(
+            &rebuild.trail(),
+            &trail,
+            Origin::target_of(&backup.manifest.cluster_id),
+        )?;
     }
     drop(trail);
     drop(ledger);
@@ -152,9 +185,15 @@ async fn read_backup<'a>(
     Ok((rebuild, base.map(|base| base.id)))
 }
 
-async fn fetch(target: &Target, backup: &Backup, dir: &Path, observer: &dyn Observer) -> Result<OfflineLedger, Failure> {
+async fn fetch(
+    target: &Target,
+    backup: &Backup,
+    dir: &Path,
+    observer: &dyn Observer,
+) -> Result<OfflineLedger, Failure> {
     std::fs::create_dir(dir).map_err(|error| {
-        let next = "check the free space and permissions of node.data_dir, then run the command again";
+        let next =
+            "check the free space and permissions of node.data_dir, then run the command again";
         Failure::new(Code::Failed, format!("cannot create {}: {error}", dir.display()), next)
     })?;
     verify::fetch(target, backup, dir, observer).await
@@ -164,7 +203,8 @@ async fn fetch(target: &Target, backup: &Backup, dir: &Path, observer: &dyn Obse
 async fn newest_base(source: &Source<'_>, trail: &Trail<'_>) -> Result<Option<Backup>, Failure> {
     let mut candidates = verified::backups(source.target).await?;
     // Of two with one state, the source needs no second transfer.
-    candidates.sort_by_key(|backup| (backup.manifest.state.log_index, backup.id == source.backup.id));
+    candidates
+        .sort_by_key(|backup| (backup.manifest.state.log_index, backup.id == source.backup.id));
     for candidate in candidates.into_iter().rev() {
         let state = &candidate.manifest.state;
         if state.log_index < trail.end
@@ -193,19 +233,31 @@ async fn check_base(
     faults.first().map_or(Ok(()), |fault| Err(verify::refused(base, fault)))
 }
 
-async fn replay_archive(source: &Source<'_>, rebuild: &mut Rebuild<'_>, observer: &dyn Observer) -> Result<(), Failure> {
+async fn replay_archive(
+    source: &Source<'_>,
+    rebuild: &mut Rebuild<'_>,
+    observer: &dyn Observer,
+) -> Result<(), Failure> {
     let mut archive = archive::Reader::after(source.target, source.backup).await?;
-    observer.begin("replaying the archive", Amount::Entries(archive.last_index - source.backup.manifest.state.log_index));
+    observer.begin(
+        "replaying the archive",
+        Amount::Entries(archive.last_index - source.backup.manifest.state.log_index),
+    );
     while !rebuild.has_reached_point() {
-        let next = format!("to give up the records after the damage, add --through {}", rebuild.end() - 1);
+        let next =
+            format!("to give up the records after the damage, add --through {}", rebuild.end() - 1);
         let records = match archive.next().await {
             Ok(Some(records)) => records,
             Ok(None) => break,
-            Err(failure) if failure.code == Code::VerificationFailed => return Err(Failure { next, ..failure }),
+            Err(failure) if failure.code == Code::VerificationFailed => {
+                return Err(Failure { next, ..failure });
+            }
             Err(failure) => return Err(failure),
         };
         rebuild
-            .feed(&records, |error| Failure::new(Code::VerificationFailed, format!("the audit archive: {error}"), &next))
+            .feed(&records, |error| {
+                Failure::new(Code::VerificationFailed, format!("the audit archive: {error}"), &next)
+            })
             .await?;
         observer.advance(records.len() as u64);
     }
@@ -215,16 +267,22 @@ async fn replay_archive(source: &Source<'_>, rebuild: &mut Rebuild<'_>, observer
 fn check_not_in_future(point: RestorePoint) -> Result<(), Failure> {
     match point {
         RestorePoint::Time(time)
-            if Duration::from_millis(time.0.saturating_sub(clock::unix_ms())) > RESTORE_CLOCK_TOLERANCE =>
+            if Duration::from_millis(time.0.saturating_sub(clock::unix_ms()))
+                > RESTORE_CLOCK_TOLERANCE =>
         {
-            let next = "check the date and the offset of --until, or leave it out to restore everything";
+            let next =
+                "check the date and the offset of --until, or leave it out to restore everything";
             Err(Failure::new(Code::NotFound, "the time of --until is in the future", next))
         }
         _ => Ok(()),
     }
 }
 
-fn check_point(point: RestorePoint, rebuild: &Rebuild<'_>, observer: &dyn Observer) -> Result<(), Failure> {
+fn check_point(
+    point: RestorePoint,
+    rebuild: &Rebuild<'_>,
+    observer: &dyn Observer,
+) -> Result<(), Failure> {
     let kept = rebuild.kept()?;
     let (message, next) = match point {
         RestorePoint::Index(index) if index > kept.position().index => (
@@ -232,12 +290,14 @@ fn check_point(point: RestorePoint, rebuild: &Rebuild<'_>, observer: &dyn Observ
             "leave --through out to restore all of it",
         ),
         RestorePoint::Time(_) if !rebuild.has_reached_point() => {
-            observer.note("warning: the history ends before the time of --until, so all of it is kept");
+            observer
+                .note("warning: the history ends before the time of --until, so all of it is kept");
             return Ok(());
         }
-        RestorePoint::Time(_) if kept.totals.ledger_time.0 == 0 => {
-            ("the history starts after that time".to_owned(), "check the date and the offset of --until")
-        }
+        RestorePoint::Time(_) if kept.totals.ledger_time.0 == 0 => (
+            "the history starts after that time".to_owned(),
+            "check the date and the offset of --until",
+        ),
         _ => return Ok(()),
     };
     Err(Failure::new(Code::NotFound, message, next))

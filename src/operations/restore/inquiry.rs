@@ -78,7 +78,8 @@ impl<'a> Inquiry<'a> {
     }
 
     pub(super) fn mark_survivors(&self, mark: &RestoreMark) {
-        for problem in self.survivors.iter().filter_map(|dir| survivor_marks::add(dir, mark).err()) {
+        for problem in self.survivors.iter().filter_map(|dir| survivor_marks::add(dir, mark).err())
+        {
             self.observer.note(&format!("warning: {problem}"));
         }
     }
@@ -94,15 +95,28 @@ impl<'a> Inquiry<'a> {
     }
 
     /// Reads a target that the operator has named. It must be the old cluster's.
-    pub(super) async fn read_given(&mut self, target: &Target, kept: &Trail<'_>, work_dir: &Path) -> Result<(), Failure> {
+    pub(super) async fn read_given(
+        &mut self,
+        target: &Target,
+        kept: &Trail<'_>,
+        work_dir: &Path,
+    ) -> Result<(), Failure> {
         let owner = catalog::owner(target).await?;
         if owner.cluster_id != self.cluster_id {
-            let message = format!("{target} holds cluster {}, not cluster {}", owner.cluster_id, self.cluster_id);
-            return Err(Failure::new(Code::RefusedForSafety, message, "pass the old cluster's backup.target"));
+            let message = format!(
+                "{target} holds cluster {}, not cluster {}",
+                owner.cluster_id, self.cluster_id
+            );
+            return Err(Failure::new(
+                Code::RefusedForSafety,
+                message,
+                "pass the old cluster's backup.target",
+            ));
         }
         self.given.push(absolute(target.location()));
         self.visited.push(absolute(target.location()));
-        self.read(&TargetHistory { target, owner: &owner, kept, work_dir, observer: self.observer }).await
+        self.read(&TargetHistory { target, owner: &owner, kept, work_dir, observer: self.observer })
+            .await
     }
 
     async fn read(&mut self, history: &TargetHistory<'_>) -> Result<(), Failure> {
@@ -114,17 +128,23 @@ impl<'a> Inquiry<'a> {
         if has_archive && problems.is_empty() {
             self.archived_restores.insert(cluster_id.clone());
         }
-        problems.iter().for_each(|problem| self.note_unreadable(&format!("in {target}, {problem}")));
+        problems
+            .iter()
+            .for_each(|problem| self.note_unreadable(&format!("in {target}, {problem}")));
         let payments = self.evidence.discarded.payments - before;
         if payments > 0 {
             let payments = counted(payments, "payment");
-            self.observer.note(&format!("warning: {target} has {payments} of cluster {cluster_id} that will not be kept"));
+            self.observer.note(&format!(
+                "warning: {target} has {payments} of cluster {cluster_id} that will not be kept"
+            ));
         }
         Ok(())
     }
 
     fn note_unreadable(&mut self, cause: &str) {
-        self.observer.note(&format!("warning: {cause}; sales, rotations and revocations in those records stay unknown"));
+        self.observer.note(&format!(
+            "warning: {cause}; sales, rotations and revocations in those records stay unknown"
+        ));
         self.evidence.note_unreadable(cause);
     }
 
@@ -171,18 +191,35 @@ impl<'a> Inquiry<'a> {
     ) -> Result<(), Failure> {
         let target = self.open(location)?;
         let owner = match catalog::owner(&target).await {
-            Err(failure) if failure.code == Code::NotFound && archive_end(&target).await?.is_none() => return Ok(()),
+            Err(failure)
+                if failure.code == Code::NotFound && archive_end(&target).await?.is_none() =>
+            {
+                return Ok(());
+            }
             owner => owner?,
         };
-        let history = TargetHistory { target: &target, owner: &owner, kept, work_dir, observer: self.observer };
+        let history = TargetHistory {
+            target: &target,
+            owner: &owner,
+            kept,
+            work_dir,
+            observer: self.observer,
+        };
         if self.unused_restores.contains(&owner.cluster_id) {
             let mut its_own = Evidence::about(&owner.cluster_id);
             history.read(&mut its_own).await?;
             return check_unused(&its_own, &history);
         }
         // The restore that made the old cluster has taken account of all clusters before it.
-        let is_earlier = self.earlier_restores(chain).iter().any(|restore| restore.cluster_id == owner.cluster_id);
-        if owner.cluster_id == self.cluster_id || is_earlier { self.read(&history).await } else { Ok(()) }
+        let is_earlier = self
+            .earlier_restores(chain)
+            .iter()
+            .any(|restore| restore.cluster_id == owner.cluster_id);
+        if owner.cluster_id == self.cluster_id || is_earlier {
+            self.read(&history).await
+        } else {
+            Ok(())
+        }
     }
 
     /// Returns every known restore, oldest first.
@@ -206,10 +243,16 @@ impl<'a> Inquiry<'a> {
 
     fn check_unused_are_known(&self, chain: &Chain) -> Result<(), Failure> {
         let restores = self.restores(chain);
-        let is_known = |id: &&String| **id != self.cluster_id && restores.iter().any(|restore| restore.cluster_id == **id);
+        let is_known = |id: &&String| {
+            **id != self.cluster_id && restores.iter().any(|restore| restore.cluster_id == **id)
+        };
         self.options.unused_restores.iter().find(|id| !is_known(id)).map_or(Ok(()), |id| {
             let message = format!("no target knows of an earlier restore that made cluster {id}");
-            Err(Failure::new(Code::NotFound, message, "give --unused-restore the cluster_id that the restore printed"))
+            Err(Failure::new(
+                Code::NotFound,
+                message,
+                "give --unused-restore the cluster_id that the restore printed",
+            ))
         })
     }
 
@@ -220,46 +263,81 @@ impl<'a> Inquiry<'a> {
         let is_unused = |it: &RestoreMark| self.unused_restores.contains(&it.cluster_id);
         let mut doubt = chain.proof().err().map(|doubt| doubt.to_string());
         // Its first lease rests on floors that the operator may now want to correct.
-        if let Some(unused) = restores.iter().find(|restore| is_unused(restore) && !restore.was_proven) {
-            doubt.get_or_insert_with(|| format!("the unused restore {} had no proven ceilings", unused.cluster_id));
+        if let Some(unused) =
+            restores.iter().find(|restore| is_unused(restore) && !restore.was_proven)
+        {
+            doubt.get_or_insert_with(|| {
+                format!("the unused restore {} had no proven ceilings", unused.cluster_id)
+            });
         }
         let logged = chain.restores();
-        let is_logged = |restore: &RestoreMark| logged.iter().any(|known| known.cluster_id == restore.cluster_id);
-        if let Some(unlogged) = restores.iter().find(|restore| !is_unused(restore) && !is_logged(restore)) {
-            doubt.get_or_insert_with(|| format!("no lease log knows the earlier restore {}", unlogged.cluster_id));
+        let is_logged = |restore: &RestoreMark| {
+            logged.iter().any(|known| known.cluster_id == restore.cluster_id)
+        };
+        if let Some(unlogged) =
+            restores.iter().find(|restore| !is_unused(restore) && !is_logged(restore))
+        {
+            doubt.get_or_insert_with(|| {
+                format!("no lease log knows the earlier restore {}", unlogged.cluster_id)
+            });
         }
         // A cluster kept to its leases if the restore after it could prove them.
-        let is_bounded = |nth: usize| doubt.is_none() && restores[nth + 1..].iter().all(|later| later.was_proven);
+        let is_bounded = |nth: usize| {
+            doubt.is_none() && restores[nth + 1..].iter().all(|later| later.was_proven)
+        };
         let used = || restores.iter().enumerate().filter(|(_, restore)| !is_unused(restore));
-        let unknown =
-            used().filter(|(nth, restore)| !is_bounded(*nth) && !self.archived_restores.contains(&restore.cluster_id));
+        let unknown = used().filter(|(nth, restore)| {
+            !is_bounded(*nth) && !self.archived_restores.contains(&restore.cluster_id)
+        });
         let unknown_restores = unknown.map(|(_, restore)| restore.cluster_id.clone()).collect();
         let earlier: Vec<_> = used().map(|(_, restore)| restore.clone()).collect();
         match chain.proof() {
             Err(doubt @ Doubt::Damaged(_)) => self.evidence.note_unreadable(&doubt.to_string()),
-            Err(doubt @ Doubt::Unreachable { .. }) if !earlier.is_empty() => self.evidence.note_unreadable(&doubt.to_string()),
+            Err(doubt @ Doubt::Unreachable { .. }) if !earlier.is_empty() => {
+                self.evidence.note_unreadable(&doubt.to_string())
+            }
             Ok(()) | Err(_) => {}
         }
-        if let Some((source, _)) = self.archives.first().filter(|(source, _)| !chain.locations().contains(source)) {
-            self.evidence.note_unreadable(&format!("the lease log in {source}, which lists earlier restores, was not read"));
+        if let Some((source, _)) =
+            self.archives.first().filter(|(source, _)| !chain.locations().contains(source))
+        {
+            self.evidence.note_unreadable(&format!(
+                "the lease log in {source}, which lists earlier restores, was not read"
+            ));
         }
-        Leases { ceilings: ceilings(chain), doubt, knows_all_series: chain.knows_all_series(), earlier, unknown_restores }
+        Leases {
+            ceilings: ceilings(chain),
+            doubt,
+            knows_all_series: chain.knows_all_series(),
+            earlier,
+            unknown_restores,
+        }
     }
 
     /// Checks that neither the old cluster nor an earlier restore shows a sign of life.
     pub(super) async fn check_stopped(&self, node: &NewNode, chain: &Chain) -> Result<(), Failure> {
         let mut members = self.evidence.members.clone();
-        members
-            .extend(self.restores(chain).iter().flat_map(|restore| OldMember::listed(&restore.cluster_id, &restore.members)));
+        members.extend(
+            self.restores(chain)
+                .iter()
+                .flat_map(|restore| OldMember::listed(&restore.cluster_id, &restore.members)),
+        );
         node.probe.check_stopped(&members, self.observer).await?;
-        for (location, before) in self.archives.iter().filter(|_| !RestoreBug::IgnoreLiveMembers.is_active()) {
+        for (location, before) in
+            self.archives.iter().filter(|_| !RestoreBug::IgnoreLiveMembers.is_active())
+        {
             let target = self.open(location)?;
             // A small restore ends before a running cluster writes its next segment.
-            let written_at = archive::last_written_at(&target, RESTORE_ARCHIVE_SEGMENTS_TIMED).await?;
+            let written_at =
+                archive::last_written_at(&target, RESTORE_ARCHIVE_SEGMENTS_TIMED).await?;
             tokio::time::sleep(until_overdue(&written_at, clock::unix_ms())).await;
             if archive_end(&target).await? > *before {
-                let message = format!("the archive in {location} grew during the restore, so its cluster is still running");
-                let next = "nothing was changed; stop every old node for good, or add --rehearsal for a copy that cannot sell";
+                let message = format!(
+                    "the archive in {location} grew during the restore, so its cluster is still \
+                     running"
+                );
+                let next = "nothing was changed; stop every old node for good, or add --rehearsal \
+                            for a copy that cannot sell";
                 return Err(Failure::new(Code::RefusedForSafety, message, next));
             }
         }
@@ -268,12 +346,16 @@ impl<'a> Inquiry<'a> {
 
     /// Points out a configuration that an old cluster or an earlier restore had too.
     pub(super) fn warn_of_configuration(&self, node: &NewNode, chain: &Chain) {
-        if let Some(own) =
-            node.backup_target.as_ref().map(absolute).filter(|own| self.archives.iter().any(|(old, _)| old == own))
+        if let Some(own) = node
+            .backup_target
+            .as_ref()
+            .map(absolute)
+            .filter(|own| self.archives.iter().any(|(old, _)| old == own))
         {
             self.observer.note(&format!(
-                "warning: backup.target is still {own}, which belongs to an old cluster, so the new one can take no backup; set \
-                 a new location on every node before you start them"
+                "warning: backup.target is still {own}, which belongs to an old cluster, so the \
+                 new one can take no backup; set a new location on every node before you start \
+                 them"
             ));
         }
         let addresses = || node.members.iter().map(|member| &member.peer_address);
@@ -284,8 +366,8 @@ impl<'a> Inquiry<'a> {
         };
         if node.members.len() > 1 && self.earlier_restores(chain).iter().any(is_same_cluster) {
             self.observer.note(
-                "warning: an earlier restore had these members too. Only one node is restored: if you ran this on another, empty \
-                 that node's data directory, and keep this one",
+                "warning: an earlier restore had these members too. Only one node is restored: if \
+                 you ran this on another, empty that node's data directory, and keep this one",
             );
         }
     }
@@ -299,16 +381,21 @@ impl<'a> Inquiry<'a> {
 /// The lease logs name a folder by its absolute path.
 fn absolute(location: &Location) -> Location {
     match location {
-        Location::Folder(path) => Location::Folder(std::path::absolute(path).unwrap_or_else(|_| path.clone())),
+        Location::Folder(path) => {
+            Location::Folder(std::path::absolute(path).unwrap_or_else(|_| path.clone()))
+        }
         Location::S3 { .. } => location.clone(),
     }
 }
 
 fn ceilings(chain: &Chain) -> Vec<(SeriesTerms, u64)> {
     let mut ceilings = chain.ceilings();
-    if let Some(first) = chain.restores().first().filter(|_| RestoreBug::IgnoreEarlierRestore.is_active()) {
-        ceilings
-            .retain_mut(|(terms, ceiling)| first.floors.get(terms.code().as_str()).map(|floor| *ceiling = *floor).is_some());
+    if let Some(first) =
+        chain.restores().first().filter(|_| RestoreBug::IgnoreEarlierRestore.is_active())
+    {
+        ceilings.retain_mut(|(terms, ceiling)| {
+            first.floors.get(terms.code().as_str()).map(|floor| *ceiling = *floor).is_some()
+        });
     }
     ceilings
 }
@@ -320,9 +407,14 @@ async fn archive_end(target: &Target) -> Result<Option<u64>, Failure> {
 /// Returns the time until an archive with segments of these times has missed two intervals. An idle
 /// cluster skips intervals, so the shortest distance counts.
 fn until_overdue(written_at_ms: &[u64], now_ms: u64) -> Duration {
-    let interval_ms = written_at_ms.windows(2).map(|pair| pair[0].abs_diff(pair[1])).min().unwrap_or_default();
-    let overdue_ms = written_at_ms.iter().max().map_or(0, |last| last.saturating_add(interval_ms.saturating_mul(2)));
-    Duration::from_millis(overdue_ms.saturating_sub(now_ms).min(interval_ms.saturating_mul(2))).min(RESTORE_ARCHIVE_WAIT_MAX)
+    let interval_ms =
+        written_at_ms.windows(2).map(|pair| pair[0].abs_diff(pair[1])).min().unwrap_or_default();
+    let overdue_ms = written_at_ms
+        .iter()
+        .max()
+        .map_or(0, |last| last.saturating_add(interval_ms.saturating_mul(2)));
+    Duration::from_millis(overdue_ms.saturating_sub(now_ms).min(interval_ms.saturating_mul(2)))
+        .min(RESTORE_ARCHIVE_WAIT_MAX)
 }
 
 /// Refuses the word that a restore was unused, if its own records have a sale or a stamping.
@@ -332,8 +424,13 @@ fn check_unused(its_own: &Evidence, history: &TargetHistory<'_>) -> Result<(), F
     }
     let target = history.target;
     let id = &history.owner.cluster_id;
-    let message = format!("cluster {id} is not an unused restore: {target} records that it issued stamps");
-    Err(Failure::new(Code::RefusedForSafety, message, format!("leave out --unused-restore, or restore from {target}")))
+    let message =
+        format!("cluster {id} is not an unused restore: {target} records that it issued stamps");
+    Err(Failure::new(
+        Code::RefusedForSafety,
+        message,
+        format!("leave out --unused-restore, or restore from {target}"),
+    ))
 }
 
 #[cfg(test)]
@@ -342,7 +439,8 @@ mod tests {
 
     #[test]
     fn only_a_recent_archive_is_waited_for() {
-        let wait_ms = |written_at_ms: &[u64], now_ms| until_overdue(written_at_ms, now_ms).as_millis();
+        let wait_ms =
+            |written_at_ms: &[u64], now_ms| until_overdue(written_at_ms, now_ms).as_millis();
         assert_eq!([wait_ms(&[], 5), wait_ms(&[5], 5), wait_ms(&[0, 10_000], 30_000)], [0; 3]);
         assert_eq!(wait_ms(&[0, 10_000, 70_000], 73_000), 17_000);
         assert_eq!(wait_ms(&[90_000, 91_000], 0), 2_000, "the target's clock is ahead");

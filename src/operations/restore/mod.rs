@@ -83,8 +83,13 @@ impl NewNode {
     pub fn of(config: &Config) -> Result<Self, Failure> {
         let mut members = node::members(config);
         if members.iter().all(|member| member.node_id != config.node.id) {
-            let next = "list all nodes of the new cluster in cluster.members, and set node.id to one of them";
-            return Err(Failure::new(Code::Configuration, "node.id is not the id of a member in cluster.members", next));
+            let next = "list all nodes of the new cluster in cluster.members, and set node.id to \
+                        one of them";
+            return Err(Failure::new(
+                Code::Configuration,
+                "node.id is not the id of a member in cluster.members",
+                next,
+            ));
         }
         members.sort_by_key(|member| member.node_id);
         Ok(Self {
@@ -101,15 +106,20 @@ impl NewNode {
     }
 
     /// Checks that the node holds the serial keys with the `needed` check values.
-    fn check_keys(&self, needed: impl Iterator<Item = String>, source: &str) -> Result<(), Failure> {
+    fn check_keys(
+        &self,
+        needed: impl Iterator<Item = String>,
+        source: &str,
+    ) -> Result<(), Failure> {
         let held: Vec<_> = self.keys.checks().iter().map(hex::encode).collect();
         let missing: Vec<_> = needed.filter(|check| !held.contains(check)).collect();
         if missing.is_empty() {
             return Ok(());
         }
-        let message = format!("this node does not hold the serial key {} of {source}", missing.join(", "));
-        let next = "name all keys of the old cluster in serials.key_file and serials.more_key_files: no code verifies without \
-                    its key";
+        let message =
+            format!("this node does not hold the serial key {} of {source}", missing.join(", "));
+        let next = "name all keys of the old cluster in serials.key_file and \
+                    serials.more_key_files: no code verifies without its key";
         Err(Failure::new(Code::VerificationFailed, message, next))
     }
 }
@@ -126,9 +136,16 @@ pub struct Restored {
 #[must_use]
 pub fn source_failure(error: &StorageError) -> Failure {
     let (code, next) = match error {
-        StorageError::Io { .. } => (Code::Failed, "check the disk and the directory's permissions, then run the command again"),
-        StorageError::Corrupt { .. } => (Code::VerificationFailed, "use another node's data directory, or a backup"),
-        StorageError::Unusable(_) => (Code::RefusedForSafety, "stop the node, and pass its `node.data_dir`"),
+        StorageError::Io { .. } => (
+            Code::Failed,
+            "check the disk and the directory's permissions, then run the command again",
+        ),
+        StorageError::Corrupt { .. } => {
+            (Code::VerificationFailed, "use another node's data directory, or a backup")
+        }
+        StorageError::Unusable(_) => {
+            (Code::RefusedForSafety, "stop the node, and pass its `node.data_dir`")
+        }
     };
     Failure::new(code, error.to_string(), next)
 }

@@ -28,12 +28,20 @@ impl DiscardedKeyHistory {
         let step = match body {
             AuditBody::Membership(membership) => Step::Members(membership.nodes.clone()),
             AuditBody::Commands { batch, commands, .. } => match batch.cluster {
-                Some(ClusterCommand::ChangeAccess { change: AccessChange::NodeKey(change), .. }) => {
+                Some(ClusterCommand::ChangeAccess {
+                    change: AccessChange::NodeKey(change),
+                    ..
+                }) => {
                     // A revocation is repeated like any other.
                     let Some(_) = change.presented_by else { return };
                     Step::Presented(change)
                 }
-                _ if commands.iter().any(|audited| audited.reply.outcome == Outcome::RestoreRecorded) => Step::Restored,
+                _ if commands
+                    .iter()
+                    .any(|audited| audited.reply.outcome == Outcome::RestoreRecorded) =>
+                {
+                    Step::Restored
+                }
                 _ => return,
             },
             AuditBody::Blank => return,
@@ -42,7 +50,11 @@ impl DiscardedKeyHistory {
     }
 
     /// Returns a revocation of each key that was refused only after the kept state.
-    pub(super) fn revocations(&self, kept: &NodeKeys, kept_members: &[MemberNode]) -> Vec<ClusterCommand> {
+    pub(super) fn revocations(
+        &self,
+        kept: &NodeKeys,
+        kept_members: &[MemberNode],
+    ) -> Vec<ClusterCommand> {
         let mut refused = BTreeMap::new();
         for steps in self.0.values() {
             let mut keys = kept.clone();
@@ -56,10 +68,15 @@ impl DiscardedKeyHistory {
                 }
                 keys.settle(members);
             }
-            refused.extend(keys.0.into_iter().filter(|(public_key, key)| key.is_refused && !kept.is_refused(public_key)));
+            refused.extend(
+                keys.0
+                    .into_iter()
+                    .filter(|(public_key, key)| key.is_refused && !kept.is_refused(public_key)),
+            );
         }
         let revocations = refused.into_iter().map(|(public_key, key)| {
-            let change = NodeKeyChange { public_key, expires_at: key.expires_at, presented_by: None };
+            let change =
+                NodeKeyChange { public_key, expires_at: key.expires_at, presented_by: None };
             ClusterCommand::ChangeAccess { change: AccessChange::NodeKey(change), caller: None }
         });
         revocations.collect()
@@ -76,7 +93,10 @@ mod tests {
     }
 
     fn command(presented_by: Option<u64>, key: u8) -> ClusterCommand {
-        ClusterCommand::ChangeAccess { change: AccessChange::NodeKey(change(presented_by, key)), caller: None }
+        ClusterCommand::ChangeAccess {
+            change: AccessChange::NodeKey(change(presented_by, key)),
+            caller: None,
+        }
     }
 
     fn nodes(ids: &[u64]) -> Vec<MemberNode> {
@@ -89,7 +109,9 @@ mod tests {
             let batch = CommandBatch::of_cluster(LedgerTime(1), command(Some(node_id), key));
             AuditBody::Commands { batch, commands: Vec::new(), cluster: None }
         };
-        let members = |ids: &[u64]| AuditBody::Membership(Membership { voter_sets: Vec::new(), nodes: nodes(ids) });
+        let members = |ids: &[u64]| {
+            AuditBody::Membership(Membership { voter_sets: Vec::new(), nodes: nodes(ids) })
+        };
         let mut kept = NodeKeys::default();
         for (node_id, key) in [(Some(1), 1), (Some(2), 2), (Some(3), 3), (None, 9)] {
             kept.apply(change(node_id, key), LedgerTime(1));
@@ -104,7 +126,11 @@ mod tests {
         ];
         for (discarded, expected) in table {
             let mut history = DiscardedKeyHistory::default();
-            discarded.iter().enumerate().rev().for_each(|(index, body)| history.note("old", index as u64, body));
+            discarded
+                .iter()
+                .enumerate()
+                .rev()
+                .for_each(|(index, body)| history.note("old", index as u64, body));
             let expected: Vec<_> = expected.iter().map(|key| command(None, *key)).collect();
             assert_eq!(history.revocations(&kept, &nodes(&[1, 2, 3])), expected, "{history:?}");
         }

@@ -27,8 +27,8 @@ use crate::storage::codec::{corrupt, decode_audit_record};
 use crate::storage::data_dir::supported_level;
 use crate::storage::offline::{Committed, RestoredDir};
 use crate::storage::{
-    AuditHash, ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerMeta, LedgerStore as _, LogPosition, Membership,
-    StorageError,
+    AuditHash, ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerMeta,
+    LedgerStore as _, LogPosition, Membership, StorageError,
 };
 use crate::{clock, limits};
 
@@ -61,14 +61,21 @@ pub(super) struct Rebuild<'a> {
 
 impl<'a> Rebuild<'a> {
     /// Also has `inquiry` list the discarded writes.
-    pub(super) fn start(node: &'a NewNode, point: RestorePoint, inquiry: &mut Inquiry<'_>) -> Result<Self, Failure> {
+    pub(super) fn start(
+        node: &'a NewNode,
+        point: RestorePoint,
+        inquiry: &mut Inquiry<'_>,
+    ) -> Result<Self, Failure> {
         let options = inquiry.options;
         if (options.holds_traffic || options.is_rehearsal) && !has_recovery_rules() {
             let message = "--hold and --rehearsal need feature level 2, which this program lacks";
             return Err(Failure::new(Code::Usage, message, "use a newer version of stampede"));
         }
         let dir = RestoredDir::create(&node.data_dir, node.node_id).map_err(failure)?;
-        let file = options.discarded_file.clone().unwrap_or_else(|| dir.discarded_path().with_extension("jsonl"));
+        let file = options
+            .discarded_file
+            .clone()
+            .unwrap_or_else(|| dir.discarded_path().with_extension("jsonl"));
         inquiry.evidence.writes = Some(DiscardedWrites::create(&file)?);
         inquiry.unused_restores.extend(dir.attempts().map_err(failure)?);
         Ok(Self { node, dir, point, has_passed_point: false })
@@ -100,7 +107,11 @@ impl<'a> Rebuild<'a> {
     }
 
     /// Applies the rest of `trail`, up to the recovery point.
-    pub(super) async fn replay(&mut self, trail: &Trail<'_>, observer: &dyn Observer) -> Result<(), Failure> {
+    pub(super) async fn replay(
+        &mut self,
+        trail: &Trail<'_>,
+        observer: &dyn Observer,
+    ) -> Result<(), Failure> {
         observer.begin("replaying", Amount::Entries(trail.end - self.end()));
         while self.end() < trail.end && !self.has_reached_point() {
             let page = trail.page(self.end())?;
@@ -112,7 +123,11 @@ impl<'a> Rebuild<'a> {
 
     /// Applies the next records of the history, up to the recovery point. `damaged` builds the
     /// error for records that the replay does not reproduce.
-    pub(super) async fn feed(&mut self, records: &[Vec<u8>], damaged: impl Fn(StorageError) -> Failure) -> Result<(), Failure> {
+    pub(super) async fn feed(
+        &mut self,
+        records: &[Vec<u8>],
+        damaged: impl Fn(StorageError) -> Failure,
+    ) -> Result<(), Failure> {
         let mut entries = Vec::new();
         let mut last_kept = None;
         for bytes in records {
@@ -131,18 +146,33 @@ impl<'a> Rebuild<'a> {
         })?;
         let meta = self.meta();
         if meta.cluster.level > FeatureLevel::LATEST {
-            let message = format!("the history has feature level {}, which this program lacks", meta.cluster.level);
-            return Err(Failure::new(Code::Failed, message, "use the version of stampede that the old cluster ran"));
+            let message = format!(
+                "the history has feature level {}, which this program lacks",
+                meta.cluster.level
+            );
+            return Err(Failure::new(
+                Code::Failed,
+                message,
+                "use the version of stampede that the old cluster ran",
+            ));
         }
         if meta.audit_head != AuditHash::of(bytes) {
-            return Err(damaged(corrupt("its history", format_args!("the replay up to entry {index} gives other results"))));
+            return Err(damaged(corrupt(
+                "its history",
+                format_args!("the replay up to entry {index} gives other results"),
+            )));
         }
         Ok(())
     }
 
     pub(super) fn kept(&self) -> Result<Committed, Failure> {
         let view = self.dir.ledger().view();
-        let series = view.all_series().map_err(failure)?.into_iter().map(|series| (series.code, series)).collect();
+        let series = view
+            .all_series()
+            .map_err(failure)?
+            .into_iter()
+            .map(|series| (series.code, series))
+            .collect();
         Ok(Committed { meta: self.meta(), totals: view.totals().map_err(failure)?, series })
     }
 
@@ -154,7 +184,10 @@ impl<'a> Rebuild<'a> {
         let restored_at_index = self.record_restore(term, &loss, &inquiry.evidence).await?;
         let mut writes = inquiry.evidence.writes.take().expect("`start` has set it");
         writes.write(&self.dir.ledger().view(), &self.node.keys)?;
-        if !loss.terms.is_rehearsal && has_recovery_rules() && !RestoreBug::RestoreLeavesNoMark.is_active() {
+        if !loss.terms.is_rehearsal
+            && has_recovery_rules()
+            && !RestoreBug::RestoreLeavesNoMark.is_active()
+        {
             self.dir.note_attempt(&cluster_id).map_err(failure)?;
             let successor = self.successor(&cluster_id, &loss)?;
             let Takeover { lease, marked, notes } = chain.take(&successor).await?;
@@ -166,7 +199,8 @@ impl<'a> Rebuild<'a> {
             }
         }
         let nodes = self.node.members.clone();
-        let voter_sets = vec![VoterSet { node_ids: nodes.iter().map(|node| node.node_id).collect() }];
+        let voter_sets =
+            vec![VoterSet { node_ids: nodes.iter().map(|node| node.node_id).collect() }];
         self.append(term, EntryBody::Membership(Membership { voter_sets, nodes })).await?;
         loss.files = writes.publish()?;
         self.dir.finish(&cluster_id, &self.node.cluster_name).await.map_err(failure)?;
@@ -181,7 +215,8 @@ impl<'a> Rebuild<'a> {
             || kept.totals.recovery.terms.is_rehearsal
             || inquiry.evidence.restores.iter().any(|terms| terms.is_rehearsal);
         let own_target = self.node.backup_target.as_ref().filter(|_| !is_rehearsal);
-        let mut chain = inquiry.follow_leases(own_target, &self.trail(), &self.dir.scratch()).await?;
+        let mut chain =
+            inquiry.follow_leases(own_target, &self.trail(), &self.dir.scratch()).await?;
         if !is_rehearsal {
             inquiry.check_stopped(self.node, &chain).await?;
             if has_recovery_rules() {
@@ -193,24 +228,35 @@ impl<'a> Rebuild<'a> {
         if !has_recovery_rules() {
             leases.doubt = Some("this program lacks feature level 2".to_owned());
         }
-        let loss = Loss::new(&inquiry.cluster_id, kept, &inquiry.evidence, leases, inquiry.options)?;
+        let loss =
+            Loss::new(&inquiry.cluster_id, kept, &inquiry.evidence, leases, inquiry.options)?;
         self.node.check_keys(loss.keys.iter().map(hex::encode), "the old cluster")?;
         Ok((loss, chain))
     }
 
     /// Appends the restore, its gaps and its terms. Returns the log index of `RecordRestore`.
-    async fn record_restore(&self, term: u64, loss: &Loss, evidence: &Evidence) -> Result<u64, Failure> {
+    async fn record_restore(
+        &self,
+        term: u64,
+        loss: &Loss,
+        evidence: &Evidence,
+    ) -> Result<u64, Failure> {
         let old_cluster = Uuid::parse_str(&loss.old_cluster_id).map_err(|error| {
             let message = format!("the cluster id {:?} is invalid: {error}", loss.old_cluster_id);
             Failure::new(Code::VerificationFailed, message, "use another source")
         })?;
-        let of_cluster = |command| EntryBody::Commands(CommandBatch::of_cluster(loss.kept.totals.ledger_time, command));
+        let of_cluster = |command| {
+            EntryBody::Commands(CommandBatch::of_cluster(loss.kept.totals.ledger_time, command))
+        };
         let level = supported_level().max(FeatureLevel::ONE);
         if loss.kept.meta.cluster.level < level {
             self.append(term, of_cluster(ClusterCommand::RaiseLevel { level })).await?;
         }
         let restored_at_index = self.end();
-        let record = Command::RecordRestore { old_cluster: old_cluster.into_bytes(), at_ms: clock::unix_ms() };
+        let record = Command::RecordRestore {
+            old_cluster: old_cluster.into_bytes(),
+            at_ms: clock::unix_ms(),
+        };
         self.append_commands(term, &[record]).await?;
         if !Bug::RestoreSkipsSerialRule.is_active() {
             self.append_commands(term, &loss.commands).await?;
@@ -239,7 +285,9 @@ impl<'a> Rebuild<'a> {
     async fn repeat_if_due(&self, term: u64, returned: &Returned) -> Result<(), Failure> {
         let Returned { payment, amount, command, .. } = returned;
         let refund = self.dir.ledger().view().refund(payment).map_err(failure)?;
-        if refund.is_some_and(|refund| refund.settled.is_none() && amount.is_none_or(|amount| amount == refund.amount)) {
+        if refund.is_some_and(|refund| {
+            refund.settled.is_none() && amount.is_none_or(|amount| amount == refund.amount)
+        }) {
             self.repeat(term, command).await?;
         }
         Ok(())
@@ -250,8 +298,14 @@ impl<'a> Rebuild<'a> {
     async fn repeat_if_kept(&self, term: u64, failed: &Returned) -> Result<(), Failure> {
         let view = self.dir.ledger().view();
         let Some(payment) = view.payment(&failed.payment).map_err(failure)? else { return Ok(()) };
-        let by_hand = view.refund(&payment.name).map_err(failure)?.map(|it| it.payouts_by_hand(&payment)).unwrap_or_default();
-        if payment.has_reversal(&failed.reference) || by_hand.iter().any(|it| it.settlement.reference == failed.reference) {
+        let by_hand = view
+            .refund(&payment.name)
+            .map_err(failure)?
+            .map(|it| it.payouts_by_hand(&payment))
+            .unwrap_or_default();
+        if payment.has_reversal(&failed.reference)
+            || by_hand.iter().any(|it| it.settlement.reference == failed.reference)
+        {
             self.repeat(term, &failed.command).await?;
         }
         Ok(())
@@ -275,12 +329,26 @@ impl<'a> Rebuild<'a> {
     /// Appends an entry of the restore, none of which may be refused.
     async fn append(&self, term: u64, body: EntryBody) -> Result<(), Failure> {
         let position = LogPosition { term, index: self.end() };
-        let replies = self.dir.ledger().apply(vec![CommittedEntry { position, body }]).await.map_err(failure)?;
-        let refusal = match replies.iter().flatten().find(|reply| matches!(reply.outcome, Outcome::Refused(_))) {
+        let replies = self
+            .dir
+            .ledger()
+            .apply(vec![CommittedEntry { position, body }])
+            .await
+            .map_err(failure)?;
+        let refusal = match replies
+            .iter()
+            .flatten()
+            .find(|reply| matches!(reply.outcome, Outcome::Refused(_)))
+        {
             Some(refused) => format!("{:?}", refused.outcome),
             // A cluster command has no reply.
-            None => match decode_audit_record(&self.trail().page(position.index)?[0]).map_err(failure)?.body {
-                AuditBody::Commands { cluster: Some(ClusterOutcome::Refused(refusal)), .. } => refusal.to_string(),
+            None => match decode_audit_record(&self.trail().page(position.index)?[0])
+                .map_err(failure)?
+                .body
+            {
+                AuditBody::Commands { cluster: Some(ClusterOutcome::Refused(refusal)), .. } => {
+                    refusal.to_string()
+                }
                 _ => return Ok(()),
             },
         };
@@ -326,10 +394,14 @@ fn has_recovery_rules() -> bool {
 /// Converts an error of the new directory.
 fn failure(error: StorageError) -> Failure {
     let (code, next) = match error {
-        StorageError::Unusable(_) => {
-            (Code::RefusedForSafety, "nothing was changed; move that directory aside, or set node.data_dir to an empty one")
-        }
-        _ => (Code::Failed, "check the free space and permissions of node.data_dir, then run the command again"),
+        StorageError::Unusable(_) => (
+            Code::RefusedForSafety,
+            "nothing was changed; move that directory aside, or set node.data_dir to an empty one",
+        ),
+        _ => (
+            Code::Failed,
+            "check the free space and permissions of node.data_dir, then run the command again",
+        ),
     };
     Failure::new(code, error.to_string(), next)
 }

@@ -16,7 +16,9 @@ pub(super) fn read(dir: &Path) -> Result<Vec<RestoreMark>, String> {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),
         bytes => bytes.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?)),
     };
-    marks.map_err(|error| format!("{}, which lists earlier restores, is unreadable: {error}", path.display()))
+    marks.map_err(|error| {
+        format!("{}, which lists earlier restores, is unreadable: {error}", path.display())
+    })
 }
 
 /// Durably adds a restore. An unreadable file stays as it is, because it is a warning too.

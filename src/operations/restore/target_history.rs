@@ -66,7 +66,9 @@ impl TargetHistory<'_> {
                 continue;
             }
             match unless_damaged(read)? {
-                Ok(records) => self.note_segment(evidence, &mut reading, &segment, &records).await?,
+                Ok(records) => {
+                    self.note_segment(evidence, &mut reading, &segment, &records).await?
+                }
                 Err(cause) => reading.damaged.push((segment.last_index, cause)),
             }
         }
@@ -75,18 +77,28 @@ impl TargetHistory<'_> {
         }
         // Damage before the end has left a gap, unless another segment or a backup has the records.
         let Reading { end, damaged, mut problems, .. } = reading;
-        problems.extend(damaged.into_iter().filter(|(last_index, _)| *last_index >= end).map(|(_, cause)| cause));
+        problems.extend(
+            damaged
+                .into_iter()
+                .filter(|(last_index, _)| *last_index >= end)
+                .map(|(_, cause)| cause),
+        );
         Ok(problems)
     }
 
     /// Returns the segments that may have records which are not kept, oldest first. A writer
     /// continues the segment before its own, so one that ends where a kept one starts is kept too.
-    async fn segments_to_read(&self, segments: Vec<Segment>, reading: &mut Reading) -> Result<Vec<Segment>, Failure> {
+    async fn segments_to_read(
+        &self,
+        segments: Vec<Segment>,
+        reading: &mut Reading,
+    ) -> Result<Vec<Segment>, Failure> {
         let mut wanted = Vec::new();
         let mut kept_from = None;
         for segment in segments.into_iter().rev() {
             let is_kept = segment.last_index < self.kept.end
-                && (kept_from == Some(segment.last_index + 1) || self.ends_in_kept_record(&segment).await?);
+                && (kept_from == Some(segment.last_index + 1)
+                    || self.ends_in_kept_record(&segment).await?);
             if is_kept {
                 kept_from = Some(segment.first_index);
                 reading.end = reading.end.max(segment.last_index + 1);
@@ -99,7 +111,10 @@ impl TargetHistory<'_> {
     }
 
     async fn ends_in_kept_record(&self, segment: &Segment) -> Result<bool, Failure> {
-        segment.last_hash(self.target).await?.map_or(Ok(false), |hash| self.kept.has(segment.last_index, hash))
+        segment
+            .last_hash(self.target)
+            .await?
+            .map_or(Ok(false), |hash| self.kept.has(segment.last_index, hash))
     }
 
     async fn note_segment(
@@ -109,32 +124,49 @@ impl TargetHistory<'_> {
         segment: &Segment,
         records: &[Vec<u8>],
     ) -> Result<(), Failure> {
-        let first_index = self.kept.first_lacked(segment.first_index..segment.last_index + 1, |index| {
-            Ok(AuditHash::of(&records[offset(segment, index)]))
-        })?;
+        let first_index =
+            self.kept.first_lacked(segment.first_index..segment.last_index + 1, |index| {
+                Ok(AuditHash::of(&records[offset(segment, index)]))
+            })?;
         let records = &records[offset(segment, first_index)..];
         if let Some(Ok(first)) = records.first().map(|first| decode_audit_record(first))
             && let Some(before) = first_index.checked_sub(1)
         {
             while !evidence.knows(self.kept, before, first.previous)? {
-                let Some(nth) = reading.backups.iter().position(|backup| backup.manifest.state.log_index >= before) else {
-                    reading
-                        .problems
-                        .push(format!("the audit archive has a gap or a damaged segment before record {first_index}"));
+                let Some(nth) = reading
+                    .backups
+                    .iter()
+                    .position(|backup| backup.manifest.state.log_index >= before)
+                else {
+                    reading.problems.push(format!(
+                        "the audit archive has a gap or a damaged segment before record \
+                         {first_index}"
+                    ));
                     break;
                 };
                 let backup = reading.backups.remove(nth);
                 self.note_backup(evidence, reading, &backup).await?;
             }
         }
-        match evidence.note_all(records, &mut Chain::from_anywhere(), Origin::target_of(&self.owner.cluster_id)) {
+        match evidence.note_all(
+            records,
+            &mut Chain::from_anywhere(),
+            Origin::target_of(&self.owner.cluster_id),
+        ) {
             Ok(()) => reading.end = reading.end.max(segment.last_index + 1),
-            Err(error) => reading.problems.push(format!("audit segment {}: {error}", segment.key())),
+            Err(error) => {
+                reading.problems.push(format!("audit segment {}: {error}", segment.key()))
+            }
         }
         Ok(())
     }
 
-    async fn note_backup(&self, evidence: &mut Evidence, reading: &mut Reading, backup: &Backup) -> Result<(), Failure> {
+    async fn note_backup(
+        &self,
+        evidence: &mut Evidence,
+        reading: &mut Reading,
+        backup: &Backup,
+    ) -> Result<(), Failure> {
         let state = &backup.manifest.state;
         let mut head = AuditHash::GENESIS;
         let has_head = hex::decode_to_slice(&state.audit_head, &mut head.0).is_ok();
@@ -148,16 +180,28 @@ impl TargetHistory<'_> {
         Ok(())
     }
 
-    async fn fetch_and_note(&self, evidence: &mut Evidence, backup: &Backup) -> Result<(), Failure> {
+    async fn fetch_and_note(
+        &self,
+        evidence: &mut Evidence,
+        backup: &Backup,
+    ) -> Result<(), Failure> {
         let local = |error: &dyn std::fmt::Display| {
-            let message = format!("cannot fetch backup {} into {}: {error}", backup.id, self.work_dir.display());
+            let message = format!(
+                "cannot fetch backup {} into {}: {error}",
+                backup.id,
+                self.work_dir.display()
+            );
             Failure::new(Code::Failed, message, "make room there for the whole backup")
         };
         let scratch = ScratchDir::create(self.work_dir).map_err(|error| local(&error))?;
         let copy = scratch.path().join("backup");
         std::fs::create_dir(&copy).map_err(|error| local(&error))?;
         let ledger = verify::fetch(self.target, backup, &copy, self.observer).await?;
-        evidence.read_trail(self.kept, &Trail::of_backup(backup, &ledger), Origin::target_of(&self.owner.cluster_id))
+        evidence.read_trail(
+            self.kept,
+            &Trail::of_backup(backup, &ledger),
+            Origin::target_of(&self.owner.cluster_id),
+        )
     }
 }
 

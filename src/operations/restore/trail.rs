@@ -34,7 +34,11 @@ impl<'a> Trail<'a> {
     }
 
     pub(super) fn of_backup(backup: &'a Backup, ledger: &'a OfflineLedger) -> Self {
-        Self::new(backup.manifest.state.log_index + 1, |from| ledger.audit_page(from), |error| verify::refused(backup, error))
+        Self::new(
+            backup.manifest.state.log_index + 1,
+            |from| ledger.audit_page(from),
+            |error| verify::refused(backup, error),
+        )
     }
 
     /// Returns at least one record, from an index before the end.
@@ -42,7 +46,10 @@ impl<'a> Trail<'a> {
         let mut page = (self.read)(from).map_err(&self.failure)?;
         page.truncate(usize::try_from(self.end - from).unwrap_or(usize::MAX));
         if page.is_empty() {
-            return Err(self.failure(corrupt("audit trail", format_args!("the record of log index {from} is missing"))));
+            return Err(self.failure(corrupt(
+                "audit trail",
+                format_args!("the record of log index {from} is missing"),
+            )));
         }
         Ok(page)
     }
@@ -114,18 +121,25 @@ impl Survivor {
     }
 
     /// Reads the records of `indexes` page by page, and checks their chain.
-    pub(super) fn records(&self, indexes: Range<u64>) -> impl Iterator<Item = Result<AuditRecord, Failure>> {
+    pub(super) fn records(
+        &self,
+        indexes: Range<u64>,
+    ) -> impl Iterator<Item = Result<AuditRecord, Failure>> {
         let mut page = Vec::new().into_iter();
         let mut previous = None;
         let mut read = move |index| {
             if page.len() == 0 {
                 page = self.node.audit_page(index)?.into_iter();
             }
-            let damaged = |problem| corrupt("audit trail", format_args!("the record of log index {index} {problem}"));
+            let damaged = |problem| {
+                corrupt("audit trail", format_args!("the record of log index {index} {problem}"))
+            };
             let bytes = page.next().ok_or_else(|| damaged("is missing"))?;
             let record = decode_audit_record(&bytes)?;
             match previous.replace(AuditHash::of(&bytes)) {
-                Some(previous) if previous != record.previous => Err(damaged("does not follow the one before it")),
+                Some(previous) if previous != record.previous => {
+                    Err(damaged("does not follow the one before it"))
+                }
                 _ => Ok(record),
             }
         };
@@ -133,7 +147,12 @@ impl Survivor {
     }
 
     fn hash_at(&self, index: u64) -> Result<Option<AuditHash>, Failure> {
-        Ok(self.node.audit_page(index).map_err(|error| self.failure(&error))?.first().map(|record| AuditHash::of(record)))
+        Ok(self
+            .node
+            .audit_page(index)
+            .map_err(|error| self.failure(&error))?
+            .first()
+            .map(|record| AuditHash::of(record)))
     }
 
     pub(super) fn overlap(&self, other: &Self) -> Result<Overlap, Failure> {
@@ -142,8 +161,10 @@ impl Survivor {
         }
         let committed_end = other.committed_index() + 1;
         let end = self.end().min(other.end());
-        let agree = self.hash_at(other.committed_index())? == Some(other.node.committed.meta.audit_head);
-        let (mut shared, mut at_most) = if agree { (committed_end, end) } else { (0, other.committed_index()) };
+        let agree =
+            self.hash_at(other.committed_index())? == Some(other.node.committed.meta.audit_head);
+        let (mut shared, mut at_most) =
+            if agree { (committed_end, end) } else { (0, other.committed_index()) };
         while shared < at_most {
             let middle = shared.midpoint(at_most);
             if self.hash_at(middle)? == other.hash_at(middle)? {
@@ -156,19 +177,26 @@ impl Survivor {
             let ours = ours?;
             let theirs = theirs?;
             // A leader may replace an uncommitted entry, but only with one of another term.
-            let is_final = ours.position.index < committed_end || ours.position.term == theirs.position.term;
+            let is_final =
+                ours.position.index < committed_end || ours.position.term == theirs.position.term;
             if is_final && !is_same_entry(&ours, &theirs) {
                 return Ok(Overlap { relation: Relation::Fork, shared });
             }
         }
-        Ok(Overlap { relation: if agree { Relation::OneHistory } else { Relation::Divergence }, shared })
+        Ok(Overlap {
+            relation: if agree { Relation::OneHistory } else { Relation::Divergence },
+            shared,
+        })
     }
 }
 
 fn is_same_entry(ours: &AuditRecord, theirs: &AuditRecord) -> bool {
     ours.position == theirs.position
         && match (&ours.body, &theirs.body) {
-            (AuditBody::Commands { batch: ours, .. }, AuditBody::Commands { batch: theirs, .. }) => ours == theirs,
+            (
+                AuditBody::Commands { batch: ours, .. },
+                AuditBody::Commands { batch: theirs, .. },
+            ) => ours == theirs,
             (ours, theirs) => ours == theirs,
         }
 }

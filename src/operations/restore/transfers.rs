@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 
 use crate::domain::payment::refund_command::{PaidOut, RefundCommand, RefundOutcome, RefundStep};
 use crate::domain::recovery::RecoveryCommand;
-use crate::domain::{Command, Outcome, PaymentName, ReversalKind, Rupiah, SettlementReference, Undone};
+use crate::domain::{
+    Command, Outcome, PaymentName, ReversalKind, Rupiah, SettlementReference, Undone,
+};
 
 /// Each payment's transfers, oldest first.
 #[derive(Default)]
@@ -15,9 +17,12 @@ impl Transfers {
     /// Takes a command that was executed.
     pub(super) fn add(&mut self, command: &Command, outcome: &Outcome) {
         match (command, outcome) {
-            (Command::SettleRefund { payment, amount, reference }, _) => self.paid(payment, *amount, reference),
+            (Command::SettleRefund { payment, amount, reference }, _) => {
+                self.paid(payment, *amount, reference)
+            }
             (Command::Recovery(command), _) => {
-                if let RecoveryCommand::RecordLostPayout { payment, amount, reference } = &**command {
+                if let RecoveryCommand::RecordLostPayout { payment, amount, reference } = &**command
+                {
                     self.paid(payment, *amount, reference);
                 }
             }
@@ -29,8 +34,10 @@ impl Transfers {
                 self.paid(&it.payment, it.reversal.amount, &it.reversal.reference);
             }
             (Command::Refund(command), Outcome::RefundSettled) => {
-                if let RefundCommand::Of(payment, RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), reference, .. }) =
-                    &**command
+                if let RefundCommand::Of(
+                    payment,
+                    RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), reference, .. },
+                ) = &**command
                 {
                     self.paid(payment, *amount, reference);
                 }
@@ -57,8 +64,12 @@ impl Transfers {
         }
     }
 
-    pub(super) fn iter(&self) -> impl Iterator<Item = (&PaymentName, Rupiah, &SettlementReference)> {
-        self.0.iter().flat_map(|(payment, all)| all.iter().map(move |(amount, reference)| (payment, *amount, reference)))
+    pub(super) fn iter(
+        &self,
+    ) -> impl Iterator<Item = (&PaymentName, Rupiah, &SettlementReference)> {
+        self.0.iter().flat_map(|(payment, all)| {
+            all.iter().map(move |(amount, reference)| (payment, *amount, reference))
+        })
     }
 }
 
@@ -66,14 +77,19 @@ impl Transfers {
 mod tests {
     use super::*;
     use crate::domain::payment::failure::{FailedTransfer, FailedTransferOf};
-    use crate::domain::{Gateway, LedgerTime, OrderId, PaymentId, Place, Reversal, ReversedAmount, ReversedPayment};
+    use crate::domain::{
+        Gateway, LedgerTime, OrderId, PaymentId, Place, Reversal, ReversedAmount, ReversedPayment,
+    };
 
     const AMOUNT: Rupiah = Rupiah::from_idr(7_500);
     const ORDER: OrderId = OrderId::from_bytes([1; 16]);
     const PLACE: Place = Place { log_index: 9, offset: 0 };
 
     fn named(id: &str) -> (PaymentName, SettlementReference) {
-        let payment = PaymentName { gateway: Gateway::new("xendit").unwrap(), payment_id: PaymentId::new(id).unwrap() };
+        let payment = PaymentName {
+            gateway: Gateway::new("xendit").unwrap(),
+            payment_id: PaymentId::new(id).unwrap(),
+        };
         (payment, SettlementReference::new(&format!("of-{id}")).unwrap())
     }
 
@@ -93,16 +109,28 @@ mod tests {
             place: PLACE,
             at: LedgerTime(0),
         };
-        let outcome = Outcome::PaymentReversed(Box::new(ReversedPayment { payment: payment.clone(), order: ORDER, reversal }));
+        let outcome = Outcome::PaymentReversed(Box::new(ReversedPayment {
+            payment: payment.clone(),
+            order: ORDER,
+            reversal,
+        }));
         if is_by_leader {
-            return (RefundStep::RecordPayout { number: 1, paid: PaidOut::Refund(amount), reference }.of(payment), outcome);
+            return (
+                RefundStep::RecordPayout { number: 1, paid: PaidOut::Refund(amount), reference }
+                    .of(payment),
+                outcome,
+            );
         }
         (Command::ReversePayment { payment, reference, kind, amount }, outcome)
     }
 
     fn paid_by_link(id: &str) -> (Command, Outcome) {
         let (payment, reference) = named(id);
-        (RefundStep::RecordPayout { number: 1, paid: PaidOut::Link(1, AMOUNT), reference }.of(payment), Outcome::RefundSettled)
+        (
+            RefundStep::RecordPayout { number: 1, paid: PaidOut::Link(1, AMOUNT), reference }
+                .of(payment),
+            Outcome::RefundSettled,
+        )
     }
 
     fn failed(id: &str) -> (Command, Outcome) {
@@ -116,7 +144,11 @@ mod tests {
             place: PLACE,
             at: LedgerTime(0),
         };
-        let outcome = RefundOutcome::TransferFailed(FailedTransferOf { payment: payment.clone(), order: ORDER, failure });
+        let outcome = RefundOutcome::TransferFailed(FailedTransferOf {
+            payment: payment.clone(),
+            order: ORDER,
+            failure,
+        });
         (RefundStep::FailTransfer { reference }.of(payment), outcome.into())
     }
 
@@ -136,7 +168,8 @@ mod tests {
         ] {
             transfers.add(&command, &outcome);
         }
-        let listed: Vec<_> = transfers.iter().map(|(_, amount, reference)| (amount, reference.as_str())).collect();
+        let listed: Vec<_> =
+            transfers.iter().map(|(_, amount, reference)| (amount, reference.as_str())).collect();
         assert_eq!(listed, [(AMOUNT, "of-api"), (AMOUNT, "of-link"), (AMOUNT, "of-notified")]);
     }
 }

@@ -93,18 +93,31 @@ mod tests {
         cache.take(Ok(StorageSample::default()));
         assert_eq!(counted(&cache), []);
         for found in Contradiction::ALL {
-            cache.take(Ok(StorageSample { contradictions: vec![found], ..StorageSample::default() }));
+            cache.take(Ok(StorageSample {
+                contradictions: vec![found],
+                ..StorageSample::default()
+            }));
         }
-        cache.take(Ok(StorageSample { contradictions: vec![Contradiction::Stock], ..StorageSample::default() }));
+        cache.take(Ok(StorageSample {
+            contradictions: vec![Contradiction::Stock],
+            ..StorageSample::default()
+        }));
         assert_eq!(cache.last().paid_not_issued_since_ms, None);
-        let expected = [(Contradiction::Money, 1), (Contradiction::IssuedWithoutPayment, 1), (Contradiction::Stock, 2)];
+        let expected = [
+            (Contradiction::Money, 1),
+            (Contradiction::IssuedWithoutPayment, 1),
+            (Contradiction::Stock, 2),
+        ];
         assert_eq!(counted(&cache), expected);
     }
 
     #[test]
     fn paid_not_issued_age_starts_at_first_sample() {
         let cache = StorageStatsCache::default();
-        let sample = || StorageSample { contradictions: vec![Contradiction::IssuedWithoutPayment], ..StorageSample::default() };
+        let sample = || StorageSample {
+            contradictions: vec![Contradiction::IssuedWithoutPayment],
+            ..StorageSample::default()
+        };
         cache.take(Ok(sample()));
         let first = cache.last().paid_not_issued_since_ms;
         assert_eq!(first, Some(cache.last().at_ms));

@@ -36,7 +36,10 @@ pub(crate) struct RefundSurvey {
 impl RefundSurvey {
     /// Surveys the refunds that are due by `last_index`. Later ones could keep it from ending.
     /// Returns `None` if a page's task was cancelled or has panicked.
-    pub(crate) async fn take<V>(view: impl Fn() -> V, last_index: u64) -> Option<Result<Self, V::Error>>
+    pub(crate) async fn take<V>(
+        view: impl Fn() -> V,
+        last_index: u64,
+    ) -> Option<Result<Self, V::Error>>
     where
         V: LedgerView + Send + 'static,
         V::Error: Send + 'static,
@@ -45,7 +48,11 @@ impl RefundSurvey {
         let mut after = None;
         loop {
             let view = view();
-            let read = move || survey.add_page(&view, after, LedgerTime(clock::unix_ms())).map(|last| (survey, last));
+            let read = move || {
+                survey
+                    .add_page(&view, after, LedgerTime(clock::unix_ms()))
+                    .map(|last| (survey, last))
+            };
             (survey, after) = match tokio::task::spawn_blocking(read).await.ok()? {
                 Ok(page) => page,
                 Err(error) => return Some(Err(error)),
@@ -58,7 +65,12 @@ impl RefundSurvey {
     }
 
     /// Returns the position of the page's last refund, unless it is the last page.
-    fn add_page<V: LedgerView>(&mut self, view: &V, after: Option<Place>, now: LedgerTime) -> Result<Option<Place>, V::Error> {
+    fn add_page<V: LedgerView>(
+        &mut self,
+        view: &V,
+        after: Option<Place>,
+        now: LedgerTime,
+    ) -> Result<Option<Place>, V::Error> {
         let totals = view.totals()?;
         // The ledger's clock advances only with its log.
         let context = totals.refund_context(now.max(totals.ledger_time));
@@ -82,7 +94,8 @@ impl RefundSurvey {
         if let Some(obstacle) = status.obstacle {
             count(self.by_obstacle.entry(obstacle).or_default());
         }
-        self.oldest_due_at = Some(self.oldest_due_at.map_or(refund.due_at, |oldest| oldest.min(refund.due_at)));
+        self.oldest_due_at =
+            Some(self.oldest_due_at.map_or(refund.due_at, |oldest| oldest.min(refund.due_at)));
 
         let attempt = refund.payout.open_attempt();
         let is_accepted = attempt.is_some_and(|attempt| attempt.reference.is_some());
@@ -93,7 +106,8 @@ impl RefundSurvey {
             return;
         }
         keep_earliest(&mut self.waiting_since, status.payer, refund.due_at);
-        let is_beyond_api = refund.payout.obstacle.is_some_and(|obstacle| obstacle.remedy() == Remedy::Destination);
+        let is_beyond_api =
+            refund.payout.obstacle.is_some_and(|obstacle| obstacle.remedy() == Remedy::Destination);
         if let Some(method) = payment.method.filter(|_| !is_beyond_api)
             && let Some(end) = method.refund_deadline(&payment.name.gateway, payment.recorded_at)
             && end > context.now
@@ -114,8 +128,8 @@ mod tests {
     use crate::domain::payment::refund_command::{RefundCommand, RefundStep};
     use crate::domain::payment::refund_policy::RefundPolicy;
     use crate::domain::{
-        self, Command, Gateway, MemoryLedger, OrderId, Outcome, PaymentDetails, PaymentId, PaymentName, Rupiah,
-        SettlementReference,
+        self, Command, Gateway, MemoryLedger, OrderId, Outcome, PaymentDetails, PaymentId,
+        PaymentName, Rupiah, SettlementReference,
     };
 
     const DAY_MS: u64 = 86_400_000;
@@ -128,7 +142,10 @@ mod tests {
     }
 
     fn name(id: &str) -> PaymentName {
-        PaymentName { gateway: Gateway::new("midtrans").unwrap(), payment_id: PaymentId::new(id).unwrap() }
+        PaymentName {
+            gateway: Gateway::new("midtrans").unwrap(),
+            payment_id: PaymentId::new(id).unwrap(),
+        }
     }
 
     fn day(day: u64) -> LedgerTime {
@@ -142,8 +159,16 @@ mod tests {
     impl Books {
         fn run(&mut self, at: LedgerTime, command: &Command) {
             self.index += 1;
-            let Ok(decision) = domain::apply(&self.ledger, Place { log_index: self.index, offset: 0 }, at, command);
-            assert!(!matches!(decision.reply.outcome, Outcome::Refused(_)), "{command:?}: {decision:?}");
+            let Ok(decision) = domain::apply(
+                &self.ledger,
+                Place { log_index: self.index, offset: 0 },
+                at,
+                command,
+            );
+            assert!(
+                !matches!(decision.reply.outcome, Outcome::Refused(_)),
+                "{command:?}: {decision:?}"
+            );
             decision.changes.into_iter().for_each(|change| self.ledger.absorb(change));
         }
 
@@ -151,8 +176,12 @@ mod tests {
         fn pay(&mut self, at: LedgerTime, id: &str, method: PaymentMethod) {
             let order = OrderId::from_bytes([1; 16]);
             let amount = Rupiah::from_idr(100);
-            let details = PaymentDetails { method: Some(method), ..PaymentDetails::default() }.into();
-            self.run(at, &Command::RecordDetailedPayment { payment: name(id), order, amount, details });
+            let details =
+                PaymentDetails { method: Some(method), ..PaymentDetails::default() }.into();
+            self.run(
+                at,
+                &Command::RecordDetailedPayment { payment: name(id), order, amount, details },
+            );
         }
 
         fn step(&mut self, at: LedgerTime, id: &str, step: RefundStep) {
@@ -169,7 +198,12 @@ mod tests {
     #[test]
     fn refunds_are_grouped_by_status_with_their_earliest_times() {
         let mut books = Books::default();
-        let policy = RefundPolicy { version: 1, midtrans: true, daily_cap: Rupiah::from_idr(1_000), ..RefundPolicy::default() };
+        let policy = RefundPolicy {
+            version: 1,
+            midtrans: true,
+            daily_cap: Rupiah::from_idr(1_000),
+            ..RefundPolicy::default()
+        };
         books.run(day(1), &RefundCommand::SetPolicy(policy).into());
         for (at, id) in (1..).zip(["accepted", "sent", "rejected", "short", "stray"]) {
             books.pay(day(at), id, PaymentMethod::Qris);
@@ -183,8 +217,16 @@ mod tests {
         let reference = SettlementReference::new("r-1").unwrap();
         books.step(day(5), "accepted", RefundStep::Accept { number, channel, amount, reference });
         books.step(day(6), "sent", RefundStep::Start { number, channel, amount });
-        books.step(day(6), "rejected", RefundStep::Defer { attempts: 0, obstacle: Obstacle::GatewayRejected });
-        books.step(day(6), "short", RefundStep::Defer { attempts: 0, obstacle: Obstacle::LowBalance });
+        books.step(
+            day(6),
+            "rejected",
+            RefundStep::Defer { attempts: 0, obstacle: Obstacle::GatewayRejected },
+        );
+        books.step(
+            day(6),
+            "short",
+            RefundStep::Defer { attempts: 0, obstacle: Obstacle::LowBalance },
+        );
 
         let expected = RefundSurvey {
             at_ms: 0,
@@ -215,11 +257,17 @@ mod tests {
         books.pay(day(1), "old", PaymentMethod::VirtualAccount);
         books.pay(day(2), "new", PaymentMethod::VirtualAccount);
         let amount = Rupiah::from_idr(100);
-        books.run(day(3), &Command::SettleRefund { payment: name("old"), amount, reference: reference.clone() });
+        books.run(
+            day(3),
+            &Command::SettleRefund { payment: name("old"), amount, reference: reference.clone() },
+        );
         assert_eq!(books.survey(day(3)).oldest_due_at, Some(day(2)));
         books.step(day(4), "old", RefundStep::FailTransfer { reference });
         let survey = books.survey(day(4));
-        assert_eq!((survey.oldest_due_at, survey.by_status[&(RefundState::Bounced, Payer::Clerk)]), (Some(day(1)), due(1)));
+        assert_eq!(
+            (survey.oldest_due_at, survey.by_status[&(RefundState::Bounced, Payer::Clerk)]),
+            (Some(day(1)), due(1))
+        );
     }
 
     #[tokio::test]

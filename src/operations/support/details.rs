@@ -24,8 +24,13 @@ pub(super) fn of(metrics: &Metrics<ClusterNode>) -> NodeDetails {
         }),
         certificates: certificates(metrics),
         backup: Some(BackupDetails {
-            verified_at_ms: if is_restorable { wire::ms(target.verified_at_ms.load(Relaxed)) } else { 0 },
-            archive_interval_ms: i64::try_from(backups.archive_interval.as_millis()).unwrap_or(i64::MAX),
+            verified_at_ms: if is_restorable {
+                wire::ms(target.verified_at_ms.load(Relaxed))
+            } else {
+                0
+            },
+            archive_interval_ms: i64::try_from(backups.archive_interval.as_millis())
+                .unwrap_or(i64::MAX),
             archived_at_ms: wire::ms(backups.archived_at_ms.load(Relaxed)),
             has_problem: target.first().is_some(),
         }),
@@ -45,6 +50,10 @@ fn certificates(metrics: &Metrics<ClusterNode>) -> Vec<CertificateExpiry> {
     let ms = |seconds: u64| wire::ms(seconds.saturating_mul(1_000));
     let in_use = periods.into_iter().filter_map(|(name, period)| Some((name.to_owned(), period?)));
     in_use
-        .map(|(name, it)| CertificateExpiry { name, valid_from_ms: ms(it.not_before), expires_at_ms: ms(it.not_after) })
+        .map(|(name, it)| CertificateExpiry {
+            name,
+            valid_from_ms: ms(it.not_before),
+            expires_at_ms: ms(it.not_after),
+        })
         .collect()
 }

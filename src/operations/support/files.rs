@@ -23,7 +23,9 @@ pub(super) fn all(inside: &NodeInternals, metrics_apart: Duration) -> Vec<File> 
     files.push(json_file("status.json", &status(inside)));
     files.push(text_file("config.toml", config::effective(&inside.loaded, true)));
     files.push(text_file("digests.txt", digests(inside)));
-    for (store, report) in [("log", inside.log_store.report()), ("ledger", inside.node.ledger().report())] {
+    for (store, report) in
+        [("log", inside.log_store.report()), ("ledger", inside.node.ledger().report())]
+    {
         files.push((format!("rocksdb/{store}.LOG"), report.own_log));
         files.push(text_file(&format!("rocksdb/{store}.stats.txt"), report.statistics));
     }
@@ -96,7 +98,9 @@ fn status(inside: &NodeInternals) -> Value {
 }
 
 fn raft(status: &NodeStatus) -> Value {
-    let position = |position: Option<LogPosition>| position.map(|at| json!({ "term": at.term, "index": at.index }));
+    let position = |position: Option<LogPosition>| {
+        position.map(|at| json!({ "term": at.term, "index": at.index }))
+    };
     json!({
         "role": format!("{:?}", status.role).to_lowercase(),
         "term": status.term,
@@ -135,7 +139,11 @@ fn listing(root: &Path) -> String {
                 Ok(metadata) if metadata.is_dir() => folders.push(entry.path()),
                 Ok(metadata) => {
                     let path = entry.path();
-                    lines.push(format!("{:>14} {}\n", metadata.len(), path.strip_prefix(root).unwrap_or(&path).display()));
+                    lines.push(format!(
+                        "{:>14} {}\n",
+                        metadata.len(),
+                        path.strip_prefix(root).unwrap_or(&path).display()
+                    ));
                 }
                 Err(_) => {}
             }

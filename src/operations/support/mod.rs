@@ -38,8 +38,13 @@ pub struct NodeInternals {
 impl Diagnostics for NodeInternals {
     fn log_level(&self) -> admin::LogLevel {
         let state = self.log.state();
-        let left_ms = state.left.map_or(0, |left| i64::try_from(left.as_millis()).unwrap_or(i64::MAX));
-        admin::LogLevel { filter: state.filter.to_string(), configured_filter: state.configured.to_string(), left_ms }
+        let left_ms =
+            state.left.map_or(0, |left| i64::try_from(left.as_millis()).unwrap_or(i64::MAX));
+        admin::LogLevel {
+            filter: state.filter.to_string(),
+            configured_filter: state.configured.to_string(),
+            left_ms,
+        }
     }
 
     fn set_log_level(&self, filter: &str, within: Duration) -> Result<(), String> {
@@ -58,7 +63,8 @@ impl Diagnostics for NodeInternals {
         let files = files::all(self, metrics_apart);
         let redactor = self.redactor(redacted);
         // RocksDB's own log is text, even if a bit flip has made it invalid UTF-8.
-        let clean = |content: Vec<u8>| redactor.clean(&String::from_utf8_lossy(&content)).into_bytes();
+        let clean =
+            |content: Vec<u8>| redactor.clean(&String::from_utf8_lossy(&content)).into_bytes();
         files.into_iter().map(|(name, content)| (name, clean(content))).collect()
     }
 
@@ -70,8 +76,13 @@ impl Diagnostics for NodeInternals {
         let backups = &self.metrics.backups;
         report.revision = super::build::REVISION.to_owned();
         report.started_at_ms = wire::ms(self.metrics.started_at_ms);
-        report.not_ready =
-            self.metrics.readiness().into_iter().filter(|check| !check.is_ok).map(|check| check.detail).collect();
+        report.not_ready = self
+            .metrics
+            .readiness()
+            .into_iter()
+            .filter(|check| !check.is_ok)
+            .map(|check| check.detail)
+            .collect();
         report.backup = Some(admin::BackupStatus {
             interval_ms: i64::try_from(backups.interval.as_millis()).unwrap_or(i64::MAX),
             taken_at_ms: wire::ms(backups.backup_at_ms.load(Ordering::Relaxed)),
@@ -86,8 +97,9 @@ impl NodeInternals {
             return Redactor::for_secrets(config);
         }
         let members = self.node.status().members;
-        let members =
-            members.iter().map(|member| (member.node_id, member.client_address.as_str(), member.peer_address.as_str()));
+        let members = members.iter().map(|member| {
+            (member.node_id, member.client_address.as_str(), member.peer_address.as_str())
+        });
         let files = self.loaded.files();
         Redactor::for_secrets_and_locations(config, members, files.iter().map(PathBuf::as_path))
     }

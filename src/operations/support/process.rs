@@ -23,7 +23,8 @@ const FILES: [(&str, &str); 11] = [
 ];
 
 pub(super) fn files() -> Vec<(String, Vec<u8>)> {
-    let read = |(name, path): (&str, &str)| Some((name.to_owned(), from_kernel(Path::new(path)).ok()?));
+    let read =
+        |(name, path): (&str, &str)| Some((name.to_owned(), from_kernel(Path::new(path)).ok()?));
     FILES.into_iter().filter_map(read).collect()
 }
 

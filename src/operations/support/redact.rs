@@ -28,9 +28,17 @@ impl Redactor {
     /// Redacts only secrets.
     pub(super) fn for_secrets(config: &Config) -> Self {
         let mut known = BTreeMap::new();
-        let gateways =
-            [&config.gateways.midtrans_keys_file, &config.gateways.xendit_tokens_file, &config.gateways.xendit_api_key_file];
-        for file in gateways.into_iter().flatten().chain([&config.serials.key_file]).chain(&config.serials.more_key_files) {
+        let gateways = [
+            &config.gateways.midtrans_keys_file,
+            &config.gateways.xendit_tokens_file,
+            &config.gateways.xendit_api_key_file,
+        ];
+        for file in gateways
+            .into_iter()
+            .flatten()
+            .chain([&config.serials.key_file])
+            .chain(&config.serials.more_key_files)
+        {
             known.extend(secrets_in(file).into_iter().map(|secret| (secret, SECRET.to_owned())));
         }
         Self::new(known, false)
@@ -59,7 +67,8 @@ impl Redactor {
     }
 
     fn new(known: BTreeMap<String, String>, masks_addresses: bool) -> Self {
-        let mut known: Vec<(String, String)> = known.into_iter().filter(|(text, _)| !text.is_empty()).collect();
+        let mut known: Vec<(String, String)> =
+            known.into_iter().filter(|(text, _)| !text.is_empty()).collect();
         known.sort_by(|(a, _), (b, _)| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
         Self { known, masks_addresses }
     }
@@ -78,7 +87,11 @@ fn secrets_in(file: &Path) -> Vec<String> {
     let text = input::read_file(file).unwrap_or_default();
     let lines: Vec<&str> = input::content_lines(&text).collect();
     let joined: String = lines.iter().flat_map(|line| line.split_whitespace()).collect();
-    lines.into_iter().map(ToOwned::to_owned).chain([joined.clone(), joined.to_lowercase(), joined.to_uppercase()]).collect()
+    lines
+        .into_iter()
+        .map(ToOwned::to_owned)
+        .chain([joined.clone(), joined.to_lowercase(), joined.to_uppercase()])
+        .collect()
 }
 
 fn add_configured_locations(config: &Config, places: &mut BTreeMap<String, String>) {
@@ -109,7 +122,11 @@ fn add_configured_locations(config: &Config, places: &mut BTreeMap<String, Strin
     }
     add_path(places, &config.node.data_dir, "node.data_dir");
     add_path(places, &config.serials.key_file, "serials.key_file");
-    config.serials.more_key_files.iter().for_each(|file| add_path(places, file, "serials.more_key_files"));
+    config
+        .serials
+        .more_key_files
+        .iter()
+        .for_each(|file| add_path(places, file, "serials.more_key_files"));
     if !config.backup.target.is_empty() {
         add_path(places, Path::new(&config.backup.target), "backup.target");
     }
@@ -142,7 +159,8 @@ fn add_address(places: &mut BTreeMap<String, String>, address: &str, name: &str)
 /// Adds the path as written, as an absolute path and with links resolved.
 fn add_path(places: &mut BTreeMap<String, String>, path: &Path, name: &str) {
     let written = path.display().to_string();
-    let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string();
+    let absolute =
+        std::path::absolute(path).unwrap_or_else(|_| path.to_owned()).display().to_string();
     let resolved = path.canonicalize().unwrap_or_else(|_| path.to_owned()).display().to_string();
     for shown in [written, absolute, resolved] {
         // A path of one short word would be found in other words.
@@ -162,8 +180,8 @@ fn replace_word(text: &str, word: &str, by: &str) -> String {
     while let Some(at) = rest.find(word) {
         let head = &rest[..at];
         let tail = &rest[at + word.len()..];
-        let is_alone =
-            !head.chars().next_back().or(before).is_some_and(is_of_word) && !tail.chars().next().is_some_and(is_of_word);
+        let is_alone = !head.chars().next_back().or(before).is_some_and(is_of_word)
+            && !tail.chars().next().is_some_and(is_of_word);
         replaced.push_str(head);
         replaced.push_str(if is_alone { by } else { word });
         before = word.chars().next_back();
@@ -179,7 +197,8 @@ fn mask_addresses(text: &str) -> String {
     let mut rest = text;
     while let Some(start) = rest.find(is_of_address) {
         masked.push_str(&rest[..start]);
-        let end = rest[start..].find(|c| !is_of_address(c)).map_or(rest.len(), |length| start + length);
+        let end =
+            rest[start..].find(|c| !is_of_address(c)).map_or(rest.len(), |length| start + length);
         let token = &rest[start..end];
         // An address may be followed by a full stop or a colon.
         let bare = token.trim_end_matches(['.', ':']);
@@ -199,12 +218,19 @@ mod tests {
     use super::*;
 
     fn redactor(places: &[(&str, &str)]) -> Redactor {
-        Redactor::new(places.iter().map(|(what, name)| ((*what).to_owned(), (*name).to_owned())).collect(), true)
+        Redactor::new(
+            places.iter().map(|(what, name)| ((*what).to_owned(), (*name).to_owned())).collect(),
+            true,
+        )
     }
 
     #[test]
     fn location_is_replaced_only_as_whole_word() {
-        let redactor = redactor(&[("node-1:7701", "<member-1.peer>"), ("node-1", "<member-1.host>"), ("/srv/x", "<data>")]);
+        let redactor = redactor(&[
+            ("node-1:7701", "<member-1.peer>"),
+            ("node-1", "<member-1.host>"),
+            ("/srv/x", "<data>"),
+        ]);
         let table = [
             ("peer node-1:7701 is gone", "peer <member-1.peer> is gone"),
             ("node-1: no route", "<member-1.host>: no route"),
@@ -227,7 +253,10 @@ mod tests {
             ("to 10.1.2.3: refused", "to <ip>: refused"),
             ("[2001:db8::7]:7701 and 2001:db8::7", "<ip>:7701 and <ip>"),
             ("RocksDB version: 11.8.1", "RocksDB version: 11.8.1"),
-            ("2026-11-27T06:45:55.123Z stampede::operations::node", "2026-11-27T06:45:55.123Z stampede::operations::node"),
+            (
+                "2026-11-27T06:45:55.123Z stampede::operations::node",
+                "2026-11-27T06:45:55.123Z stampede::operations::node",
+            ),
             ("{\"le\":\"0.000001\"} 1", "{\"le\":\"0.000001\"} 1"),
         ];
         for (text, expected) in table {
@@ -240,8 +269,12 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("serial.key");
         std::fs::write(&path, "# of 2026\nab12\ncd34\n").unwrap();
-        let known = secrets_in(&path).into_iter().map(|secret| (secret, SECRET.to_owned())).collect();
+        let known =
+            secrets_in(&path).into_iter().map(|secret| (secret, SECRET.to_owned())).collect();
         let redactor = Redactor::new(known, false);
-        assert_eq!(redactor.clean("xab12cd34x AB12CD34 cd34 10.1.2.3"), "x<secret>x <secret> <secret> 10.1.2.3");
+        assert_eq!(
+            redactor.clean("xab12cd34x AB12CD34 cd34 10.1.2.3"),
+            "x<secret>x <secret> <secret> 10.1.2.3"
+        );
     }
 }

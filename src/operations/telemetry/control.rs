@@ -57,7 +57,14 @@ impl LogControl {
         recent: Arc<RecentLines>,
         apply: impl Fn(&LogFilter) -> Result<(), String> + Send + Sync + 'static,
     ) -> Self {
-        Self { inner: Arc::new(Inner { configured, recent, apply: Box::new(apply), changed: Mutex::default() }) }
+        Self {
+            inner: Arc::new(Inner {
+                configured,
+                recent,
+                apply: Box::new(apply),
+                changed: Mutex::default(),
+            }),
+        }
     }
 
     #[must_use]
@@ -65,7 +72,9 @@ impl LogControl {
         let changed = self.changed().clone();
         LogState {
             configured: self.inner.configured.clone(),
-            left: changed.as_ref().map(|changed| changed.until.saturating_duration_since(Instant::now())),
+            left: changed
+                .as_ref()
+                .map(|changed| changed.until.saturating_duration_since(Instant::now())),
             filter: changed.map_or_else(|| self.inner.configured.clone(), |changed| changed.filter),
         }
     }
@@ -110,7 +119,11 @@ impl LogControl {
                 return;
             }
             if let Err(error) = (self.inner.apply)(&self.inner.configured) {
-                tracing::error!(event = "log_level", error, "failed to restore the configured log filter");
+                tracing::error!(
+                    event = "log_level",
+                    error,
+                    "failed to restore the configured log filter"
+                );
                 return;
             }
             *changed = None;

@@ -17,7 +17,9 @@ pub(crate) fn escape(text: &str) -> Cow<'_, str> {
             '\n' => escaped.push_str("\\n"),
             '\r' => escaped.push_str("\\r"),
             '\t' => escaped.push_str("\\t"),
-            _ if is_control(character) => escaped.push_str(&format!("\\u{:04x}", u32::from(character))),
+            _ if is_control(character) => {
+                escaped.push_str(&format!("\\u{:04x}", u32::from(character)))
+            }
             _ => escaped.push(character),
         }
     }
@@ -31,8 +33,7 @@ pub(crate) fn escape_lines(text: &str) -> String {
 
 fn is_control(character: char) -> bool {
     let is_line_break = matches!(character, '\u{2028}' | '\u{2029}');
-    let is_bidirectional =
-        matches!(character, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    let is_bidirectional = matches!(character, '\u{61c}' | '\u{200e}' | '\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     character.is_control() || is_line_break || is_bidirectional
 }
 

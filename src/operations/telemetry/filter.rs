@@ -53,10 +53,15 @@ impl LogFilter {
     pub(super) fn targets(&self) -> Targets {
         // A library is never more verbose than stampede unless it is named.
         let libraries = self.ours.min(LevelFilter::WARN);
-        let quiet = NOISY_LIBRARIES.map(|target| (target.to_owned(), self.ours.min(LevelFilter::ERROR)));
+        let quiet =
+            NOISY_LIBRARIES.map(|target| (target.to_owned(), self.ours.min(LevelFilter::ERROR)));
         let others = self.others.iter().map(|(target, level)| (target.clone(), *level));
         // If a target appears twice, the later level wins.
-        Targets::new().with_default(libraries).with_target(OWN_TARGET, self.ours).with_targets(quiet).with_targets(others)
+        Targets::new()
+            .with_default(libraries)
+            .with_target(OWN_TARGET, self.ours)
+            .with_targets(quiet)
+            .with_targets(others)
     }
 }
 
@@ -67,14 +72,20 @@ impl FromStr for LogFilter {
     /// Names the part that is at fault, and what is accepted.
     fn from_str(text: &str) -> Result<Self, String> {
         if text.len() > limits::LOG_FILTER_CHARS_MAX {
-            return Err(format!("has {} characters, but at most {} are allowed", text.len(), limits::LOG_FILTER_CHARS_MAX));
+            return Err(format!(
+                "has {} characters, but at most {} are allowed",
+                text.len(),
+                limits::LOG_FILTER_CHARS_MAX
+            ));
         }
         let mut filter = Self::of_level(LogLevel::Info);
         for part in input::unquote(text).to_ascii_lowercase().split(',').map(str::trim) {
             match part.split_once('=').map(|(target, name)| (target.trim(), name.trim())) {
                 None => filter.ours = level(part)?,
                 Some((OWN_TARGET, name)) => filter.ours = level(name)?,
-                Some((target, name)) => drop(filter.others.insert(checked_target(target)?, level(name)?)),
+                Some((target, name)) => {
+                    drop(filter.others.insert(checked_target(target)?, level(name)?))
+                }
             }
         }
         Ok(filter)
@@ -91,7 +102,12 @@ impl fmt::Display for LogFilter {
 fn level(text: &str) -> Result<LevelFilter, String> {
     let text = if text == "warning" { "warn" } else { text };
     let known = LEVELS.into_iter().find(|(name, _)| *name == text).map(|(_, level)| level);
-    known.ok_or_else(|| format!("{text:?} is not a log level: expected one of {}", LEVELS.map(|(name, _)| name).join(", ")))
+    known.ok_or_else(|| {
+        format!(
+            "{text:?} is not a log level: expected one of {}",
+            LEVELS.map(|(name, _)| name).join(", ")
+        )
+    })
 }
 
 fn name(level: LevelFilter) -> &'static str {
@@ -100,8 +116,11 @@ fn name(level: LevelFilter) -> &'static str {
 
 /// A Rust path: `openraft`, `hyper::proto`.
 fn checked_target(text: &str) -> Result<String, String> {
-    let is_path = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_:".contains(&byte));
-    is_path.then(|| text.to_owned()).ok_or_else(|| format!("{text:?} is not a library name: use only a-z 0-9 _ and :"))
+    let is_path = !text.is_empty()
+        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"_:".contains(&byte));
+    is_path
+        .then(|| text.to_owned())
+        .ok_or_else(|| format!("{text:?} is not a library name: use only a-z 0-9 _ and :"))
 }
 
 #[cfg(test)]
@@ -131,7 +150,11 @@ mod tests {
             ("stampede=off,openraft=info", "openraft", Level::INFO, true),
         ];
         for (filter, target, level, expected) in table {
-            assert_eq!(is_enabled(filter, target, level), expected, "{filter}: {target} at {level}");
+            assert_eq!(
+                is_enabled(filter, target, level),
+                expected,
+                "{filter}: {target} at {level}"
+            );
         }
     }
 
@@ -140,22 +163,40 @@ mod tests {
         for text in ["info", "off", "warn,h2=trace,openraft=debug"] {
             assert_eq!(text.parse::<LogFilter>().unwrap().to_string(), text);
         }
-        assert_eq!("openraft=debug, stampede=error".parse::<LogFilter>().unwrap().to_string(), "error,openraft=debug");
-        assert_eq!(" WARNING, OpenRaft = Debug".parse::<LogFilter>().unwrap().to_string(), "warn,openraft=debug");
+        assert_eq!(
+            "openraft=debug, stampede=error".parse::<LogFilter>().unwrap().to_string(),
+            "error,openraft=debug"
+        );
+        assert_eq!(
+            " WARNING, OpenRaft = Debug".parse::<LogFilter>().unwrap().to_string(),
+            "warn,openraft=debug"
+        );
     }
 
     #[test]
     fn invalid_filter_error_names_the_bad_part() {
         let table = [
-            ("loud", "\"loud\" is not a log level: expected one of off, error, warn, info, debug, trace"),
+            (
+                "loud",
+                "\"loud\" is not a log level: expected one of off, error, warn, info, debug, trace",
+            ),
             ("", "\"\" is not a log level: expected one of off, error, warn, info, debug, trace"),
-            ("info,open raft=debug", "\"open raft\" is not a library name: use only a-z 0-9 _ and :"),
-            ("info,openraft=", "\"\" is not a log level: expected one of off, error, warn, info, debug, trace"),
+            (
+                "info,open raft=debug",
+                "\"open raft\" is not a library name: use only a-z 0-9 _ and :",
+            ),
+            (
+                "info,openraft=",
+                "\"\" is not a log level: expected one of off, error, warn, info, debug, trace",
+            ),
         ];
         for (text, expected) in table {
             assert_eq!(text.parse::<LogFilter>().unwrap_err(), expected);
         }
         let long = "x".repeat(limits::LOG_FILTER_CHARS_MAX + 1);
-        assert_eq!(long.parse::<LogFilter>().unwrap_err(), "has 257 characters, but at most 256 are allowed");
+        assert_eq!(
+            long.parse::<LogFilter>().unwrap_err(),
+            "has 257 characters, but at most 256 are allowed"
+        );
     }
 }

@@ -52,18 +52,25 @@ static HAS_WRITER: OnceLock<bool> = OnceLock::new();
 /// Installs the subscriber. Call it once, before anything is logged.
 #[must_use]
 pub fn start(config: &Log) -> LogControl {
-    HAS_WRITER.get_or_init(|| std::thread::Builder::new().name("log".to_owned()).spawn(write_queued_lines).is_ok());
+    HAS_WRITER.get_or_init(|| {
+        std::thread::Builder::new().name("log".to_owned()).spawn(write_queued_lines).is_ok()
+    });
     let configured = LogFilter::of_level(config.level);
     let (filter, handle) = reload::Layer::new(configured.targets());
     let recent = Arc::new(RecentLines::default());
-    let lines = tracing_subscriber::fmt::layer().with_writer(Lines(recent.clone())).with_ansi(false).with_timer(Clock);
+    let lines = tracing_subscriber::fmt::layer()
+        .with_writer(Lines(recent.clone()))
+        .with_ansi(false)
+        .with_timer(Clock);
     let registry = tracing_subscriber::registry().with(filter).with(NotableEvents);
     // A second call in the same process keeps the first subscriber, which is harmless.
     let _ = match config.format {
         LogFormat::Json => registry.with(lines.json().flatten_event(true)).try_init(),
         LogFormat::Text => registry.with(lines).try_init(),
     };
-    LogControl::new(configured, recent, move |filter| handle.reload(filter.targets()).map_err(|error| error.to_string()))
+    LogControl::new(configured, recent, move |filter| {
+        handle.reload(filter.targets()).map_err(|error| error.to_string())
+    })
 }
 
 fn write_queued_lines() {
@@ -105,8 +112,14 @@ pub(crate) fn queue_panics() {
     std::panic::set_hook(Box::new(|panic| {
         let thread = std::thread::current();
         let backtrace = Backtrace::capture();
-        let frames = if backtrace.status() == BacktraceStatus::Captured { backtrace.to_string() } else { String::new() };
-        write(format!("thread '{}' {panic}\n{frames}", thread.name().unwrap_or("unnamed")).as_bytes());
+        let frames = if backtrace.status() == BacktraceStatus::Captured {
+            backtrace.to_string()
+        } else {
+            String::new()
+        };
+        write(
+            format!("thread '{}' {panic}\n{frames}", thread.name().unwrap_or("unnamed")).as_bytes(),
+        );
         flush();
     }));
 }

@@ -77,7 +77,10 @@ impl<S: Subscriber> Layer<S> for NotableEvents {
         if NOTABLE.contains(&seen.name.as_str()) || (level < Level::INFO && !seen.name.is_empty()) {
             let level = level.as_str().to_ascii_lowercase();
             let at_ms = i64::try_from(clock::unix_ms()).unwrap_or(i64::MAX);
-            keep(&mut EVENTS.lock(), NodeEvent { name: seen.name, level, fields: seen.fields, at_ms, times: 1 });
+            keep(
+                &mut EVENTS.lock(),
+                NodeEvent { name: seen.name, level, fields: seen.fields, at_ms, times: 1 },
+            );
         }
     }
 }
@@ -85,7 +88,8 @@ impl<S: Subscriber> Layer<S> for NotableEvents {
 /// A repeat replaces its earlier event, so that one frequent warning cannot evict all others.
 fn keep(events: &mut VecDeque<NodeEvent>, mut event: NodeEvent) {
     let earlier = events.iter().position(|it| it.name == event.name && it.fields == event.fields);
-    event.times += earlier.and_then(|index| events.remove(index)).map_or(0, |earlier| earlier.times);
+    event.times +=
+        earlier.and_then(|index| events.remove(index)).map_or(0, |earlier| earlier.times);
     if events.len() == CONSOLE_EVENTS_MAX {
         events.pop_front();
     }
@@ -109,7 +113,9 @@ impl Visit for Seen {
 
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
         if KEPT_FIELDS.contains(&field.name()) {
-            self.fields.push(format!("{field}={value:?}").chars().take(CONSOLE_EVENT_FIELD_CHARS_MAX).collect());
+            self.fields.push(
+                format!("{field}={value:?}").chars().take(CONSOLE_EVENT_FIELD_CHARS_MAX).collect(),
+            );
         }
     }
 }
@@ -122,14 +128,28 @@ mod tests {
 
     #[test]
     fn warning_keeps_no_order_and_its_repeats_are_counted() {
-        tracing::subscriber::with_default(tracing_subscriber::registry().with(NotableEvents), || {
-            for order in ["first", "second"] {
-                tracing::warn!(event = "webhook_notice", gateway = "bank", order, "order {order} is unknown");
-            }
-            tracing::info!(event = "snapshot", index = 7);
-        });
-        let kept: Vec<_> = notable_events().into_iter().map(|it| (it.name, it.level, it.fields, it.times)).collect();
-        assert_eq!(kept, [("webhook_notice".to_owned(), "warn".to_owned(), vec!["gateway=bank".to_owned()], 2)]);
+        tracing::subscriber::with_default(
+            tracing_subscriber::registry().with(NotableEvents),
+            || {
+                for order in ["first", "second"] {
+                    tracing::warn!(
+                        event = "webhook_notice",
+                        gateway = "bank",
+                        order,
+                        "order {order} is unknown"
+                    );
+                }
+                tracing::info!(event = "snapshot", index = 7);
+            },
+        );
+        let kept: Vec<_> = notable_events()
+            .into_iter()
+            .map(|it| (it.name, it.level, it.fields, it.times))
+            .collect();
+        assert_eq!(
+            kept,
+            [("webhook_notice".to_owned(), "warn".to_owned(), vec!["gateway=bank".to_owned()], 2)]
+        );
     }
 
     #[test]

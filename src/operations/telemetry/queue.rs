@@ -34,7 +34,12 @@ struct State {
 impl LineQueue {
     pub(super) const fn new() -> Self {
         let state = State { lines: VecDeque::new(), bytes: 0, is_writing: false, unreported: 0 };
-        Self { state: Mutex::new(state), has_lines: Condvar::new(), is_written: Condvar::new(), dropped: AtomicU64::new(0) }
+        Self {
+            state: Mutex::new(state),
+            has_lines: Condvar::new(),
+            is_written: Condvar::new(),
+            dropped: AtomicU64::new(0),
+        }
     }
 
     /// Never waits for the writer.

@@ -54,7 +54,11 @@ mod tests {
             recent.keep(line(number).as_bytes());
         }
         let text = recent.text();
-        assert!(text.starts_with(&line(3)) && text.ends_with(&line(fit + 2)), "{} lines", text.lines().count());
+        assert!(
+            text.starts_with(&line(3)) && text.ends_with(&line(fit + 2)),
+            "{} lines",
+            text.lines().count()
+        );
         assert_eq!(text.lines().count(), fit);
     }
 

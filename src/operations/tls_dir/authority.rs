@@ -4,8 +4,9 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use rcgen::{
-    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose as Purpose, IsCa, Issuer, KeyPair,
-    KeyUsagePurpose as Usage, PublicKeyData as _, SanType,
+    BasicConstraints, CertificateParams, DistinguishedName, DnType,
+    ExtendedKeyUsagePurpose as Purpose, IsCa, Issuer, KeyPair, KeyUsagePurpose as Usage,
+    PublicKeyData as _, SanType,
 };
 
 use super::files::{PRIVATE, PUBLIC, exists, write_file};
@@ -34,7 +35,11 @@ pub(super) fn now() -> u64 {
     clock::unix_ms() / 1_000
 }
 
-pub(super) fn params(common_name: &str, hosts: &[String], not_after: u64) -> Result<CertificateParams, Failure> {
+pub(super) fn params(
+    common_name: &str,
+    hosts: &[String],
+    not_after: u64,
+) -> Result<CertificateParams, Failure> {
     let at = |seconds| rcgen::date_time_ymd(1970, 1, 1) + Duration::from_secs(seconds);
     let mut params = CertificateParams::new(hosts).map_err(failed)?;
     params.distinguished_name = DistinguishedName::new();
@@ -55,23 +60,39 @@ pub(super) fn open_issuer(
     key_file: &str,
 ) -> Result<(Issuer<'static, KeyPair>, Certificate), String> {
     let key = KeyPair::from_pem(&tls_dir::read_pem(&folder.join(key_file))?);
-    let key = key.map_err(|_| tls_dir::within(folder, &format!("{key_file} is not an unencrypted PKCS #8 key")))?;
+    let key = key.map_err(|_| {
+        tls_dir::within(folder, &format!("{key_file} is not an unencrypted PKCS #8 key"))
+    })?;
     let all = tls_dir::certificates(&folder.join(file))?;
     let public_key = *blake3::hash(&key.subject_public_key_info()).as_bytes();
-    let own = all.iter().find_map(|der| Some((der, Certificate::parse(der).ok().filter(|it| it.public_key == public_key)?)));
-    let (der, own) =
-        own.ok_or_else(|| tls_dir::within(folder, &format!("{key_file} is not the key of a certificate in {file}")))?;
+    let own = all.iter().find_map(|der| {
+        Some((der, Certificate::parse(der).ok().filter(|it| it.public_key == public_key)?))
+    });
+    let (der, own) = own.ok_or_else(|| {
+        tls_dir::within(folder, &format!("{key_file} is not the key of a certificate in {file}"))
+    })?;
     if own.not_after <= now() {
         return Err(tls_dir::within(folder, "the CA has expired"));
     }
-    Ok((Issuer::from_ca_cert_der(der, key).map_err(|error| tls_dir::within(folder, &error.to_string()))?, own))
+    Ok((
+        Issuer::from_ca_cert_der(der, key)
+            .map_err(|error| tls_dir::within(folder, &error.to_string()))?,
+        own,
+    ))
 }
 
 impl Authority {
     /// Returns the path of its certificate. An existing CA is never replaced.
-    pub(crate) fn create(folder: &Path, cluster: &str, valid_for: Duration) -> Result<PathBuf, Failure> {
-        let [certificate_file, key_file] = [AUTHORITIES, AUTHORITY_KEY].map(|name| folder.join(name));
-        if let Some(existing) = [&certificate_file, &key_file].into_iter().find(|file| file.exists()) {
+    pub(crate) fn create(
+        folder: &Path,
+        cluster: &str,
+        valid_for: Duration,
+    ) -> Result<PathBuf, Failure> {
+        let [certificate_file, key_file] =
+            [AUTHORITIES, AUTHORITY_KEY].map(|name| folder.join(name));
+        if let Some(existing) =
+            [&certificate_file, &key_file].into_iter().find(|file| file.exists())
+        {
             return Err(exists(existing, "create a new CA in another folder, with --dir"));
         }
         let key = KeyPair::generate().map_err(failed)?;
@@ -91,13 +112,23 @@ impl Authority {
         let open = || {
             let (issuer, own) = open_issuer(folder, AUTHORITIES, AUTHORITY_KEY)?;
             let cluster = own.uris.iter().find_map(|uri| uri.strip_prefix(SCHEME));
-            let cluster =
-                cluster.ok_or_else(|| tls_dir::within(folder, "ca.crt names no cluster: issue with its own tools"))?;
+            let cluster = cluster.ok_or_else(|| {
+                tls_dir::within(folder, "ca.crt names no cluster: issue with its own tools")
+            })?;
             let trusted = tls_dir::read_pem(&folder.join(AUTHORITIES))?;
-            Ok::<_, String>(Self { issuer, cluster: cluster.to_owned(), not_after: own.not_after, trusted })
+            Ok::<_, String>(Self {
+                issuer,
+                cluster: cluster.to_owned(),
+                not_after: own.not_after,
+                trusted,
+            })
         };
         open().map_err(|problem| {
-            Failure::new(Code::Failed, problem, "pass the CA's folder in --dir, or run `stampede cert create-ca`")
+            Failure::new(
+                Code::Failed,
+                problem,
+                "pass the CA's folder in --dir, or run `stampede cert create-ca`",
+            )
         })
     }
 
@@ -111,9 +142,15 @@ impl Authority {
         valid_for: Duration,
     ) -> Result<Option<PathBuf>, Failure> {
         let (name, purposes) = match holder {
-            Holder::Node => ("stampede node".to_owned(), vec![Purpose::ServerAuth, Purpose::ClientAuth]),
-            Holder::Client(caller) if hosts.is_empty() => (caller.to_string(), vec![Purpose::ClientAuth]),
-            Holder::Client(caller) => (caller.to_string(), vec![Purpose::ServerAuth, Purpose::ClientAuth]),
+            Holder::Node => {
+                ("stampede node".to_owned(), vec![Purpose::ServerAuth, Purpose::ClientAuth])
+            }
+            Holder::Client(caller) if hosts.is_empty() => {
+                (caller.to_string(), vec![Purpose::ClientAuth])
+            }
+            Holder::Client(caller) => {
+                (caller.to_string(), vec![Purpose::ServerAuth, Purpose::ClientAuth])
+            }
         };
         let identity = Identity { cluster: self.cluster.clone(), holder };
         let mut params = params(&name, hosts, self.not_after.min(now() + valid_for.as_secs()))?;
@@ -124,7 +161,8 @@ impl Authority {
         params.use_authority_key_identifier_extension = true;
         let key = KeyPair::generate().map_err(failed)?;
         let certificate = params.signed_by(&key, &self.issuer).map_err(failed)?;
-        let previous = folder.join(CERTIFICATE).exists().then(|| keep_for_revocation(folder)).transpose()?;
+        let previous =
+            folder.join(CERTIFICATE).exists().then(|| keep_for_revocation(folder)).transpose()?;
         write_file(&folder.join(AUTHORITIES), &self.trusted, PUBLIC, true)?;
         write_file(&folder.join(KEY), &key.serialize_pem(), PRIVATE, true)?;
         write_file(&folder.join(CERTIFICATE), &certificate.pem(), PUBLIC, true)?;
@@ -135,7 +173,10 @@ impl Authority {
     pub(crate) fn would_distrust(&self, folder: &Path) -> Vec<Certificate> {
         let kept = read_certificates(&self.trusted).unwrap_or_default();
         let trusted = tls_dir::certificates(&folder.join(AUTHORITIES)).unwrap_or_default();
-        let lost = trusted.iter().filter(|der| !kept.contains(der)).filter_map(|der| Certificate::parse(der).ok());
+        let lost = trusted
+            .iter()
+            .filter(|der| !kept.contains(der))
+            .filter_map(|der| Certificate::parse(der).ok());
         lost.filter(|ca| ca.not_after >= now()).collect()
     }
 }
@@ -146,20 +187,23 @@ pub(crate) fn hosts_of(folder: &Path) -> Result<Vec<String>, Failure> {
     if !file.exists() {
         return Ok(Vec::new());
     }
-    tls_dir::chain(&file).and_then(|chain| Ok(Certificate::parse(&chain[0])?.hosts)).map_err(|problem| {
-        Failure::new(
-            Code::Failed,
-            format!("cannot tell which names to keep: {problem}"),
-            "remove it, and give every name again",
-        )
-    })
+    tls_dir::chain(&file).and_then(|chain| Ok(Certificate::parse(&chain[0])?.hosts)).map_err(
+        |problem| {
+            Failure::new(
+                Code::Failed,
+                format!("cannot tell which names to keep: {problem}"),
+                "remove it, and give every name again",
+            )
+        },
+    )
 }
 
 /// A certificate stays valid when it is renewed, and can be revoked only from a copy.
 fn keep_for_revocation(folder: &Path) -> Result<PathBuf, Failure> {
-    let previous =
-        tls_dir::read_pem(&folder.join(CERTIFICATE)).map_err(|problem| Failure::new(Code::Failed, problem, "remove it"))?;
-    let copy = folder.join(format!("previous-{}.crt", &blake3::hash(previous.as_bytes()).to_hex()[..8]));
+    let previous = tls_dir::read_pem(&folder.join(CERTIFICATE))
+        .map_err(|problem| Failure::new(Code::Failed, problem, "remove it"))?;
+    let copy =
+        folder.join(format!("previous-{}.crt", &blake3::hash(previous.as_bytes()).to_hex()[..8]));
     write_file(&copy, &previous, PUBLIC, true)?;
     Ok(copy)
 }

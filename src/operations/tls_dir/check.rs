@@ -12,7 +12,10 @@ use crate::transport::security::{Findings, KeyPair, NodeCertificates};
 const READ_BY_OTHERS: u32 = 0o004;
 
 /// `hosts` are those at which clients are known to call the node.
-pub(crate) fn node(folder: &Path, hosts: &[String]) -> Result<(NodeCertificates, Findings), String> {
+pub(crate) fn node(
+    folder: &Path,
+    hosts: &[String],
+) -> Result<(NodeCertificates, Findings), String> {
     let certificates = tls_dir::of_node(folder)?;
     let findings = complete(folder, Ok(certificates.findings(hosts)))?;
     Ok((certificates, findings))
@@ -33,14 +36,19 @@ pub(crate) fn client(folder: &Path) -> Result<Findings, String> {
 /// Adds the findings about the files themselves, and names the folder.
 fn complete(folder: &Path, checked: Result<Findings, String>) -> Result<Findings, String> {
     let mut findings = checked.map_err(|problem| tls_dir::within(folder, &problem))?;
-    if folder.join(KEY).metadata().is_ok_and(|stat| stat.permissions().mode() & READ_BY_OTHERS != 0) {
+    if folder.join(KEY).metadata().is_ok_and(|stat| stat.permissions().mode() & READ_BY_OTHERS != 0)
+    {
         let next = "run `chmod o-r` on it, or give its Kubernetes secret the defaultMode 0440";
         findings.warnings.push(format!("{KEY} can be read by every user of the machine: {next}"));
     }
     for file in [AUTHORITIES, CERTIFICATE] {
         let text = tls_dir::read_pem(&folder.join(file)).unwrap_or_default();
         let ignored = pem::labels(&text).filter(|label| *label != "CERTIFICATE");
-        findings.warnings.extend(ignored.map(|label| format!("{file} contains a block {label:?}, which has no effect there")));
+        findings.warnings.extend(
+            ignored.map(|label| {
+                format!("{file} contains a block {label:?}, which has no effect there")
+            }),
+        );
     }
     Ok(findings.map(|problem| tls_dir::within(folder, problem)))
 }

@@ -10,7 +10,8 @@ use crate::transport::security::{Dialer, KeyPair};
 /// Whether traffic to this host stays on the machine, so that a key may be sent in plaintext.
 pub(crate) fn is_loopback(host: &str) -> bool {
     let host = host.trim_matches(['[', ']']);
-    host.eq_ignore_ascii_case("localhost") || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
+    host.eq_ignore_ascii_case("localhost")
+        || host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback())
 }
 
 /// Returns a dialer that presents the folder's certificate, if it has one.
@@ -36,10 +37,19 @@ pub(crate) fn read_key(file: &Path) -> Result<SecretKey, String> {
         .lines()
         .filter(|line| !line.starts_with('#'))
         .flat_map(|line| line.split(|c: char| c != '_' && !c.is_alphanumeric()));
-    let mut keys: Vec<_> = words.filter(|word| word.starts_with(api_key::PREFIX)).filter_map(SecretKey::parse).collect();
+    let mut keys: Vec<_> = words
+        .filter(|word| word.starts_with(api_key::PREFIX))
+        .filter_map(SecretKey::parse)
+        .collect();
     match (keys.pop(), keys.len()) {
         (Some(key), 0) => Ok(key),
-        (Some(_), others) => Err(format!("{} contains {} API keys: keep one", file.display(), others + 1)),
-        (None, _) => Err(format!("{} contains no complete API key, which starts with {}", file.display(), api_key::PREFIX)),
+        (Some(_), others) => {
+            Err(format!("{} contains {} API keys: keep one", file.display(), others + 1))
+        }
+        (None, _) => Err(format!(
+            "{} contains no complete API key, which starts with {}",
+            file.display(),
+            api_key::PREFIX
+        )),
     }
 }

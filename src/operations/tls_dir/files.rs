@@ -10,8 +10,14 @@ pub(crate) const PRIVATE: u32 = 0o600;
 pub(crate) const PUBLIC: u32 = 0o644;
 
 /// Writes a file atomically, so that a node never reloads a part of it.
-pub(crate) fn write_file(path: &Path, text: &str, mode: u32, may_replace: bool) -> Result<(), Failure> {
-    let folder = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+pub(crate) fn write_file(
+    path: &Path,
+    text: &str,
+    mode: u32,
+    may_replace: bool,
+) -> Result<(), Failure> {
+    let folder =
+        path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let write = || {
         std::fs::create_dir_all(folder)?;
         let mut file = tempfile::NamedTempFile::new_in(folder)?;
@@ -27,7 +33,11 @@ pub(crate) fn write_file(path: &Path, text: &str, mode: u32, may_replace: bool) 
     };
     write().map_err(|error| match error.kind() {
         std::io::ErrorKind::AlreadyExists => exists(path, "choose another name, or remove it"),
-        _ => Failure::new(Code::Failed, format!("cannot write {}: {error}", path.display()), "check the folder's permissions"),
+        _ => Failure::new(
+            Code::Failed,
+            format!("cannot write {}: {error}", path.display()),
+            "check the folder's permissions",
+        ),
     })
 }
 

@@ -12,7 +12,9 @@ use rustls::pki_types::CertificateDer;
 
 use crate::input::{self, pem};
 use crate::limits::PEM_FILE_BYTES_MAX;
-use crate::transport::security::{Certificate, KeyPair, NodeCertificates, order_chain, read_certificates};
+use crate::transport::security::{
+    Certificate, KeyPair, NodeCertificates, order_chain, read_certificates,
+};
 
 /// The trusted CAs. There are two while one replaces the other.
 pub const AUTHORITIES: &str = "ca.crt";
@@ -24,13 +26,18 @@ pub const FILES: [&str; 3] = [AUTHORITIES, CERTIFICATE, KEY];
 /// # Errors
 /// The file is missing, too large or not text. The error names it.
 pub fn read_pem(path: &Path) -> Result<String, String> {
-    let unreadable = |cause: &dyn std::fmt::Display| format!("cannot read {}: {cause}", path.display());
+    let unreadable =
+        |cause: &dyn std::fmt::Display| format!("cannot read {}: {cause}", path.display());
     let stat = path.metadata().map_err(|error| unreadable(&error))?;
     if !stat.is_file() || stat.len() > PEM_FILE_BYTES_MAX {
-        return Err(unreadable(&format_args!("it is not a file of at most {PEM_FILE_BYTES_MAX} bytes")));
+        return Err(unreadable(&format_args!(
+            "it is not a file of at most {PEM_FILE_BYTES_MAX} bytes"
+        )));
     }
     let text = input::read_file(path).map_err(|error| match error.kind() {
-        std::io::ErrorKind::InvalidData => unreadable(&"it is not in PEM format: convert DER or PKCS #12 with openssl"),
+        std::io::ErrorKind::InvalidData => {
+            unreadable(&"it is not in PEM format: convert DER or PKCS #12 with openssl")
+        }
         _ => unreadable(&error),
     })?;
     Ok(pem::tidy(&text))
@@ -45,7 +52,9 @@ pub fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, String>
 /// Like [`certificates`], with the holder's own first.
 pub(crate) fn chain(path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
     let all = certificates(path)?;
-    let own = all.iter().position(|der| Certificate::parse(der).is_ok_and(|certificate| !certificate.is_ca));
+    let own = all
+        .iter()
+        .position(|der| Certificate::parse(der).is_ok_and(|certificate| !certificate.is_ca));
     Ok(order_chain(all, own.unwrap_or(0)))
 }
 

@@ -6,7 +6,9 @@
 use std::path::Path;
 use std::time::Duration;
 
-use rcgen::{BasicConstraints, DnType, IsCa, KeyPair, KeyUsagePurpose as Usage, PublicKeyData as _};
+use rcgen::{
+    BasicConstraints, DnType, IsCa, KeyPair, KeyUsagePurpose as Usage, PublicKeyData as _,
+};
 
 use super::authority::{failed, now, open_issuer, params};
 use super::files::{PRIVATE, PUBLIC, exists, write_file};
@@ -29,18 +31,33 @@ pub(crate) fn create(
     valid_for: Duration,
     may_replace: bool,
 ) -> Result<(), Failure> {
-    if let Some(existing) = [CERTIFICATE, KEY].map(|file| folder.join(file)).iter().find(|file| file.exists() && !may_replace) {
+    if let Some(existing) = [CERTIFICATE, KEY]
+        .map(|file| folder.join(file))
+        .iter()
+        .find(|file| file.exists() && !may_replace)
+    {
         return Err(exists(existing, "add --overwrite to renew it under the same root"));
     }
     if !root_folder.join(ROOT).exists() {
         // A renewal under a new root would be trusted by no reader.
         if folder.join(CERTIFICATE).exists() {
-            let message = format!("{} has no {ROOT} to renew the certificate with", root_folder.display());
-            return Err(Failure::new(Code::Failed, message, "pass the root's folder in --root-dir, or a new folder in --out"));
+            let message =
+                format!("{} has no {ROOT} to renew the certificate with", root_folder.display());
+            return Err(Failure::new(
+                Code::Failed,
+                message,
+                "pass the root's folder in --root-dir, or a new folder in --out",
+            ));
         }
         create_root(root_folder, name, valid_for.max(SIGNING_ROOT_LIFETIME))?;
     }
-    let unusable = |problem| Failure::new(Code::Failed, problem, "put the root's files back, or pass another folder in --out");
+    let unusable = |problem| {
+        Failure::new(
+            Code::Failed,
+            problem,
+            "put the root's files back, or pass another folder in --out",
+        )
+    };
     let (issuer, root) = open_issuer(root_folder, ROOT, ROOT_KEY).map_err(unusable)?;
     let mut params = params(name, &[], root.not_after.min(now() + valid_for.as_secs()))?;
     // Validators of signed documents ask for content commitment, also called non-repudiation.
@@ -49,7 +66,8 @@ pub(crate) fn create(
     params.use_authority_key_identifier_extension = true;
     let key = KeyPair::generate_for(&rcgen::PKCS_ECDSA_P256_SHA256).map_err(failed)?;
     let certificate = params.signed_by(&key, &issuer).map_err(failed)?;
-    let chain = certificate.pem() + &tls_dir::read_pem(&root_folder.join(ROOT)).map_err(unusable)?;
+    let chain =
+        certificate.pem() + &tls_dir::read_pem(&root_folder.join(ROOT)).map_err(unusable)?;
     write_file(&folder.join(KEY), &key.serialize_pem(), PRIVATE, may_replace)?;
     write_file(&folder.join(CERTIFICATE), &chain, PUBLIC, may_replace)
 }
@@ -57,7 +75,8 @@ pub(crate) fn create(
 fn create_root(folder: &Path, name: &str, valid_for: Duration) -> Result<(), Failure> {
     let key = KeyPair::generate().map_err(failed)?;
     // A reader may trust several roots of one issuer, and tells them apart by name.
-    let own_name = format!("Document signing root {}", &blake3::hash(key.der_bytes()).to_hex()[..8]);
+    let own_name =
+        format!("Document signing root {}", &blake3::hash(key.der_bytes()).to_hex()[..8]);
     let mut params = params(&own_name, &[], now() + valid_for.as_secs())?;
     params.distinguished_name.push(DnType::OrganizationName, name);
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));

@@ -21,7 +21,10 @@ fn check(input: &[u8]) {
 
 fn check_file(original: &[u8]) {
     let found = find_stamps(original);
-    assert!(found.len() <= STAMPS_PER_FILE_MAX + 1 && found.iter().all(|stamp| stamp.end <= Some(original.len())));
+    assert!(
+        found.len() <= STAMPS_PER_FILE_MAX + 1
+            && found.iter().all(|stamp| stamp.end <= Some(original.len()))
+    );
     let planned = plan(original, &ADDITIONAL);
     assert!(serde_json::to_vec(&planned).unwrap().len() <= PLAN_BYTES_MAX);
     let planned = match planned {
@@ -45,14 +48,23 @@ fn check_file(original: &[u8]) {
 #[test]
 fn fuzz_documents() {
     let objects = [
-        "<</Type/Catalog/Pages 2 0 R/AcroForm<</Fields 5 0 R/SigFlags 1/NeedAppearances false>>/Perms<</UR1 1>>>>",
+        "<</Type/Catalog/Pages 2 0 R/AcroForm<</Fields 5 0 R/SigFlags 1/NeedAppearances \
+         false>>/Perms<</UR1 1>>>>",
         "<</Type/Pages/Kids[3 0 R]/Count 1/MediaBox[0 0 595.28 842]/Rotate -90>>",
-        "<</Type/Page/Parent 2 0 R/CropBox[500 800 -10 20]/UserUnit 1.5/Annots[4 0 R<</Subtype/Ink/Rect[1 2 30 40]>>]>>",
-        "<</Subtype/Widget/FT/Sig/T(Rahasia)/F 4/Rect[400 20 500 300]/V 6 0 R/Lock<</Action/Include/Fields[]>>>>",
+        "<</Type/Page/Parent 2 0 R/CropBox[500 800 -10 20]/UserUnit 1.5/Annots[4 0 \
+         R<</Subtype/Ink/Rect[1 2 30 40]>>]>>",
+        "<</Subtype/Widget/FT/Sig/T(Rahasia)/F 4/Rect[400 20 500 300]/V 6 0 \
+         R/Lock<</Action/Include/Fields[]>>>>",
         "[4 0 R<</T<FEFF0061>/FT/Btn/V/Off/Kids[<</Rect[0 0 1 1]/AP<<>>>>]>>]",
-        "<</Reference[<</TransformMethod/FieldMDP/TransformParams<</Action/Include>>>>]%DocMDP XFA Encrypt\n>>",
+        "<</Reference[<</TransformMethod/FieldMDP/TransformParams<</Action/Include>>>>]%DocMDP \
+         XFA Encrypt\n>>",
     ];
-    let sample = (1..).zip(objects).fold(Sample::new(), |sample, (number, text)| sample.object(number, text));
+    let sample = (1..)
+        .zip(objects)
+        .fold(Sample::new(), |sample, (number, text)| sample.object(number, text));
     let stamped = stamp(&sample);
-    crate::fuzz::run(&[objects.join("|").into_bytes(), sample.table(), sample.packed(), stamped], check);
+    crate::fuzz::run(
+        &[objects.join("|").into_bytes(), sample.table(), sample.packed(), stamped],
+        check,
+    );
 }

@@ -14,7 +14,9 @@ use lopdf::{Dictionary, Document, Object};
 use ring::digest::{SHA256, digest};
 
 use self::sample::Sample;
-use super::{FoundStamp, Label, Original, Placement, Rejection, Request, Signer, find_stamps, plan, stamps};
+use super::{
+    FoundStamp, Label, Original, Placement, Rejection, Request, Signer, find_stamps, plan, stamps,
+};
 
 const LABEL: Label<'_> = Label {
     code: "A240003NQK8NEQPGMF990V",
@@ -22,9 +24,13 @@ const LABEL: Label<'_> = Label {
     url: "https://meterai.example.id",
     stamped_at_ms: 1_800_000_000_000,
 };
-const ADDITIONAL: Request = Request { placement: Placement { page: None, x: None, y: None, width: None }, additional: true };
+const ADDITIONAL: Request = Request {
+    placement: Placement { page: None, x: None, y: None, width: None },
+    additional: true,
+};
 
-static SIGNER: LazyLock<Signer> = LazyLock::new(|| signers::Issued::root("Issuer").signer(&[]).unwrap());
+static SIGNER: LazyLock<Signer> =
+    LazyLock::new(|| signers::Issued::root("Issuer").signer(&[]).unwrap());
 
 /// Stamps `original`, and checks what must hold for every sealed file.
 fn seal(original: &[u8], request: &Request) -> Result<Vec<u8>, Rejection> {
@@ -48,7 +54,13 @@ struct Reread(Document);
 
 impl Reread {
     fn new(sealed: &[u8]) -> Self {
-        Self(Document::load_mem_with_options(sealed, lopdf::LoadOptions { strict: true, ..Default::default() }).unwrap())
+        Self(
+            Document::load_mem_with_options(
+                sealed,
+                lopdf::LoadOptions { strict: true, ..Default::default() },
+            )
+            .unwrap(),
+        )
     }
 
     fn get<'a>(&'a self, dictionary: &'a Dictionary, key: &str) -> &'a Object {
@@ -70,9 +82,19 @@ impl Reread {
     /// The numbers of the pages that list the newest widget.
     fn pages_with_label(&self) -> Vec<u32> {
         let lists_widget = |page| {
-            let annotations = self.0.get_dictionary(page).unwrap().get_deref(b"Annots", &self.0).and_then(Object::as_array);
+            let annotations = self
+                .0
+                .get_dictionary(page)
+                .unwrap()
+                .get_deref(b"Annots", &self.0)
+                .and_then(Object::as_array);
             annotations.is_ok_and(|annotations| annotations.contains(self.fields().last().unwrap()))
         };
-        self.0.get_pages().into_iter().filter(|(_, page)| lists_widget(*page)).map(|(number, _)| number).collect()
+        self.0
+            .get_pages()
+            .into_iter()
+            .filter(|(_, page)| lists_widget(*page))
+            .map(|(number, _)| number)
+            .collect()
     }
 }

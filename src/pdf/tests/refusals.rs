@@ -3,18 +3,24 @@
 use super::sample::{Sample, edit};
 use super::{ADDITIONAL, seal, stamp};
 use crate::limits::{
-    COPIED_BYTES_MAX, PDF_NESTING_MAX, PDF_PADDING_BYTES_MAX, PDF_STREAM_BYTES_MAX, PDF_STREAMS_BYTES_MAX, STAMPS_PER_FILE_MAX,
+    COPIED_BYTES_MAX, PDF_NESTING_MAX, PDF_PADDING_BYTES_MAX, PDF_STREAM_BYTES_MAX,
+    PDF_STREAMS_BYTES_MAX, STAMPS_PER_FILE_MAX,
 };
 use crate::pdf::RejectionKind::{
-    AlreadyStamped, Certified, Damaged, EarlierStampBroken, Encrypted, FormNotDrawn, IsPreview, NotAPdf, TooComplex,
-    TooManyStamps,
+    AlreadyStamped, Certified, Damaged, EarlierStampBroken, Encrypted, FormNotDrawn, IsPreview,
+    NotAPdf, TooComplex, TooManyStamps,
 };
 use crate::pdf::{RejectionKind, Request, is_preview, plan};
 
 #[track_caller]
 fn assert_refused(file: &[u8], request: &Request, kind: RejectionKind, cause: &str) {
-    let Err(rejection) = plan(file, request) else { panic!("accepted: {}", String::from_utf8_lossy(file)) };
-    assert!(rejection.kind == kind && rejection.message.contains(cause), "{rejection:?}: wanted {cause:?}");
+    let Err(rejection) = plan(file, request) else {
+        panic!("accepted: {}", String::from_utf8_lossy(file))
+    };
+    assert!(
+        rejection.kind == kind && rejection.message.contains(cause),
+        "{rejection:?}: wanted {cause:?}"
+    );
     assert!(rejection.message.contains(": "), "{rejection:?} has no next step");
 }
 
@@ -36,7 +42,9 @@ fn other_files_are_named_for_what_they_are() {
         (b"data:application/pdf;base64,JVBERi0xLjcK", "base64"),
         (b"<html>", "not a PDF"),
     ];
-    files.into_iter().for_each(|(file, cause)| assert_refused(file, &Request::default(), NotAPdf, cause));
+    files
+        .into_iter()
+        .for_each(|(file, cause)| assert_refused(file, &Request::default(), NotAPdf, cause));
 }
 
 #[test]
@@ -53,7 +61,9 @@ fn files_that_need_repair_are_damaged() {
         (edit(&file, "(a text)", "(a text "), "cannot be read"),
         (edit(&file, "/Root 1", "/Root 4"), "no catalogue"),
     ];
-    files.iter().for_each(|(file, cause)| assert_refused(file, &Request::default(), Damaged, cause));
+    files
+        .iter()
+        .for_each(|(file, cause)| assert_refused(file, &Request::default(), Damaged, cause));
 }
 
 #[test]
@@ -67,30 +77,52 @@ fn files_that_readers_may_read_in_two_ways_are_damaged() {
         (padded("3\n0\nobj<<>>"), "end is missing"),
         (padded("trailer<</Root 4 0 R>>"), "end is missing"),
         (
-            [&sample.clone().object(4, "null endobj 3 0 obj<<>>").table()[..], &[0; PDF_PADDING_BYTES_MAX]].concat(),
+            [
+                &sample.clone().object(4, "null endobj 3 0 obj<<>>").table()[..],
+                &[0; PDF_PADDING_BYTES_MAX],
+            ]
+            .concat(),
             "after its end",
         ),
         (edit(&table, "\n1 1\n", "\n3 1\n0000000000 00000 f \n1 1\n"), "cross-reference"),
         (edit(&table, "\n3 1\n", "\n3 0\n"), "cross-reference"),
-        (edit(&packed, "/Type/XRef", "/Type/XRef/Index[0 7 3 0 0 0]/Index[0 7]"), "cross-reference"),
+        (
+            edit(&packed, "/Type/XRef", "/Type/XRef/Index[0 7 3 0 0 0]/Index[0 7]"),
+            "cross-reference",
+        ),
         (sample.clone().trailer("/Prev 4 0 R").table(), "cross-reference"),
         (sample.clone().trailer("/Size 2").table(), "cross-reference"),
         (sample.clone().page("/Annots[4 0 R]/Annots[]").table(), "repeats a key"),
     ];
-    files.iter().for_each(|(file, cause)| assert_refused(file, &Request::default(), Damaged, cause));
+    files
+        .iter()
+        .for_each(|(file, cause)| assert_refused(file, &Request::default(), Damaged, cause));
 
     // Its first object says that it is linearized, but its only section is at the end.
     let linearized = |length: usize| {
         let parameters = format!("<</Linearized 1/L {length:04}/N 1/O 3>>");
-        Sample::new().object(1, parameters).object(4, "<</Type/Catalog/Pages 2 0 R>>").trailer("/Root 4 0 R").table()
+        Sample::new()
+            .object(1, parameters)
+            .object(4, "<</Type/Catalog/Pages 2 0 R>>")
+            .trailer("/Root 4 0 R")
+            .table()
     };
     seal(&linearized(0), &Request::default()).unwrap();
-    assert_refused(&linearized(linearized(0).len()), &Request::default(), Damaged, "cross-reference");
+    assert_refused(
+        &linearized(linearized(0).len()),
+        &Request::default(),
+        Damaged,
+        "cross-reference",
+    );
 }
 
 #[test]
 fn unused_number_at_offset_zero_does_not_bring_back_a_replaced_object() {
-    let with_unused = edit(&Sample::new().table(), "trailer\n<</Size 4", "4 1\n0000000000 00000 n \ntrailer\n<</Size 5");
+    let with_unused = edit(
+        &Sample::new().table(),
+        "trailer\n<</Size 4",
+        "4 1\n0000000000 00000 n \ntrailer\n<</Size 5",
+    );
     let sealed = seal(&with_unused, &Request::default()).unwrap();
     // The stamp has replaced the catalogue, which is the file's first object.
     assert_refused(&sealed, &ADDITIONAL, Damaged, "cross-reference");
@@ -122,25 +154,41 @@ fn broken_pages_and_forms_are_damaged() {
 #[test]
 fn encrypted_file_is_refused_whatever_its_handler() {
     for handler in ["/Filter/Standard/V 1/R 2/P -4/O(owner)/U(user)", "/Filter/Adobe.PubSec/V 4"] {
-        let file = Sample::new().object(4, format!("<<{handler}>>")).trailer("/Encrypt 4 0 R/ID[(a)(a)]").table();
+        let file = Sample::new()
+            .object(4, format!("<<{handler}>>"))
+            .trailer("/Encrypt 4 0 R/ID[(a)(a)]")
+            .table();
         assert_refused(&file, &Request::default(), Encrypted, "encrypted");
     }
 }
 
 #[test]
 fn signatures_that_forbid_a_new_field_are_respected() {
-    let signed = |signature: &str, lock: &str| Sample::new().field("", &format!("/FT/Sig/T(a)/V<<{signature}>>{lock}"));
-    let locking = |lock: &str| signed(&format!("/Reference[<</TransformMethod/FieldMDP/TransformParams<<{lock}>>>>]"), "");
+    let signed = |signature: &str, lock: &str| {
+        Sample::new().field("", &format!("/FT/Sig/T(a)/V<<{signature}>>{lock}"))
+    };
+    let locking = |lock: &str| {
+        signed(&format!("/Reference[<</TransformMethod/FieldMDP/TransformParams<<{lock}>>>>]"), "")
+    };
     for (sample, cause) in [
         (Sample::new().catalog("/Perms<</DocMDP<<>>>>"), "certified"),
-        (signed("/Reference[<</TransformMethod/DocMDP/TransformParams<</P 3>>>>]", ""), "certified"),
+        (
+            signed("/Reference[<</TransformMethod/DocMDP/TransformParams<</P 3>>>>]", ""),
+            "certified",
+        ),
         (Sample::new().catalog("/Perms<</UR3<<>>>>"), "usage rights"),
         (locking("/Action/All"), "locked"),
         (locking("/Action/Exclude/Fields[(b)]"), "locked"),
         (locking("/Action/Include/Fields[(b)]/P 1"), "locked"),
-        (signed("", "/Lock<</Action/Include/Fields[(a.b)]>>/Kids[<</T(b)/FT/Tx/AP<<>>>>]"), "locked"),
+        (
+            signed("", "/Lock<</Action/Include/Fields[(a.b)]>>/Kids[<</T(b)/FT/Tx/AP<<>>>>]"),
+            "locked",
+        ),
         (signed("", "/Lock<</Action/Include/Fields[]/P 2>>"), "locked"),
-        (Sample::new().field("", "/T(a)/FT/Sig/Kids[<</T(b)/V<<>>/Lock<</Action/All>>>>]"), "locked"),
+        (
+            Sample::new().field("", "/T(a)/FT/Sig/Kids[<</T(b)/V<<>>/Lock<</Action/All>>>>]"),
+            "locked",
+        ),
     ] {
         assert_sample_refused(&sample, Certified, cause);
     }
@@ -151,24 +199,45 @@ fn signatures_that_forbid_a_new_field_are_respected() {
 #[test]
 fn forms_that_the_reader_draws_are_refused() {
     assert_sample_refused(&Sample::new().field("/XFA[]", "/FT/Tx/T(a)"), FormNotDrawn, "XFA");
-    for field in ["/FT/Tx/V(Siti)", "/FT/Tx/AP<<>>", "/FT/Ch/V[(a)]", "/FT/Btn/V/Yes/Kids[<</Rect[0 0 9 9]>>]"] {
-        assert_sample_refused(&Sample::new().field("/NeedAppearances true", field), FormNotDrawn, "reader to draw");
+    for field in [
+        "/FT/Tx/V(Siti)",
+        "/FT/Tx/AP<<>>",
+        "/FT/Ch/V[(a)]",
+        "/FT/Btn/V/Yes/Kids[<</Rect[0 0 9 9]>>]",
+    ] {
+        assert_sample_refused(
+            &Sample::new().field("/NeedAppearances true", field),
+            FormNotDrawn,
+            "reader to draw",
+        );
         stamp(&Sample::new().field("/NeedAppearances false", field));
     }
 }
 
 #[test]
 fn limits_are_exact() {
-    let nested = |levels: usize| Sample::new().page(&format!("/A{}{}", "[".repeat(levels - 1), "]".repeat(levels - 1)));
+    let nested = |levels: usize| {
+        Sample::new().page(&format!("/A{}{}", "[".repeat(levels - 1), "]".repeat(levels - 1)))
+    };
     seal(&nested(PDF_NESTING_MAX - 1).packed(), &Request::default()).unwrap();
     for levels in [PDF_NESTING_MAX, PDF_NESTING_MAX + 5, 5_000] {
         assert_sample_refused(&nested(levels), TooComplex, "levels deep");
     }
     let chain = |entries: &str| {
-        (4..200).fold(Sample::new(), |sample, n| sample.object(n, format!("<</Kids[{} 0 R]{entries}>>", n + 1)))
+        (4..200).fold(Sample::new(), |sample, n| {
+            sample.object(n, format!("<</Kids[{} 0 R]{entries}>>", n + 1))
+        })
     };
-    assert_sample_refused(&chain("/Count 1").pages("/Kids[4 0 R]/Count 1"), TooComplex, "levels deep");
-    assert_sample_refused(&chain("").catalog("/AcroForm<</Fields[4 0 R]>>"), TooComplex, "levels deep");
+    assert_sample_refused(
+        &chain("/Count 1").pages("/Kids[4 0 R]/Count 1"),
+        TooComplex,
+        "levels deep",
+    );
+    assert_sample_refused(
+        &chain("").catalog("/AcroForm<</Fields[4 0 R]>>"),
+        TooComplex,
+        "levels deep",
+    );
 
     let full = (4..).take(PDF_STREAMS_BYTES_MAX / PDF_STREAM_BYTES_MAX);
     let full = full.fold(Sample::new(), |sample, number| sample.bomb(number, PDF_STREAM_BYTES_MAX));
@@ -186,10 +255,19 @@ fn limits_are_exact() {
 #[test]
 fn preview_is_not_stamped_even_if_it_was_saved_again() {
     let original = Sample::new().table();
-    let preview = [&original[..], &plan(&original, &Request::default()).unwrap().preview()].concat();
-    assert!(is_preview(&preview) && !is_preview(&stamp(&Sample::new())) && crate::pdf::find_stamps(&preview).is_empty());
+    let preview =
+        [&original[..], &plan(&original, &Request::default()).unwrap().preview()].concat();
+    assert!(
+        is_preview(&preview)
+            && !is_preview(&stamp(&Sample::new()))
+            && crate::pdf::find_stamps(&preview).is_empty()
+    );
     assert_refused(&preview, &ADDITIONAL, IsPreview, "preview");
-    assert_sample_refused(&Sample::new().field("", "/FT/Sig/Stampede_Preview true"), IsPreview, "preview");
+    assert_sample_refused(
+        &Sample::new().field("", "/FT/Sig/Stampede_Preview true"),
+        IsPreview,
+        "preview",
+    );
 }
 
 #[test]
@@ -198,12 +276,19 @@ fn further_stamp_needs_the_option_and_intact_earlier_stamps() {
     assert_refused(&file, &Request::default(), AlreadyStamped, "additional");
     let saved_again = Sample::new().object(4, "<</Stampede_Code (A240003NQK8NEQPGMF990V)>>");
     assert_sample_refused(&saved_again, AlreadyStamped, "additional");
-    for broken in [saved_again.table(), saved_again.packed(), edit(&file, "/Title(Rp1)", "/Title(Rp9)")] {
+    for broken in
+        [saved_again.table(), saved_again.packed(), edit(&file, "/Title(Rp1)", "/Title(Rp9)")]
+    {
         assert_refused(&broken, &ADDITIONAL, EarlierStampBroken, "saved again");
     }
     let hidden = Sample::new().page("/A(/Stampede_Code(A240003NQK8NEQPGMF990V))").packed();
     assert_refused(&hidden, &ADDITIONAL, EarlierStampBroken, "saved again");
-    assert_refused(&[&file[..], b"\n"].concat(), &ADDITIONAL, EarlierStampBroken, "sign before the first stamp");
+    assert_refused(
+        &[&file[..], b"\n"].concat(),
+        &ADDITIONAL,
+        EarlierStampBroken,
+        "sign before the first stamp",
+    );
     for _ in 1..STAMPS_PER_FILE_MAX {
         file = seal(&file, &ADDITIONAL).unwrap();
     }

@@ -38,7 +38,8 @@ impl Sample {
 
     /// Adds a form whose only field is object 4.
     pub(super) fn field(self, form: &str, field: &str) -> Self {
-        self.catalog(&format!("/AcroForm<</Fields[4 0 R]{form}>>")).object(4, format!("<<{field}>>"))
+        self.catalog(&format!("/AcroForm<</Fields[4 0 R]{form}>>"))
+            .object(4, format!("<<{field}>>"))
     }
 
     /// Adds an object stream of `bytes` spaces.
@@ -65,7 +66,12 @@ impl Sample {
         }
         let size = self.size();
         let start = file.len();
-        write!(file, "{table}trailer\n<</Size {size}/Root 1 0 R{}>>\nstartxref\n{start}\n%%EOF\n", self.trailer).unwrap();
+        write!(
+            file,
+            "{table}trailer\n<</Size {size}/Root 1 0 R{}>>\nstartxref\n{start}\n%%EOF\n",
+            self.trailer
+        )
+        .unwrap();
         file
     }
 
@@ -86,9 +92,14 @@ impl Sample {
             rows[*number as usize] = row(2, container as usize, position);
         }
         let entries = format!("/Type/ObjStm/N {}/First {}", self.objects.len(), index.len());
-        rows.push(row(1, append(&mut file, container, &stream(&entries, &[index.as_bytes(), &members].concat())), 0));
+        rows.push(row(
+            1,
+            append(&mut file, container, &stream(&entries, &[index.as_bytes(), &members].concat())),
+            0,
+        ));
         rows.push(row(1, file.len(), 0));
-        let entries = format!("/Type/XRef/W[1 2 1]/Size {}/Root 1 0 R{}", container + 2, self.trailer);
+        let entries =
+            format!("/Type/XRef/W[1 2 1]/Size {}/Root 1 0 R{}", container + 2, self.trailer);
         let start = append(&mut file, container + 1, &stream(&entries, &rows.concat()));
         write!(file, "startxref\n{start}\n%%EOF\n").unwrap();
         file
@@ -97,7 +108,8 @@ impl Sample {
 
 /// Replaces the one occurrence of `old` in a file.
 pub(super) fn edit(file: &[u8], old: &str, new: &str) -> Vec<u8> {
-    let places: Vec<_> = (0..file.len()).filter(|at| file[*at..].starts_with(old.as_bytes())).collect();
+    let places: Vec<_> =
+        (0..file.len()).filter(|at| file[*at..].starts_with(old.as_bytes())).collect();
     let [at] = places[..] else { panic!("{old:?} occurs {} times", places.len()) };
     [&file[..at], new.as_bytes(), &file[at + old.len()..]].concat()
 }
@@ -112,6 +124,10 @@ fn stream(entries: &str, content: &[u8]) -> Vec<u8> {
     let mut encoder = ZlibEncoder::new(Vec::new(), Compression::fast());
     encoder.write_all(content).unwrap();
     let content = encoder.finish().unwrap();
-    [format!("<<{entries}/Filter/FlateDecode/Length {}>>\nstream\n", content.len()).as_bytes(), &content, b"\nendstream"]
-        .concat()
+    [
+        format!("<<{entries}/Filter/FlateDecode/Length {}>>\nstream\n", content.len()).as_bytes(),
+        &content,
+        b"\nendstream",
+    ]
+    .concat()
 }

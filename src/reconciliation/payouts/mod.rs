@@ -24,10 +24,13 @@ use crate::input::typed::time::Zone;
 use crate::input::typed::{self, Sign};
 use crate::limits::PAYOUTS_MAX;
 
-const PAYMENT: Column = Column::new("payment", &["payment", "paymentid", "pembayaran", "idpembayaran"]);
+const PAYMENT: Column =
+    Column::new("payment", &["payment", "paymentid", "pembayaran", "idpembayaran"]);
 const GATEWAY: Column = Column::new("gateway", &["gateway"]);
-const AMOUNT: Column =
-    Column::new("amount", &["amount", "amountidr", "amountrp", "nominal", "nominalrp", "jumlah", "jumlahrp"]);
+const AMOUNT: Column = Column::new(
+    "amount",
+    &["amount", "amountidr", "amountrp", "nominal", "nominalrp", "jumlah", "jumlahrp"],
+);
 const REFERENCE: Column = Column::new(
     "reference",
     &[
@@ -45,11 +48,14 @@ const REFERENCE: Column = Column::new(
 /// Xendit's id of a payout, whose reference is then the key of its link.
 const PAYOUT_ID: Column = Column::new("payout-id", &["payoutid", "productid", "id"]);
 const CURRENCY: Column = Column::new("currency", &["currency", "matauang"]);
-const LAYOUT: Layout =
-    Layout { required: &[&[PAYMENT, PAYOUT_ID], &[AMOUNT], &[REFERENCE]], optional: &[STATUS, GATEWAY, CURRENCY, TIME] };
+const LAYOUT: Layout = Layout {
+    required: &[&[PAYMENT, PAYOUT_ID], &[AMOUNT], &[REFERENCE]],
+    optional: &[STATUS, GATEWAY, CURRENCY, TIME],
+};
 
 /// Follows the locations of two rows.
-pub(crate) const UNCLEAR: &str = "refund the same payment: find out whether it was paid twice, or came back";
+pub(crate) const UNCLEAR: &str =
+    "refund the same payment: find out whether it was paid twice, or came back";
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Payout {
@@ -85,35 +91,52 @@ impl Payout {
     /// Their times decide. Rows without times are taken to be oldest first, so then it depends on
     /// whether this row `is_above` the other. `None` if they have times that do not tell.
     fn is_before(&self, other: &Self, is_above: bool) -> Option<bool> {
-        let Some((own, its)) = self.time.as_ref().zip(other.time.as_ref()) else { return Some(is_above) };
+        let Some((own, its)) = self.time.as_ref().zip(other.time.as_ref()) else {
+            return Some(is_above);
+        };
         (own.end <= its.start || its.end <= own.start).then_some(own.start < its.start)
     }
 }
 
 /// Reads a whole file, so that nothing is settled from one that has a doubtful row. Two equal
 /// transfers for one payment are doubtful unless the file `is_history`, which lists all there were.
-pub(crate) fn read(file: &Path, mappings: &[Mapping], is_history: bool, notify: Notify) -> Result<Vec<Payout>, String> {
+pub(crate) fn read(
+    file: &Path,
+    mappings: &[Mapping],
+    is_history: bool,
+    notify: Notify,
+) -> Result<Vec<Payout>, String> {
     let mut table = Table::open(file, LAYOUT, mappings, notify)?;
     let mut reader = Reader::default();
     let mut payouts = Vec::new();
     while table.next()? {
         table.adopt(STATUS, status::is_status_heading)?;
         match reader.row(&table)? {
-            Ok(_) if payouts.len() == PAYOUTS_MAX => return Err(format!("it has more than {PAYOUTS_MAX} payouts: split it")),
+            Ok(_) if payouts.len() == PAYOUTS_MAX => {
+                return Err(format!("it has more than {PAYOUTS_MAX} payouts: split it"));
+            }
             Ok(payout) => payouts.push(payout),
             Err(why) => table.skip(why),
         }
     }
     if payouts.is_empty() {
-        let lacks_payment = "it has no column for payment, and no row of a payout link: name it with --column payment=HEADING";
-        return Err(if table.has(PAYMENT) { "it has no payout below its header" } else { lacks_payment }.to_owned());
+        let lacks_payment = "it has no column for payment, and no row of a payout link: name it \
+                             with --column payment=HEADING";
+        return Err(if table.has(PAYMENT) {
+            "it has no payout below its header"
+        } else {
+            lacks_payment
+        }
+        .to_owned());
     }
     if reader.assumes_paid {
         notify("the file has no status column, so every row counts as paid out");
     }
     let unclear = relate(&mut payouts).err().or_else(|| {
         by_payment(&payouts).into_iter().find_map(|rows| {
-            let mut pairs = rows.iter().flat_map(|a| rows.iter().filter(move |b| a < *b).map(move |b| [*a, *b]));
+            let mut pairs = rows
+                .iter()
+                .flat_map(|a| rows.iter().filter(move |b| a < *b).map(move |b| [*a, *b]));
             pairs.find(|[a, b]| are_unclear(&payouts[*a], &payouts[*b], is_history))
         })
     });
@@ -143,16 +166,23 @@ pub(crate) fn relate(payouts: &mut [Payout]) -> Result<(), [usize; 2]> {
         let mut results = HashMap::new();
         let has_result = |it: &Payout| it.status != Status::Pending && !it.reference.is_empty();
         for at in rows.iter().copied().filter(|at| has_result(&payouts[*at])) {
-            results.entry((payouts[at].reference.clone(), payouts[at].status.is_failure())).or_insert(at);
+            results
+                .entry((payouts[at].reference.clone(), payouts[at].status.is_failure()))
+                .or_insert(at);
         }
         let mut arrived = 0;
         for at in rows.iter().copied() {
             let reference = payouts[at].reference.clone();
             let is_failure = payouts[at].status.is_failure();
-            let opposite = results.get(&(reference, !is_failure)).copied().filter(|_| has_result(&payouts[at]));
+            let opposite = results
+                .get(&(reference, !is_failure))
+                .copied()
+                .filter(|_| has_result(&payouts[at]));
             // A return follows a success, whereas a failure may also have preceded one.
             let may_be_earlier = |paid: usize| {
-                payouts[at].is_before(&payouts[paid], at < paid).unwrap_or(at < paid || payouts[at].status == Status::Failed)
+                payouts[at]
+                    .is_before(&payouts[paid], at < paid)
+                    .unwrap_or(at < paid || payouts[at].status == Status::Failed)
             };
             if let Some(paid) = opposite.filter(|paid| is_failure && may_be_earlier(*paid)) {
                 return Err([at.min(paid), at.max(paid)]);
@@ -181,10 +211,17 @@ fn are_unclear(a: &Payout, b: &Payout, is_history: bool) -> bool {
     let is_same = paid.reference == other.reference;
     match (paid.status, other.status) {
         (Status::Paid, Status::Paid) => {
-            is_same || !is_history && paid.has_arrived() && other.has_arrived() && paid.amount_idr == other.amount_idr
+            is_same
+                || !is_history
+                    && paid.has_arrived()
+                    && other.has_arrived()
+                    && paid.amount_idr == other.amount_idr
         }
         // A bank may give the return a reference of its own, or none.
-        (Status::Paid, status) if status == Status::Returned || status == Status::Failed && other.reference.is_empty() => {
+        (Status::Paid, status)
+            if status == Status::Returned
+                || status == Status::Failed && other.reference.is_empty() =>
+        {
             paid.has_arrived()
                 && other.counterpart.is_none()
                 && paid.is_before(other, paid.location < other.location).unwrap_or(true)
@@ -204,7 +241,9 @@ struct Reader {
 impl Reader {
     /// Returns the current row's payout, or why it has none.
     fn row(&mut self, table: &Table) -> Result<Result<Payout, &'static str>, String> {
-        let link = [REFERENCE, PAYMENT].into_iter().find_map(|column| Some((link_of_key(table.raw(column))?, column)));
+        let link = [REFERENCE, PAYMENT]
+            .into_iter()
+            .find_map(|column| Some((link_of_key(table.raw(column))?, column)));
         if let Some(why) = why_no_payout(table).filter(|_| link.is_none()) {
             return Ok(Err(why));
         }
@@ -212,16 +251,27 @@ impl Reader {
         let (gateway, payment_id) = match &link {
             Some(((name, _), _)) => (name.gateway.to_string(), name.payment_id.to_string()),
             None => {
-                let unnamed = || table.bad(PAYMENT, "must be GATEWAY/PAYMENT_ID, as in `stampede refund list`");
+                let unnamed = || {
+                    table.bad(PAYMENT, "must be GATEWAY/PAYMENT_ID, as in `stampede refund list`")
+                };
                 payment_name(table.id(PAYMENT)?, table.text(GATEWAY)?).ok_or_else(unnamed)?
             }
         };
         let status = status::read(table)?;
-        let column = if link.as_ref().is_some_and(|(_, column)| column.name == REFERENCE.name) { PAYOUT_ID } else { REFERENCE };
+        let column = if link.as_ref().is_some_and(|(_, column)| column.name == REFERENCE.name) {
+            PAYOUT_ID
+        } else {
+            REFERENCE
+        };
         let reference = reference(table, column, status)?;
-        let amount_idr =
-            if status == Status::Paid { Some(self.paid_idr(table)?) } else { table.rupiah(AMOUNT).ok().map(|it| it.1) };
-        let time = table.has(TIME).then(|| time_of(table, Zone::Named(chrono_tz::UTC), None).unwrap_or(0..i64::MAX));
+        let amount_idr = if status == Status::Paid {
+            Some(self.paid_idr(table)?)
+        } else {
+            table.rupiah(AMOUNT).ok().map(|it| it.1)
+        };
+        let time = table
+            .has(TIME)
+            .then(|| time_of(table, Zone::Named(chrono_tz::UTC), None).unwrap_or(0..i64::MAX));
         let location = table.location();
         let link = link.map(|((_, link), _)| link);
         let round = u32::from(status == Status::Paid);
@@ -257,7 +307,10 @@ impl Reader {
             return Err(table.bad(AMOUNT, format!("has another sign than {first}: {next}")));
         }
         if sign == Sign::Credit || is_negative && !table.has(STATUS) {
-            return Err(table.bad(AMOUNT, format!("has a sign that may mean a return: {next}, and any other success")));
+            return Err(table.bad(
+                AMOUNT,
+                format!("has a sign that may mean a return: {next}, and any other success"),
+            ));
         }
         self.doubts.check(table, &[PAYMENT, GATEWAY, AMOUNT, REFERENCE, STATUS])?;
         self.assumes_paid |= !table.has(STATUS);
@@ -269,7 +322,8 @@ fn payment_name(payment: &str, gateway: &str) -> Option<(String, String)> {
     let (gateway, payment_id) = payment.split_once('/').unwrap_or((gateway, payment));
     let gateway = gateway.trim().to_ascii_lowercase();
     let payment_id = payment_id.trim().to_owned();
-    (Gateway::new(&gateway).is_ok() && PaymentId::new(&payment_id).is_ok()).then_some((gateway, payment_id))
+    (Gateway::new(&gateway).is_ok() && PaymentId::new(&payment_id).is_ok())
+        .then_some((gateway, payment_id))
 }
 
 /// Tells totals, signatures and remarks from a payout whose payment is mistyped.
@@ -281,30 +335,38 @@ fn why_no_payout(table: &Table) -> Option<&'static str> {
     let is_named = payment_name(payment, table.raw(GATEWAY)).is_some();
     let has_status = Status::named(table.raw(STATUS)).is_some();
     let has_amount = table.rupiah(AMOUNT).is_ok();
-    let has_label = || payment.is_empty() && !has_status && table.other_cells(&[]).any(|cell| table::is_total(&cell.text));
+    let has_label = || {
+        payment.is_empty()
+            && !has_status
+            && table.other_cells(&[]).any(|cell| table::is_total(&cell.text))
+    };
     if !is_named && (table::is_total(payment) || has_label()) {
         return Some("it is a total");
     }
     let has_id = is_named && payment.contains(|c: char| c.is_ascii_digit());
-    let has_transfer = has_amount && (is_named || payment.contains('/') || !table.raw(REFERENCE).is_empty());
+    let has_transfer =
+        has_amount && (is_named || payment.contains('/') || !table.raw(REFERENCE).is_empty());
     (!has_id && !has_status && !has_transfer).then_some("it is not a payout")
 }
 
 fn reference(table: &Table, column: Column, status: Status) -> Result<String, String> {
     let read = || typed::reference(table.id(column)?).map_err(|why| table.bad(column, why));
     // Such as "-" or "n/a".
-    let is_blank =
-        ["", "na", "none", "null"].contains(&table.raw(column).replace(['-', '/', '.'], "").to_ascii_lowercase().as_str());
+    let is_blank = ["", "na", "none", "null"]
+        .contains(&table.raw(column).replace(['-', '/', '.'], "").to_ascii_lowercase().as_str());
     match status {
-        Status::Paid if !table.has(column) => {
-            Err(format!("{} is a payout link: name Xendit's id of it with --column payout-id=HEADING", table.location()))
-        }
+        Status::Paid if !table.has(column) => Err(format!(
+            "{} is a payout link: name Xendit's id of it with --column payout-id=HEADING",
+            table.location()
+        )),
         Status::Paid if is_blank => Err(table.bad(column, "is empty, but the row counts as paid")),
         _ if is_blank => Ok(String::new()),
         Status::Pending => Ok(read().unwrap_or_default()),
         Status::Paid => read(),
         // A remark in its place cannot have settled anything, but a damaged number may have.
-        _ if !table.id(column)?.contains(|c: char| c.is_ascii_digit()) => Ok(read().unwrap_or_default()),
+        _ if !table.id(column)?.contains(|c: char| c.is_ascii_digit()) => {
+            Ok(read().unwrap_or_default())
+        }
         _ => read(),
     }
 }

@@ -5,12 +5,23 @@ use crate::domain::RefundReason;
 use crate::domain::payment::obstacle::Obstacle;
 use crate::input::table::{Cell, Column, Table, word};
 
-pub(super) const STATUS: Column = Column::new("status", &["status", "transactionstatus", "result", "hasil"]);
+pub(super) const STATUS: Column =
+    Column::new("status", &["status", "transactionstatus", "result", "hasil"]);
 /// Only `refund list` and `refund claim` write it.
 const DUE_AT: Column = Column::new("due-at", &["dueat", "dueatms"]);
 
-const PAID: [&str; 10] =
-    ["completed", "success", "successful", "succeeded", "paid", "settled", "berhasil", "sukses", "dibayar", "lunas"];
+const PAID: [&str; 10] = [
+    "completed",
+    "success",
+    "successful",
+    "succeeded",
+    "paid",
+    "settled",
+    "berhasil",
+    "sukses",
+    "dibayar",
+    "lunas",
+];
 const FAILED: [&str; 23] = [
     "fail",
     "reject",
@@ -36,7 +47,8 @@ const FAILED: [&str; 23] = [
     "kedaluwarsa",
     "kadaluarsa",
 ];
-const RETURNED: [&str; 8] = ["return", "bounce", "reversed", "reversal", "returned", "bounced", "retur", "diretur"];
+const RETURNED: [&str; 8] =
+    ["return", "bounce", "reversed", "reversal", "returned", "bounced", "retur", "diretur"];
 /// Midtrans calls a payout processed once the bank has it, and Xendit a link claimed once the buyer
 /// has given an account. Neither has arrived.
 const PENDING: [&str; 22] = [
@@ -85,10 +97,21 @@ impl Status {
 
     pub(super) fn named(text: &str) -> Option<Self> {
         let word = word(text.as_bytes());
-        let word = ["transfer", "transaksi", "sudah"].iter().find_map(|noun| word.strip_prefix(noun)).unwrap_or(&word);
-        let lists = [(Self::Paid, &PAID[..]), (Self::Failed, &FAILED), (Self::Returned, &RETURNED), (Self::Pending, &PENDING)];
-        let listed = lists.into_iter().find(|(_, words)| words.contains(&word)).map(|(status, _)| status);
-        listed.or_else(|| PENDING_STARTS.iter().any(|start| word.starts_with(start)).then_some(Self::Pending))
+        let word = ["transfer", "transaksi", "sudah"]
+            .iter()
+            .find_map(|noun| word.strip_prefix(noun))
+            .unwrap_or(&word);
+        let lists = [
+            (Self::Paid, &PAID[..]),
+            (Self::Failed, &FAILED),
+            (Self::Returned, &RETURNED),
+            (Self::Pending, &PENDING),
+        ];
+        let listed =
+            lists.into_iter().find(|(_, words)| words.contains(&word)).map(|(status, _)| status);
+        listed.or_else(|| {
+            PENDING_STARTS.iter().any(|start| word.starts_with(start)).then_some(Self::Pending)
+        })
     }
 }
 
@@ -104,9 +127,12 @@ pub(super) fn read(table: &Table) -> Result<Status, String> {
         "" | "-" => Ok(Status::Pending),
         text => {
             // A cause may follow a failure, as in "Gagal - rekening ditutup".
-            let first = text.split(|c: char| !c.is_ascii_alphabetic()).next().and_then(Status::named);
+            let first =
+                text.split(|c: char| !c.is_ascii_alphabetic()).next().and_then(Status::named);
             let status = Status::named(text).or(first.filter(|status| status.is_failure()));
-            status.ok_or_else(|| table.bad(STATUS, "is unknown: write success, pending, failed or returned"))
+            status.ok_or_else(|| {
+                table.bad(STATUS, "is unknown: write success, pending, failed or returned")
+            })
         }
     }
 }
@@ -125,13 +151,19 @@ fn is_from_refund_list(Cell { heading, text, .. }: &Cell<'_>) -> bool {
 fn denies_success(cell: &Cell<'_>, has_status: bool) -> bool {
     let whole = Status::named(&cell.text);
     if has_status {
-        return whole.is_some_and(|it| it.is_failure() || it == Status::Pending && is_status_heading(cell.heading));
+        return whole.is_some_and(|it| {
+            it.is_failure() || it == Status::Pending && is_status_heading(cell.heading)
+        });
     }
-    let denies = |part: &str| Status::named(part).is_some_and(|it| it != Status::Paid) || DOUBTS.contains(&part);
-    let is_cause =
-        ["fail", "error", "gagal"].iter().any(|part| cell.heading.contains(part)) && !["-", "0"].contains(&&*cell.text);
+    let denies = |part: &str| {
+        Status::named(part).is_some_and(|it| it != Status::Paid) || DOUBTS.contains(&part)
+    };
+    let is_cause = ["fail", "error", "gagal"].iter().any(|part| cell.heading.contains(part))
+        && !["-", "0"].contains(&&*cell.text);
     let text = cell.text.to_ascii_lowercase();
-    is_cause || whole.is_some_and(|it| it != Status::Paid) || text.split(|c: char| !c.is_ascii_alphabetic()).any(denies)
+    is_cause
+        || whole.is_some_and(|it| it != Status::Paid)
+        || text.split(|c: char| !c.is_ascii_alphabetic()).any(denies)
 }
 
 /// Searches the columns that are not read for signs that a paid row was not paid.
@@ -148,17 +180,30 @@ impl Doubts {
         }
         let has_status = table.has(STATUS);
         let at = table.location();
-        let cells = || table.other_cells(used).filter(|cell| !(table.has(DUE_AT) && is_from_refund_list(cell)));
-        let next = "name the column of the transfer's result with --column status=HEADING, or add one";
+        let cells = || {
+            table.other_cells(used).filter(|cell| !(table.has(DUE_AT) && is_from_refund_list(cell)))
+        };
+        let next =
+            "name the column of the transfer's result with --column status=HEADING, or add one";
         if let Some(cell) = cells().find(|cell| denies_success(cell, has_status)) {
-            return Err(format!("{at} would count as paid, but column {} suggests otherwise: {next}", cell.index + 1));
+            return Err(format!(
+                "{at} would count as paid, but column {} suggests otherwise: {next}",
+                cell.index + 1
+            ));
         }
-        let success =
-            cells().find(|cell| !has_status && Status::named(&cell.text) == Some(Status::Paid)).map(|cell| cell.index);
-        match self.previous.replace(success).filter(|previous| *previous != success).and_then(|previous| previous.or(success)) {
-            Some(index) => {
-                Err(format!("column {} says of only some rows that they were paid, as {at} shows: {next}", index + 1))
-            }
+        let success = cells()
+            .find(|cell| !has_status && Status::named(&cell.text) == Some(Status::Paid))
+            .map(|cell| cell.index);
+        match self
+            .previous
+            .replace(success)
+            .filter(|previous| *previous != success)
+            .and_then(|previous| previous.or(success))
+        {
+            Some(index) => Err(format!(
+                "column {} says of only some rows that they were paid, as {at} shows: {next}",
+                index + 1
+            )),
             None => Ok(()),
         }
     }

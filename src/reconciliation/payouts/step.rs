@@ -32,21 +32,32 @@ impl Payout {
         self.has_arrived() && self.link.is_none()
     }
 
-    /// The same for a failure. A return may have a reference of its own, which only the payment shows.
+    /// The same for a failure. A return may have a reference of its own, which only the payment
+    /// shows.
     pub(crate) const fn is_plain_failure(&self) -> bool {
-        self.link.is_none() && matches!((self.status, self.counterpart), (Status::Failed, _) | (Status::Returned, Some(_)))
+        self.link.is_none()
+            && matches!(
+                (self.status, self.counterpart),
+                (Status::Failed, _) | (Status::Returned, Some(_))
+            )
     }
 
     /// With `is_at_gateway`, the row is a refund whose notification may have had another reference.
     pub(crate) fn step(&self, payment: &Payment, is_at_gateway: bool) -> Step {
         let recorded = Recorded::of(payment);
         let attempt = payment.refund.as_ref().and_then(|refund| refund.attempt.as_ref());
-        let accepted = attempt.filter(|it| it.key == self.reference && !it.reference.is_empty()).map(|it| &it.reference);
-        let exact =
-            |reference: &String| recorded.transfers.iter().find(|it| it.reference == *reference && !reference.is_empty());
+        let accepted = attempt
+            .filter(|it| it.key == self.reference && !it.reference.is_empty())
+            .map(|it| &it.reference);
+        let exact = |reference: &String| {
+            recorded.transfers.iter().find(|it| it.reference == *reference && !reference.is_empty())
+        };
         // Xendit's reports drop the prefix of an id. A bank's references are compared as they are.
-        let bare =
-            || recorded.transfer(&key_of(Source::Xendit, &self.reference)).filter(|_| is_at_gateway || self.link.is_some());
+        let bare = || {
+            recorded
+                .transfer(&key_of(Source::Xendit, &self.reference))
+                .filter(|_| is_at_gateway || self.link.is_some())
+        };
         let known = exact(&self.reference).or_else(|| exact(accepted?)).or_else(bare);
         match (self.status, known) {
             (Status::Pending, _) => Step::Nothing,
@@ -54,12 +65,21 @@ impl Payout {
             (Status::Paid, Some(known)) => self.repeat(known),
             (Status::Paid, None) => self.new_success(&recorded, is_at_gateway),
             (_, Some(known)) => match known.kind {
-                Kind::Refund | Kind::Chargeback | Kind::ByHand | Kind::Link => Step::Undo(known.reference.clone()),
+                Kind::Refund | Kind::Chargeback | Kind::ByHand | Kind::Link => {
+                    Step::Undo(known.reference.clone())
+                }
                 Kind::Undone | Kind::Failed if known.amount_idr > 0 => Step::AlreadyUndone,
-                // The leader records how its own attempt ends, and a notification how a dispute does.
-                Kind::Undone | Kind::Failed | Kind::Dispute | Kind::OpenRefund | Kind::OpenLink => Step::Nothing,
+                // The leader records how its own attempt ends, and a notification how a dispute
+                // does.
+                Kind::Undone | Kind::Failed | Kind::Dispute | Kind::OpenRefund | Kind::OpenLink => {
+                    Step::Nothing
+                }
             },
-            (_, None) => self.new_failure(&recorded, is_at_gateway, attempt.is_some_and(|it| it.key == self.reference)),
+            (_, None) => self.new_failure(
+                &recorded,
+                is_at_gateway,
+                attempt.is_some_and(|it| it.key == self.reference),
+            ),
         }
     }
 
@@ -80,23 +100,31 @@ impl Payout {
         match (self.link, &recorded.link) {
             (Some(own), Some((latest, reference))) if own == *latest && !reference.is_empty() => {
                 let known = recorded.transfers.iter().find(|it| it.reference == *reference);
-                return known.map_or_else(|| Step::Pay(reference.clone()), |known| self.repeat(known));
+                return known
+                    .map_or_else(|| Step::Pay(reference.clone()), |known| self.repeat(known));
             }
             (Some(own), Some((latest, _))) if own < *latest => {
-                return Step::Doubt(format!("link {own} was replaced by link {latest}: check at Xendit which of them paid"));
+                return Step::Doubt(format!(
+                    "link {own} was replaced by link {latest}: check at Xendit which of them paid"
+                ));
             }
             _ => {}
         }
-        let count = |kind| recorded.transfers_of(kind).filter(|it| is_at_gateway && self.is_alike(it)).count();
+        let count = |kind| {
+            recorded.transfers_of(kind).filter(|it| is_at_gateway && self.is_alike(it)).count()
+        };
         // Each refund in the ledger accounts for one row.
         let may_be_second = recorded.due_idr > 0 || count(Kind::Refund) < self.alike;
-        let next = "check it at the gateway, then remove the row or record it with `stampede payment reverse`";
+        let next = "check it at the gateway, then remove the row or record it with `stampede \
+                    payment reverse`";
         match (count(Kind::Refund) > 0, count(Kind::Undone) > 0) {
-            (true, _) if may_be_second => {
-                Step::Doubt(format!("it may be a refund that the ledger has, or a second one: {next}"))
-            }
+            (true, _) if may_be_second => Step::Doubt(format!(
+                "it may be a refund that the ledger has, or a second one: {next}"
+            )),
             (true, _) => Step::Recorded,
-            (false, true) => Step::Doubt(format!("it may be the refund that the gateway has reversed: {next}")),
+            (false, true) => {
+                Step::Doubt(format!("it may be the refund that the gateway has reversed: {next}"))
+            }
             (false, false) => Step::Pay(self.reference.clone()),
         }
     }
@@ -104,17 +132,22 @@ impl Payout {
     /// A failure with an unknown reference may still be that of the transfer which the ledger has.
     fn new_failure(&self, recorded: &Recorded, is_at_gateway: bool, is_attempt: bool) -> Step {
         let may_be_it = |it: &&Transfer| match (self.link, it.kind) {
-            (Some(own), Kind::Link) => {
-                recorded.link.as_ref().is_some_and(|(latest, its)| own == *latest && *its == it.reference)
-            }
+            (Some(own), Kind::Link) => recorded
+                .link
+                .as_ref()
+                .is_some_and(|(latest, its)| own == *latest && *its == it.reference),
             (None, Kind::ByHand) => self.status == Status::Returned,
-            (None, Kind::Refund) => is_at_gateway && (self.is_alike(it) || self.amount_idr.is_none()),
+            (None, Kind::Refund) => {
+                is_at_gateway && (self.is_alike(it) || self.amount_idr.is_none())
+            }
             _ => false,
         };
-        let is_accounted_for = self.counterpart.is_some() && !is_at_gateway && self.link.is_none() || self.is_replaced;
+        let is_accounted_for =
+            self.counterpart.is_some() && !is_at_gateway && self.link.is_none() || self.is_replaced;
         match recorded.transfers.iter().rfind(may_be_it).filter(|_| !is_accounted_for) {
             Some(paid) => Step::Doubt(format!(
-                "the ledger has the refund as paid by transfer {}, which this row does not name. If that one came back: {}",
+                "the ledger has the refund as paid by transfer {}, which this row does not name. \
+                 If that one came back: {}",
                 paid.reference,
                 returns::undo(recorded, paid)
             )),

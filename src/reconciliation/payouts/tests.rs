@@ -2,7 +2,9 @@
 
 use super::*;
 use crate::fuzz;
-use crate::input::table::fixtures::{fuzz_seeds, fuzzed_file, resaved, saved, sheet, workbook, xlsx};
+use crate::input::table::fixtures::{
+    fuzz_seeds, fuzzed_file, resaved, saved, sheet, workbook, xlsx,
+};
 use crate::proto::v1::Payment;
 use crate::reconciliation::fixtures::paid;
 
@@ -17,9 +19,15 @@ fn parse(text: &str) -> Result<Vec<Payout>, String> {
 #[test]
 fn file_gives_the_same_however_it_was_saved() {
     let clean = "payment,amount_idr,reference\nmidtrans/p-1,1020000,007\n";
-    let utf16: Vec<u8> = format!("\u{feff}{}", clean.replace(',', "\t")).encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let utf16: Vec<u8> = format!("\u{feff}{}", clean.replace(',', "\t"))
+        .encode_utf16()
+        .flat_map(u16::to_le_bytes)
+        .collect();
     let wanted = read_bytes(clean.as_bytes()).unwrap().remove(0);
-    assert_eq!((wanted.amount_idr, wanted.reference.as_str(), wanted.status), (Some(1_020_000), "007", Status::Paid));
+    assert_eq!(
+        (wanted.amount_idr, wanted.reference.as_str(), wanted.status),
+        (Some(1_020_000), "007", Status::Paid)
+    );
     for (saved, row) in [
         (&utf16[..], 2),
         (&xlsx("Laporan\n\nPayment,Nominal,Reference\nmidtrans/p-1,1020000,'007\nTotal,=SUM(B4)=1020000"), 4),
@@ -43,7 +51,10 @@ fn ambiguity_is_named_by_row_and_column() {
         ("a/1,20000,r,selesai", "row 2, column 4 (status) is unknown"),
         ("a/1,20000,Siti Aminah,success", "row 2, column 3 (reference) must be the number"),
         ("a/1,20000 CR,r,success", "a sign that may mean a return"),
-        ("a/1,20000,r,success\na/2,-20000,s,success", "row 3, column 2 (amount) has another sign than row 2"),
+        (
+            "a/1,20000,r,success\na/2,-20000,s,success",
+            "row 3, column 2 (amount) has another sign than row 2",
+        ),
         ("a/1,20000,r,success\na/1,20000,,failed", "row 2 and row 3 refund the same payment"),
         ("a/1,20000,r,success\na/1,20000,r,success", "row 2 and row 3 refund the same payment"),
         ("a/1,20000,r,success\na/1,20000,s,success", "row 2 and row 3 refund the same payment"),
@@ -57,11 +68,19 @@ fn ambiguity_is_named_by_row_and_column() {
         let why = parse(&format!("payment,amount,reference,status\n{rows}")).unwrap_err();
         assert!(why.contains(cause), "{why}");
     }
-    assert!(parse("payment,amount,reference,Amount\na/1,1,r,1").unwrap_err().contains("columns 2 and 4"));
+    assert!(
+        parse("payment,amount,reference,Amount\na/1,1,r,1")
+            .unwrap_err()
+            .contains("columns 2 and 4")
+    );
     assert!(parse("payment,amount\na/1,1\n").unwrap_err().contains("--column reference=HEADING"));
     assert!(read_bytes(b"PK\x03\x04").unwrap_err().contains("save it as CSV"));
-    let retried = parse("payment,amount,reference,Status Pencairan\na/1,1,,Gagal\na/1,1,r,Sukses").unwrap();
-    assert_eq!(retried.iter().map(|payout| payout.status).collect::<Vec<_>>(), [Status::Failed, Status::Paid]);
+    let retried =
+        parse("payment,amount,reference,Status Pencairan\na/1,1,,Gagal\na/1,1,r,Sukses").unwrap();
+    assert_eq!(
+        retried.iter().map(|payout| payout.status).collect::<Vec<_>>(),
+        [Status::Failed, Status::Paid]
+    );
 }
 
 #[test]
@@ -70,8 +89,14 @@ fn id_that_a_spreadsheet_changed_is_refused() {
     let payout = read("bank,123456789012345,20000,202610050001234").unwrap().remove(0);
     assert_eq!([payout.payment_id, payout.reference], ["123456789012345", "202610050001234"]);
     for (row, cause) in [
-        ("bank,1234567890123456,20000,r", "row 2, column 2 (payment) is a number of more than 15 digits"),
-        ("bank,p-1,20000,2026100500012345678", "row 2, column 4 (reference) is a number of more than 15 digits"),
+        (
+            "bank,1234567890123456,20000,r",
+            "row 2, column 2 (payment) is a number of more than 15 digits",
+        ),
+        (
+            "bank,p-1,20000,2026100500012345678",
+            "row 2, column 4 (reference) is a number of more than 15 digits",
+        ),
         ("bank,p-1,20000,2026-10-01", "row 2, column 4 (reference) is a date"),
         ("bank,p-1,20.125,r", "row 2, column 3 (amount) is a number with a fraction"),
     ] {
@@ -88,20 +113,51 @@ fn statuses(text: &str) -> Result<Vec<Status>, String> {
 fn only_a_final_success_counts_as_paid() {
     for (status, words) in [
         (Status::Paid, &["SUCCEEDED", "completed", "Transfer Berhasil", "Sudah dibayar"][..]),
-        (Status::Pending, &["", "-", "queued", "approved", "processed", "ACCEPTED", "REQUESTED", "CLAIMED", "Belum dibayar"]),
+        (
+            Status::Pending,
+            &[
+                "",
+                "-",
+                "queued",
+                "approved",
+                "processed",
+                "ACCEPTED",
+                "REQUESTED",
+                "CLAIMED",
+                "Belum dibayar",
+            ],
+        ),
         (Status::Pending, &["PENDING_COMPLIANCE_ASSESSMENT", "Menunggu persetujuan"]),
-        (Status::Failed, &["failed", "rejected", "VOIDED", "COMPLIANCE_REJECTED", "Tidak berhasil", "GAGAL - rekening tutup"]),
+        (
+            Status::Failed,
+            &[
+                "failed",
+                "rejected",
+                "VOIDED",
+                "COMPLIANCE_REJECTED",
+                "Tidak berhasil",
+                "GAGAL - rekening tutup",
+            ],
+        ),
         (Status::Returned, &["REVERSED", "Retur", "returned"]),
     ] {
         for word in words {
-            assert_eq!(statuses(&format!("payment,amount,reference,status\na/1,20000,r,{word}")), Ok(vec![status]), "{word}");
+            assert_eq!(
+                statuses(&format!("payment,amount,reference,status\na/1,20000,r,{word}")),
+                Ok(vec![status]),
+                "{word}"
+            );
         }
     }
     let unpaid = "payment,amount,reference,Settlement Status,Status Transfer\na/1,-20000,r,PENDING,Sukses\na/2,,,,\na/3,n/a,tidak ada,,Gagal";
     assert_eq!(statuses(unpaid), Ok(vec![Status::Paid, Status::Pending, Status::Failed]));
     let both = "payment,amount,reference,Settlement Status,Status\na/1,1,r,SETTLED,SUCCESS\na/2,1,s,,FAILED";
     assert_eq!(statuses(both), Ok(vec![Status::Paid, Status::Failed]));
-    assert!(statuses("payment,amount,reference,Status Akhir,Status Bank\na/1,1,r").unwrap_err().contains("--column status="));
+    assert!(
+        statuses("payment,amount,reference,Status Akhir,Status Bank\na/1,1,r")
+            .unwrap_err()
+            .contains("--column status=")
+    );
 }
 
 #[test]
@@ -120,36 +176,53 @@ fn failure_in_another_column_is_never_settled() {
         ("Status,Keterangan", "Sukses,Retur"),
         ("Status,Status Bank", "Sukses,Pending"),
     ] {
-        let why = parse(&format!("payment,amount,reference,{headings}\na/1,20000,r,{cells}")).unwrap_err();
+        let why = parse(&format!("payment,amount,reference,{headings}\na/1,20000,r,{cells}"))
+            .unwrap_err();
         assert!(why.contains("--column status=HEADING"), "{cells}: {why}");
     }
-    assert!(parse("payment,amount,reference\na/1,-20000,r").unwrap_err().contains("may mean a return"));
-    assert!(parse("payment,amount,reference,currency\na/1,20,r,USD").unwrap_err().contains("must be IDR"));
-    let listed =
-        "payment,amount_idr,due_at,reason,state,obstacle,reference\na/1,20000,,order_cancelled,bounced,transfer_failed,r";
+    assert!(
+        parse("payment,amount,reference\na/1,-20000,r").unwrap_err().contains("may mean a return")
+    );
+    assert!(
+        parse("payment,amount,reference,currency\na/1,20,r,USD")
+            .unwrap_err()
+            .contains("must be IDR")
+    );
+    let listed = "payment,amount_idr,due_at,reason,state,obstacle,reference\na/1,20000,,order_cancelled,bounced,transfer_failed,r";
     assert_eq!(statuses(listed), Ok(vec![Status::Paid]));
 
     let file = saved(b"Berita,Nilai,reference,Keterangan\na/1,20000,r,GAGAL");
-    let mappings = ["payment=Berita", "amount=Nilai", "status=Keterangan"].map(|text| Mapping::parse(text).unwrap());
+    let mappings = ["payment=Berita", "amount=Nilai", "status=Keterangan"]
+        .map(|text| Mapping::parse(text).unwrap());
     assert_eq!(read(file.path(), &mappings, false, |_| {}).unwrap()[0].status, Status::Failed);
 }
 
 #[test]
 fn totals_and_signatures_are_no_payouts_on_any_sheet() {
     let day = |row: &str| {
-        let footer =
-            "Total berhasil,20000,1,Sukses\n\n\"Jakarta, 3/11/2026\"\nDibuat/Prepared,,Disetujui oleh\nSiti,NIP 1980,Adi";
+        let footer = "Total berhasil,20000,1,Sukses\n\n\"Jakarta, 3/11/2026\"\nDibuat/Prepared,,Disetujui oleh\nSiti,NIP 1980,Adi";
         sheet(&format!("Daftar transfer\npayment,amount,reference,status\n{row}\n{footer}"))
     };
-    let payouts = read_bytes(&workbook([day("a/1,20000,2912/FTSCY/WS95031,Sukses"), day("a/2,20000,s,Sukses")])).unwrap();
-    assert_eq!(payouts.iter().map(|it| it.location.to_string()).collect::<Vec<_>>(), ["sheet 1, row 3", "sheet 2, row 3"]);
+    let payouts = read_bytes(&workbook([
+        day("a/1,20000,2912/FTSCY/WS95031,Sukses"),
+        day("a/2,20000,s,Sukses"),
+    ]))
+    .unwrap();
+    assert_eq!(
+        payouts.iter().map(|it| it.location.to_string()).collect::<Vec<_>>(),
+        ["sheet 1, row 3", "sheet 2, row 3"]
+    );
     assert_eq!(Ok(&payouts[0].reference), typed::reference("2912/FTSCY/WS95031").as_ref());
 }
 
 /// Returns the steps of rows of `reference,status` for one payment.
 fn steps(rows: &[&str], payment: &Payment, is_at_gateway: bool) -> Vec<Step> {
     let rows: String = rows.iter().map(|row| format!("\nxendit/1,20000,{row}")).collect();
-    parse(&format!("payment,amount,reference,status{rows}")).unwrap().iter().map(|it| it.step(payment, is_at_gateway)).collect()
+    parse(&format!("payment,amount,reference,status{rows}"))
+        .unwrap()
+        .iter()
+        .map(|it| it.step(payment, is_at_gateway))
+        .collect()
 }
 
 fn due() -> Payment {
@@ -170,13 +243,22 @@ fn failure_undoes_the_transfer_that_has_its_reference() {
         assert_eq!(steps(&[status], &due().refunded("r", 20_000), false), [Step::Undo(r())]);
         assert_eq!(steps(&[status], &due(), false), [Step::Remember(r())]);
         assert_eq!(steps(&[status], &due().bounced("r", 20_000), false), [Step::AlreadyUndone]);
-        assert_eq!(steps(&["r,success", status], &due(), false), [Step::Nothing, Step::Remember(r())]);
-        assert_eq!(steps(&["r,success", status], &settled, false), [Step::Nothing, Step::Undo(r())]);
+        assert_eq!(
+            steps(&["r,success", status], &due(), false),
+            [Step::Nothing, Step::Remember(r())]
+        );
+        assert_eq!(
+            steps(&["r,success", status], &settled, false),
+            [Step::Nothing, Step::Undo(r())]
+        );
     }
     assert_eq!(steps(&["r,success"], &due().bounced("r", 20_000), false), [Step::CameBack]);
     assert_eq!(steps(&["r,pending", ",failed"], &settled, false), [Step::Nothing, Step::Nothing]);
     assert_eq!(steps(&["s,failed"], &settled, false), [Step::Remember("s".into())]);
-    assert_doubt(&steps(&["s,returned"], &settled, false), "stampede refund bounce xendit/1 --reference r");
+    assert_doubt(
+        &steps(&["s,returned"], &settled, false),
+        "stampede refund bounce xendit/1 --reference r",
+    );
     assert_eq!(steps(&["stp-key-1,failed"], &due().attempt(0, "open", ""), false), [Step::Nothing]);
 }
 
@@ -184,16 +266,31 @@ fn failure_undoes_the_transfer_that_has_its_reference() {
 fn failures_are_recorded_before_the_transfer_that_replaces_them() {
     let rounds = |rows: &str, is_history| {
         let file = saved(format!("payment,amount,reference,status,date\n{rows}").as_bytes());
-        read(file.path(), &[], is_history, |_| {}).map(|payouts| payouts.iter().map(|it| it.round).collect::<Vec<_>>())
+        read(file.path(), &[], is_history, |_| {})
+            .map(|payouts| payouts.iter().map(|it| it.round).collect::<Vec<_>>())
     };
-    assert_eq!(rounds("a/1,9,r,success\na/1,9,s,success\na/1,9,r,returned", false), Ok(vec![0, 1, 0]));
+    assert_eq!(
+        rounds("a/1,9,r,success\na/1,9,s,success\na/1,9,r,returned", false),
+        Ok(vec![0, 1, 0])
+    );
     let newest_first = "a/1,9,r,returned,2026-11-04\na/1,9,r,success,2026-11-03";
     assert_eq!(rounds(newest_first, false), Ok(vec![0, 0]));
-    assert!(rounds("a/1,9,r,success,2026-11-04\na/1,9,r,failed,2026-11-03", false).is_err(), "it was sent again");
-    for [paid, failed] in [["06/10/2026", "05/10/2026"], ["2026-11-03", "2026-11-03"], ["2026-11-03", ""]] {
-        assert!(rounds(&format!("a/1,9,r,success,{paid}\na/1,9,r,failed,{failed}"), false).is_err(), "{paid}, {failed}");
+    assert!(
+        rounds("a/1,9,r,success,2026-11-04\na/1,9,r,failed,2026-11-03", false).is_err(),
+        "it was sent again"
+    );
+    for [paid, failed] in
+        [["06/10/2026", "05/10/2026"], ["2026-11-03", "2026-11-03"], ["2026-11-03", ""]]
+    {
+        assert!(
+            rounds(&format!("a/1,9,r,success,{paid}\na/1,9,r,failed,{failed}"), false).is_err(),
+            "{paid}, {failed}"
+        );
     }
-    assert_eq!(rounds("a/1,9,r,success,2026-11-03\na/1,9,r,returned,2026-11-03", false), Ok(vec![0, 0]));
+    assert_eq!(
+        rounds("a/1,9,r,success,2026-11-03\na/1,9,r,returned,2026-11-03", false),
+        Ok(vec![0, 0])
+    );
     let by_clock = |paid| {
         parse(&format!(
             "payment,amount,reference,status,date,time\na/1,9,r,paid,2026-11-03,{paid}\na/1,9,r,failed,2026-11-03,12:00"
@@ -209,7 +306,9 @@ fn rows_of_several_files_net_out_only_if_the_failure_is_later() {
     let related = |files: &[&str]| {
         let mut all: Vec<_> = files
             .iter()
-            .flat_map(|status| parse(&format!("payment,amount,reference,status\na/1,9,r,{status}")).unwrap())
+            .flat_map(|status| {
+                parse(&format!("payment,amount,reference,status\na/1,9,r,{status}")).unwrap()
+            })
             .collect();
         relate(&mut all).map(|()| all.iter().any(Payout::has_arrived))
     };
@@ -226,9 +325,16 @@ fn refund_at_the_gateway_is_known_by_its_id_or_amount() {
     assert_eq!(steps(&["own-8,success"], &notified, false), [Step::Pay("own-8".into())]);
     assert_eq!(steps(&["77,failed"], &notified, true), [Step::Undo("rfd-77".into())]);
     assert_doubt(&steps(&["own-8,failed"], &notified, true), "--reference rfd-77");
-    assert_doubt(&steps(&["own-8,success"], &notified.clone().due(30_000), true), "or a second one");
+    assert_doubt(
+        &steps(&["own-8,success"], &notified.clone().due(30_000), true),
+        "or a second one",
+    );
     let two = saved(b"payment,amount,reference\nxendit/1,20000,rfd-77\nxendit/1,20000,rfd-78");
-    let two: Vec<_> = read(two.path(), &[], true, |_| {}).unwrap().iter().map(|it| it.step(&notified, true)).collect();
+    let two: Vec<_> = read(two.path(), &[], true, |_| {})
+        .unwrap()
+        .iter()
+        .map(|it| it.step(&notified, true))
+        .collect();
     assert_eq!(two[0], Step::Recorded);
     assert_doubt(&two[1..], "or a second one");
     assert_doubt(&steps(&["own-8,success"], &notified.undone().due(20_000), true), "has reversed");
@@ -237,8 +343,13 @@ fn refund_at_the_gateway_is_known_by_its_id_or_amount() {
 #[test]
 fn row_of_a_payout_link_names_its_payment() {
     let report = |status: &str| {
-        let rows = format!("SUCCESS,PAYMENT,9000,shop-1,p\n{status},DISBURSEMENT,20000,stampede-refund-2-midtrans_p_1,77");
-        let [payout] = parse(&format!("Status,Type,Amount,Reference,Product ID\n{rows}")).unwrap().try_into().unwrap();
+        let rows = format!(
+            "SUCCESS,PAYMENT,9000,shop-1,p\n{status},DISBURSEMENT,20000,stampede-refund-2-midtrans_p_1,77"
+        );
+        let [payout] = parse(&format!("Status,Type,Amount,Reference,Product ID\n{rows}"))
+            .unwrap()
+            .try_into()
+            .unwrap();
         assert_eq!([payout.gateway.as_str(), &payout.payment_id], ["midtrans", "p_1"]);
         payout
     };
@@ -246,11 +357,18 @@ fn row_of_a_payout_link_names_its_payment() {
     assert_eq!(step("SUCCESS", due()), Step::Pay("77".into()));
     assert_eq!(step("SUCCESS", due().paid_by_link(2, "disb-77")), Step::Recorded);
     assert_eq!(step("SUCCESS", due().paid_by_link(2, "link-2")), Step::Recorded);
-    assert_eq!(step("SUCCESS", due().bounced("link-2", 20_000).attempt(2, "failed", "link-2")), Step::CameBack);
+    assert_eq!(
+        step("SUCCESS", due().bounced("link-2", 20_000).attempt(2, "failed", "link-2")),
+        Step::CameBack
+    );
     assert_doubt(&[step("SUCCESS", due().attempt(3, "failed", "link-3"))], "replaced by link 3");
     assert_eq!(step("REVERSED", due().paid_by_link(2, "disb-77")), Step::Undo("disb-77".into()));
     assert_doubt(&[step("REVERSED", due().paid_by_link(2, "link-2"))], "--reference link-2");
-    assert!(parse("Status,Amount,Reference,ID\nSUCCESS,9000,shop-1,7").unwrap_err().contains("--column payment=HEADING"));
+    assert!(
+        parse("Status,Amount,Reference,ID\nSUCCESS,9000,shop-1,7")
+            .unwrap_err()
+            .contains("--column payment=HEADING")
+    );
 }
 
 #[test]
@@ -264,7 +382,11 @@ fn fuzz_payouts() {
         };
         let arrived = |payouts: &[Payout]| {
             let cells = |it: &Payout| {
-                [format!("{}/{}", it.gateway, it.payment_id), it.amount_idr.unwrap().to_string(), it.reference.clone()]
+                [
+                    format!("{}/{}", it.gateway, it.payment_id),
+                    it.amount_idr.unwrap().to_string(),
+                    it.reference.clone(),
+                ]
             };
             payouts.iter().filter(|it| it.is_plain()).map(cells).collect::<Vec<_>>()
         };
@@ -272,7 +394,10 @@ fn fuzz_payouts() {
         written.write_record(["payment", "amount", "reference"]).unwrap();
         arrived(&payouts).iter().for_each(|row| written.write_record(row).unwrap());
         // This also fails if a payment is paid out twice.
-        assert_eq!(arrived(&read_bytes(&written.into_inner().unwrap()).unwrap_or_default()), arrived(&payouts));
+        assert_eq!(
+            arrived(&read_bytes(&written.into_inner().unwrap()).unwrap_or_default()),
+            arrived(&payouts)
+        );
         resaved(input).iter().for_each(|other| assert_eq!(read_bytes(other).unwrap(), payouts));
     });
 }

@@ -9,13 +9,17 @@ use crate::proto::v1::{Payment, ReversalKind};
 use crate::reconciliation::fixtures::{DAY_MS, ORDER, PAID_AT_MS, paid};
 use crate::reconciliation::{Comparison, Intake, Statement};
 
-const MIDTRANS: &str = "Date & time,Order ID,Transaction type,Amount,Transaction status,Transaction ID,Channel";
-const BALANCE: &str = "Created Date,Reference,Transaction Type,Amount,Line Type,Debit or Credit,Product ID,Invoice ID";
+const MIDTRANS: &str =
+    "Date & time,Order ID,Transaction type,Amount,Transaction status,Transaction ID,Channel";
+const BALANCE: &str = "Created Date,Reference,Transaction Type,Amount,Line Type,Debit or \
+                       Credit,Product ID,Invoice ID";
 const TRANSACTIONS: &str = "Timestamp - Created,Reference,Type,Amount,Status,Product ID,Invoice ID";
 const SHORT_IDS: [&str; 6] = ["T1", "T2", "P1", "P2", "R1", "R2"];
 
 fn long(text: &str) -> String {
-    let spell = |text: String, (number, id)| text.replace(id, &format!("5b0c1d52-7f3e-4c11-9a55-0e6f2a41c00{number}"));
+    let spell = |text: String, (number, id)| {
+        text.replace(id, &format!("5b0c1d52-7f3e-4c11-9a55-0e6f2a41c00{number}"))
+    };
     SHORT_IDS.into_iter().enumerate().fold(text.replace('@', ORDER), spell)
 }
 
@@ -25,11 +29,21 @@ fn short(text: &str) -> String {
 
 /// A row without a time is at [`PAID_AT_MS`]. The period is that day.
 fn comparisons(header: &str, rows: &[&str], ledger: &[Payment], level: u32) -> Vec<Comparison> {
-    let dated = |row: &&str| format!("\n{}{}", if row.starts_with("2026") { "" } else { "2026-11-03 09:30:07," }, long(row));
+    let dated = |row: &&str| {
+        format!(
+            "\n{}{}",
+            if row.starts_with("2026") { "" } else { "2026-11-03 09:30:07," },
+            long(row)
+        )
+    };
     let file = saved((header.to_owned() + &rows.iter().map(dated).collect::<String>()).as_bytes());
     let source = if header == MIDTRANS { Source::Midtrans } else { Source::Xendit };
-    let statement = Statement::open(file.path(), source, (Zone::parse("WIB").unwrap(), None), &[], |_| {}).unwrap();
-    let mut intake = Intake::read(statement, [PAID_AT_MS - DAY_MS / 3, PAID_AT_MS + DAY_MS / 2], |_| {}).unwrap();
+    let statement =
+        Statement::open(file.path(), source, (Zone::parse("WIB").unwrap(), None), &[], |_| {})
+            .unwrap();
+    let mut intake =
+        Intake::read(statement, [PAID_AT_MS - DAY_MS / 3, PAID_AT_MS + DAY_MS / 2], |_| {})
+            .unwrap();
     ledger.iter().for_each(|payment| intake.add(payment).unwrap());
     let reconciliation = intake.finish(FeatureLevel(level)).unwrap();
     reconciliation.comparisons().unwrap().map(Result::unwrap).collect()
@@ -39,7 +53,9 @@ fn comparisons(header: &str, rows: &[&str], ledger: &[Payment], level: u32) -> V
 fn result(it: &Comparison) -> String {
     match (&it.problem, &it.request) {
         (Some(problem), None) => format!("{problem:?}"),
-        (None, Some(it)) => short(format!("record {} {}", it.payment_id, it.other_ids.join(" ")).trim_end()),
+        (None, Some(it)) => {
+            short(format!("record {} {}", it.payment_id, it.other_ids.join(" ")).trim_end())
+        }
         (None, None) => it.verdict.name().to_owned(),
         (Some(_), Some(_)) => panic!("a payment with a problem is never recorded"),
     }
@@ -53,8 +69,14 @@ fn check(header: &str, rows: &[&str], ledger: &[Payment], wanted: &[&str]) {
 /// Checks the only problem, and its next step.
 #[track_caller]
 fn check_next(header: &str, rows: &[&str], payment: Payment, problem: &str, next: &str) {
-    let found: Vec<_> = comparisons(header, rows, &[payment], 2).into_iter().filter(|it| it.problem.is_some()).collect();
-    let found: Vec<_> = found.iter().map(|it| (result(it), short(it.next.as_deref().unwrap_or_default()))).collect();
+    let found: Vec<_> = comparisons(header, rows, &[payment], 2)
+        .into_iter()
+        .filter(|it| it.problem.is_some())
+        .collect();
+    let found: Vec<_> = found
+        .iter()
+        .map(|it| (result(it), short(it.next.as_deref().unwrap_or_default())))
+        .collect();
     assert_eq!(found, [(problem.to_owned(), next.to_owned())]);
 }
 
@@ -67,7 +89,8 @@ fn wallet() -> Payment {
 }
 
 const PAID: &str = "@,Payment,20000,Settlement,t";
-const IF_CONFIRMED: &str = "if the gateway confirms that the buyer does not have this money: stampede";
+const IF_CONFIRMED: &str =
+    "if the gateway confirms that the buyer does not have this money: stampede";
 
 #[test]
 fn midtrans_payment_is_recorded_only_if_it_cannot_count_twice() {
@@ -79,11 +102,21 @@ fn midtrans_payment_is_recorded_only_if_it_cannot_count_twice() {
     check(MIDTRANS, &[second], &[ours().at(PAID_AT_MS + DAY_MS)], &["PossibleDuplicate"]);
     check(MIDTRANS, &[PAID, second], &[ours()], &["matches", "record @-2"]);
     check(MIDTRANS, &[PAID], &[paid(&long("midtrans/P1")).at(5)], &["PossibleDuplicate"]);
-    check(MIDTRANS, &[PAID], &[paid("midtrans/foreign-1")], &["PossibleDuplicate", "NotInStatement"]);
+    check(
+        MIDTRANS,
+        &[PAID],
+        &[paid("midtrans/foreign-1")],
+        &["PossibleDuplicate", "NotInStatement"],
+    );
     check(MIDTRANS, &[PAID], &[paid("manual/1")], &["PossibleDuplicate"]);
     check(MIDTRANS, &[PAID, "@,Payment,20000,Deny,t"], &[], &["MoneyReturned"]);
     check(MIDTRANS, &[PAID, "@,Payment,20000,Deny,u"], &[], &["record @"]);
-    check(MIDTRANS, &[PAID, "@,Payment,20000,Settlement,u"], &[ours()], &["matches", "DuplicateId"]);
+    check(
+        MIDTRANS,
+        &[PAID, "@,Payment,20000,Settlement,u"],
+        &[ours()],
+        &["matches", "DuplicateId"],
+    );
     check(MIDTRANS, &[PAID, "@,Payment,2000,Settlement,t"], &[], &["DuplicateId", "DuplicateId"]);
     check(MIDTRANS, &[PAID, "@,Payment,20000,Refund,t"], &[], &["MoneyReturned"]);
     check(MIDTRANS, &[PAID, "@,Refund,-5000,Pending,t"], &[], &["MoneyReturned"]);
@@ -120,7 +153,9 @@ fn second_transaction_of_an_order_id_is_new_money() {
     let next = format!("{IF_CONFIRMED} refund bounce midtrans/@ --reference bank-1");
     check_next(MIDTRANS, &[denied, second], unconfirmed, "ReversedOnlyInLedger", &next);
 
-    let at_level = |level, rows: &[&str], ledger: &[Payment]| result(&comparisons(MIDTRANS, rows, ledger, level)[0]);
+    let at_level = |level, rows: &[&str], ledger: &[Payment]| {
+        result(&comparisons(MIDTRANS, rows, ledger, level)[0])
+    };
     assert_eq!(at_level(1, &[second], &[by_first().at(5)]), "PossibleDuplicate");
     assert_eq!(at_level(0, &[first], &[]), "record @");
 }
@@ -142,15 +177,24 @@ fn refund_under_a_shared_order_id_is_that_of_the_duplicate() {
     let second = || paid(&long("midtrans/T2"));
     let with = |refund| ["@,Payment,20000,Settlement,T1", "@,Payment,20000,Settlement,T2", refund];
     for refund in ["@,Refund,-20000,Success,", "@,Refund,-20000,Success,R1"] {
-        check(MIDTRANS, &with(refund), &[first(), second().refunded("r", 20_000)], &["matches", "matches"]);
-        let lost = comparisons(MIDTRANS, &with(refund), &[first(), second().due(20_000)], 2).pop().unwrap();
+        check(
+            MIDTRANS,
+            &with(refund),
+            &[first(), second().refunded("r", 20_000)],
+            &["matches", "matches"],
+        );
+        let lost = comparisons(MIDTRANS, &with(refund), &[first(), second().due(20_000)], 2)
+            .pop()
+            .unwrap();
         assert!(short(&lost.next.unwrap()).contains("payment reverse midtrans/T2 "));
     }
 }
 
 #[test]
 fn method_is_recorded_from_level_two_on() {
-    let method = |header, row, level| comparisons(header, &[row], &[], level).remove(0).request.unwrap().method;
+    let method = |header, row, level| {
+        comparisons(header, &[row], &[], level).remove(0).request.unwrap().method
+    };
     assert_eq!(
         [1, 2].map(|level| method(MIDTRANS, "@,Payment,20000,Settlement,t,Bank Transfer", level)),
         ["", "virtual_account"]
@@ -164,17 +208,29 @@ fn returned_money_is_compared_by_amount() {
     let whole = "@,Payment,20000,Refund,t";
     let partly = "@,Payment,20000,Partial Refund,t";
     let parts = [partly, "@,Refund,-5000,Partial Refund,t", "@,Refund,Rp(10.000),Partial Refund,t"];
-    let next = "resend its notification, or check it at the gateway and run: stampede payment reverse midtrans/@ --kind refund";
+    let next = "resend its notification, or check it at the gateway and run: stampede payment \
+                reverse midtrans/@ --kind refund";
     let missing = format!("{next} --amount-idr 10000 --reference ID");
     check_next(MIDTRANS, &parts, ours().refunded("a", 5_000), "ReversalTooSmall", &missing);
     check(MIDTRANS, &[parts, parts].concat(), &[ours().refunded("a", 15_000)], &[]);
     let twice = ["@,Refund,5000,Success,t", "2026-11-03 11:00:00,@,Refund,5000,Success,t"];
     check(MIDTRANS, &twice, &[ours().refunded("a", 5_000)], &["ReversalTooSmall"]);
     check(MIDTRANS, &[whole, "@,Refund,-20000,Refund,t"], &[ours().refunded("a", 20_000)], &[]);
-    check_next(MIDTRANS, &[partly], ours(), "ReversalNotRecorded", &format!("{next} --amount-idr RUPIAH --reference ID"));
+    check_next(
+        MIDTRANS,
+        &[partly],
+        ours(),
+        "ReversalNotRecorded",
+        &format!("{next} --amount-idr RUPIAH --reference ID"),
+    );
     check(MIDTRANS, &[partly], &[ours().refunded("a", 1)], &[]);
     check(MIDTRANS, &[whole], &[ours().refunded("a", 5_000)], &["ReversalTooSmall"]);
-    check(MIDTRANS, &[whole], &[ours(), paid("midtrans/@-2").at(5).refunded("a", 20_000)], &["ReversalNotRecorded"]);
+    check(
+        MIDTRANS,
+        &[whole],
+        &[ours(), paid("midtrans/@-2").at(5).refunded("a", 20_000)],
+        &["ReversalNotRecorded"],
+    );
     check(MIDTRANS, &[PAID, "@-2,Payment,20000,Refund,u"], &[ours()], &["matches"]);
 }
 
@@ -186,7 +242,12 @@ fn only_what_left_through_the_gateway_explains_its_refund() {
     check(MIDTRANS, &[whole], &[ours().due(20_000).attempt(0, "open", "")], &[]);
     check(MIDTRANS, &[whole], &[ours().paid_by_link(1, "payout-1")], &["ReversalNotRecorded"]);
     check(MIDTRANS, &[PAID], &[ours().paid_by_link(1, "payout-1")], &["matches"]);
-    check(MIDTRANS, &["@,Payment,20000,Chargeback,t"], &[ours().settled("by-hand", 20_000)], &["ReversalNotRecorded"]);
+    check(
+        MIDTRANS,
+        &["@,Payment,20000,Chargeback,t"],
+        &[ours().settled("by-hand", 20_000)],
+        &["ReversalNotRecorded"],
+    );
     check(MIDTRANS, &["@,Payment,20000,Chargeback,t"], &[ours().charged_back("c").undone()], &[]);
 }
 
@@ -198,7 +259,12 @@ fn paid_row_of_a_reversed_payment_differs_unless_the_statement_is_older() {
     check(MIDTRANS, &[PAID], &[later(ReversalKind::Chargeback).undone()], &["matches"]);
     check(MIDTRANS, &[PAID], &[later(ReversalKind::Refund)], &["matches"]);
     check(MIDTRANS, &[PAID], &[ours().refunded("r", 20_000)], &["ReversedOnlyInLedger"]);
-    check(MIDTRANS, &[PAID, "@,Refund,-20000,Success,t"], &[ours().refunded("r", 20_000)], &["matches"]);
+    check(
+        MIDTRANS,
+        &[PAID, "@,Refund,-20000,Success,t"],
+        &[ours().refunded("r", 20_000)],
+        &["matches"],
+    );
 }
 
 const CREDIT: &str = "@,EWALLET_PAYMENT,20000,TRANSACTION,CREDIT,P1,";
@@ -207,7 +273,12 @@ const CREDIT: &str = "@,EWALLET_PAYMENT,20000,TRANSACTION,CREDIT,P1,";
 fn xendit_payment_matches_without_its_prefix_or_by_its_amount() {
     let other = "@,VA_PAYMENT,20000,TRANSACTION,CREDIT,P2,";
     check(BALANCE, &[CREDIT], &[wallet().at(5)], &["matches"]);
-    check(BALANCE, &[CREDIT], &[paid("xendit/1476").at(PAID_AT_MS + DAY_MS)], &["PossibleDuplicate"]);
+    check(
+        BALANCE,
+        &[CREDIT],
+        &[paid("xendit/1476").at(PAID_AT_MS + DAY_MS)],
+        &["PossibleDuplicate"],
+    );
     check(BALANCE, &[CREDIT], &[paid("xendit/1476").at(5)], &["PossibleDuplicate"]);
     check(BALANCE, &[CREDIT, other], &[paid("xendit/1476")], &["matches", "record P2"]);
     let on_that_day = format!("2026-11-03,{CREDIT}");
@@ -216,7 +287,14 @@ fn xendit_payment_matches_without_its_prefix_or_by_its_amount() {
 
 #[test]
 fn only_a_payment_is_ever_recorded() {
-    let own = ["TRANSFER_IN", "TOPUP", "LOAN_REPAYMENT", "CASHBACK_FEE", "REMITTANCE_COLLECTION_PAYMENT", "DISBURSEMENT"];
+    let own = [
+        "TRANSFER_IN",
+        "TOPUP",
+        "LOAN_REPAYMENT",
+        "CASHBACK_FEE",
+        "REMITTANCE_COLLECTION_PAYMENT",
+        "DISBURSEMENT",
+    ];
     for kind in own {
         check(BALANCE, &[&format!("@,{kind},5000000,TRANSACTION,CREDIT,P1,")], &[], &[]);
         check(TRANSACTIONS, &[&format!("@,{kind},5000000,SUCCESS,P1,")], &[], &[]);
@@ -226,8 +304,18 @@ fn only_a_payment_is_ever_recorded() {
     check(BALANCE, &["@,OTHER,20000,TRANSACTION,CREDIT,P1,"], &[wallet()], &["matches"]);
     check(TRANSACTIONS, &["@,PAYMENT,20000,REFUND_PENDING,P1,"], &[], &["MoneyReturned"]);
     check(TRANSACTIONS, &["@,PAYMENT,20000,REFUND_PENDING,P1,"], &[wallet()], &["matches"]);
-    check(TRANSACTIONS, &["@,PAYMENT,20000,PARTIALLY_REFUNDED,P1,"], &[wallet().refunded("r", 5_000)], &[]);
-    check(TRANSACTIONS, &["@,PAYMENT,20000,SUCCESS,P1,", "shop-1,PAYMENT,9000,REFUNDED,P2,"], &[], &["record P1"]);
+    check(
+        TRANSACTIONS,
+        &["@,PAYMENT,20000,PARTIALLY_REFUNDED,P1,"],
+        &[wallet().refunded("r", 5_000)],
+        &[],
+    );
+    check(
+        TRANSACTIONS,
+        &["@,PAYMENT,20000,SUCCESS,P1,", "shop-1,PAYMENT,9000,REFUNDED,P2,"],
+        &[],
+        &["record P1"],
+    );
 }
 
 #[test]
@@ -243,35 +331,71 @@ fn chargeback_and_its_reversal_net_out() {
     check(BALANCE, &[CREDIT, debit], &[wallet()], &["matches", "ReversalNotRecorded"]);
     let reinstate = "payment reinstate xendit/ewc_P1 --reference";
     for rows in [&all[..], &[CREDIT, credit]] {
-        check_next(BALANCE, rows, named(), "ChargebackUndone", &format!("stampede {reinstate} dspt-R1"));
-        check_next(BALANCE, rows, wallet().charged_back("d"), "ChargebackUndone", &format!("{IF_CONFIRMED} {reinstate} d"));
-        check_next(BALANCE, rows, wallet().disputed("d"), "ChargebackUndone", &format!("{IF_CONFIRMED} {reinstate} d"));
+        check_next(
+            BALANCE,
+            rows,
+            named(),
+            "ChargebackUndone",
+            &format!("stampede {reinstate} dspt-R1"),
+        );
+        check_next(
+            BALANCE,
+            rows,
+            wallet().charged_back("d"),
+            "ChargebackUndone",
+            &format!("{IF_CONFIRMED} {reinstate} d"),
+        );
+        check_next(
+            BALANCE,
+            rows,
+            wallet().disputed("d"),
+            "ChargebackUndone",
+            &format!("{IF_CONFIRMED} {reinstate} d"),
+        );
     }
     let again = format!("2026-11-03 15:00:00,{debit}");
     check(BALANCE, &[CREDIT, debit, credit, &again], &[named()], &["matches"]);
-    let lost =
-        "once the dispute is lost: stampede payment reverse xendit/ewc_P1 --kind chargeback --amount-idr 20000 --reference d";
+    let lost = "once the dispute is lost: stampede payment reverse xendit/ewc_P1 --kind \
+                chargeback --amount-idr 20000 --reference d";
     check_next(BALANCE, &[CREDIT, debit], wallet().disputed("d"), "DisputeOpen", lost);
 }
 
 #[test]
 fn xendit_refund_finds_its_payment_by_its_id_or_key() {
-    let name = PaymentName { gateway: Gateway::new("xendit").unwrap(), payment_id: PaymentId::new(&long("ewc_P1")).unwrap() };
+    let name = PaymentName {
+        gateway: Gateway::new("xendit").unwrap(),
+        payment_id: PaymentId::new(&long("ewc_P1")).unwrap(),
+    };
     let old = || wallet().at(5);
     let by_key = format!("{},REFUND,20000,SUCCESS,R1,", refund_key(&name, 3));
     let refunded = || old().refunded(&long("rfd-R1"), 20_000);
     check(TRANSACTIONS, &[&by_key], &[old()], &["ReversalNotRecorded"]);
     check(TRANSACTIONS, &[&by_key], &[refunded()], &[]);
     let bounce = "stampede refund bounce xendit/ewc_P1 --reference rfd-R1";
-    check_next(TRANSACTIONS, &["own-7,REFUND,20000,FAILED,R1,"], refunded(), "RefundFailed", bounce);
+    check_next(
+        TRANSACTIONS,
+        &["own-7,REFUND,20000,FAILED,R1,"],
+        refunded(),
+        "RefundFailed",
+        bounce,
+    );
     check(TRANSACTIONS, &["own-7,REFUND,20000,FAILED,R1,"], &[refunded().undone()], &[]);
-    let other = ["@,REFUND,20000,TRANSACTION,DEBIT,R2,", "@,REFUND,20000,TRANSACTION_REVERSAL,CREDIT,R1,"];
+    let other =
+        ["@,REFUND,20000,TRANSACTION,DEBIT,R2,", "@,REFUND,20000,TRANSACTION_REVERSAL,CREDIT,R1,"];
     check(BALANCE, &other, &[refunded().undone()], &["ReversalNotRecorded"]);
     // An attempt that failed before the one that paid.
-    check(TRANSACTIONS, &["@,REFUND,20000,FAILED,R2,", "@,REFUND,20000,SUCCESS,R1,"], &[refunded()], &[]);
+    check(
+        TRANSACTIONS,
+        &["@,REFUND,20000,FAILED,R2,", "@,REFUND,20000,SUCCESS,R1,"],
+        &[refunded()],
+        &[],
+    );
     check(TRANSACTIONS, &["2026-11-02 09:00:00,@,REFUND,20000,FAILED,R2,"], &[refunded()], &[]);
 
-    let missing = ["0192f8c0-0000-7000-8000-000000000002,PAYMENT,20000,SUCCESS,P2,", "own-7,REFUND,20000,SUCCESS,R1,"];
+    let missing = [
+        "0192f8c0-0000-7000-8000-000000000002,PAYMENT,20000,SUCCESS,P2,",
+        "own-7,REFUND,20000,SUCCESS,R1,",
+    ];
     check(TRANSACTIONS, &missing, &[refunded()], &["record P2"]);
     check(TRANSACTIONS, &missing, &[old()], &["UnplacedRefund"]);
 }
@@ -285,8 +409,20 @@ fn payout_link_is_compared_with_the_payment_of_any_gateway() {
     check(TRANSACTIONS, &[&row("SUCCESS")], &[ours().due(20_000)], &["LinkNotRecorded"]);
     check(TRANSACTIONS, &[&row("SUCCESS")], &[], &[]);
     let bounce = "refund bounce midtrans/@ --reference";
-    check_next(TRANSACTIONS, &[&row("REVERSED")], by_link(), "RefundFailed", &format!("stampede {bounce} disb-R1"));
+    check_next(
+        TRANSACTIONS,
+        &[&row("REVERSED")],
+        by_link(),
+        "RefundFailed",
+        &format!("stampede {bounce} disb-R1"),
+    );
     let unnamed = ours().paid_by_link(1, "x");
-    check_next(TRANSACTIONS, &[&row("REVERSED")], unnamed, "RefundFailed", &format!("{IF_CONFIRMED} {bounce} x"));
+    check_next(
+        TRANSACTIONS,
+        &[&row("REVERSED")],
+        unnamed,
+        "RefundFailed",
+        &format!("{IF_CONFIRMED} {bounce} x"),
+    );
     check(TRANSACTIONS, &[&row("REVERSED")], &[ours().paid_by_link(2, "x")], &[]);
 }

@@ -5,7 +5,9 @@ use std::ops::Range;
 use crate::domain::{OrderId, Rupiah};
 use crate::fuzz;
 use crate::input::gateway::Source;
-use crate::input::table::fixtures::{fuzz_seeds, fuzzed_file, resaved, saved, sheet, workbook, xlsx};
+use crate::input::table::fixtures::{
+    fuzz_seeds, fuzzed_file, resaved, saved, sheet, workbook, xlsx,
+};
 use crate::input::table::{Location, Mapping};
 use crate::input::typed::dates::DateOrder;
 use crate::input::typed::time::Zone;
@@ -15,34 +17,41 @@ use crate::reconciliation::statement::{Entry, Line, Statement};
 
 fn midtrans() -> String {
     format!(
-        "Date & time,Order ID,Channel,Transaction type,Amount,Transaction status,Transaction ID,Transaction time,Customer e-mail,Note\n\
-         2026-11-03 09:30:07,{ORDER},GoPay,Payment,30000.00,Settlement,7a1b2c3d-0001,2026-11-03 09:29:40,siti@example.com,\n\
-         2026-11-03 09:45:00,88001234567890123456,QRIS,Payment,10000.00,Expire,7a1b2c3d-0002,2026-11-02 09:45:00,adi@example.com,\n"
+        "Date & time,Order ID,Channel,Transaction type,Amount,Transaction status,Transaction \
+         ID,Transaction time,Customer e-mail,Note\n2026-11-03 \
+         09:30:07,{ORDER},GoPay,Payment,30000.00,Settlement,7a1b2c3d-0001,2026-11-03 \
+         09:29:40,siti@example.com,\n2026-11-03 \
+         09:45:00,88001234567890123456,QRIS,Payment,10000.00,Expire,7a1b2c3d-0002,2026-11-02 \
+         09:45:00,adi@example.com,\n"
     )
 }
 
 fn xendit_balance() -> String {
     let row = |line: &str, amount: u32, direction: &str| {
         format!(
-            "9c4e-01,txn_01,QR_PAYMENT,{line},QRIS,{ORDER},IDR,{amount},500000,{direction},2026-11-03T02:30:07.000Z,'+0700 UTC,\
-             \"03 Nov 2026, 09:30:07\",\"03 Nov 2026, 09:30:01\",,,,88081234567890123456,,Siti,,,41\n"
+            "9c4e-01,txn_01,QR_PAYMENT,{line},QRIS,{ORDER},IDR,{amount},500000,{direction},\
+             2026-11-03T02:30:07.000Z,'+0700 UTC,\"03 Nov 2026, 09:30:07\",\"03 Nov 2026, \
+             09:30:01\",,,,88081234567890123456,,Siti,,,41\n"
         )
     };
     format!(
-        "Product ID,Transaction ID,Transaction Type,Line Type,Payment Channel,Reference,Currency,Amount,Balance,Debit or Credit,\
-         Created Date ISO,Time Zone,Created Date,Payment Date,Settlement Date,Completed Date,Bank Code,Account Number,\
-         Channel Reference,Name,Description,Invoice ID,Ledger Sequence\n{}{}{}{}",
+        "Product ID,Transaction ID,Transaction Type,Line Type,Payment \
+         Channel,Reference,Currency,Amount,Balance,Debit or Credit,Created Date ISO,Time \
+         Zone,Created Date,Payment Date,Settlement Date,Completed Date,Bank Code,Account \
+         Number,Channel Reference,Name,Description,Invoice ID,Ledger Sequence\n{}{}{}{}",
         row("TRANSACTION", 30_000, "CREDIT"),
         row("FEE", 210, "DEBIT"),
         row("VAT", 23, "DEBIT"),
-        row("TRANSACTION", 400_000, "DEBIT").replace("QR_PAYMENT", "WITHDRAWAL").replace(ORDER, "monthly"),
+        row("TRANSACTION", 400_000, "DEBIT")
+            .replace("QR_PAYMENT", "WITHDRAWAL")
+            .replace(ORDER, "monthly"),
     )
 }
 
 fn xendit_transactions() -> String {
     format!(
-        "Status,Type,Channel,Currency,Amount,Total Fee,Reference,Created Date\n\
-         SUCCESSFUL,PAYMENT,QR_CODE,IDR,30000.00,210.5,{ORDER},2026-11-03 09:30:07\n"
+        "Status,Type,Channel,Currency,Amount,Total Fee,Reference,Created \
+         Date\nSUCCESSFUL,PAYMENT,QR_CODE,IDR,30000.00,210.5,{ORDER},2026-11-03 09:30:07\n"
     )
 }
 
@@ -53,7 +62,11 @@ fn read(source: Source, bytes: &[u8]) -> Result<Vec<(Option<OrderId>, Entry)>, S
 type Entries = Vec<(Option<OrderId>, Entry)>;
 
 /// Also returns the period.
-fn read_mapped(source: Source, bytes: &[u8], mappings: &[&str]) -> Result<(Entries, Option<Range<i64>>), String> {
+fn read_mapped(
+    source: Source,
+    bytes: &[u8],
+    mappings: &[&str],
+) -> Result<(Entries, Option<Range<i64>>), String> {
     let mappings: Vec<_> = mappings.iter().map(|text| Mapping::parse(text).unwrap()).collect();
     let times = (Zone::parse("WIB")?, Some(DateOrder::Dmy));
     let mut statement = Statement::open(saved(bytes).path(), source, times, &mappings, |_| {})?;
@@ -70,8 +83,13 @@ fn read_mapped(source: Source, bytes: &[u8], mappings: &[&str]) -> Result<(Entri
 #[track_caller]
 fn ours(source: Source, csv: &str) -> Vec<Entry> {
     let csv = csv.replace('@', ORDER);
-    let own =
-        |bytes: &[u8]| read(source, bytes).unwrap().into_iter().filter_map(|(order, entry)| order.map(|_| entry)).collect();
+    let own = |bytes: &[u8]| {
+        read(source, bytes)
+            .unwrap()
+            .into_iter()
+            .filter_map(|(order, entry)| order.map(|_| entry))
+            .collect()
+    };
     let entries: Vec<Entry> = own(csv.as_bytes());
     assert_eq!(own(&xlsx(&csv)), entries);
     entries
@@ -79,27 +97,46 @@ fn ours(source: Source, csv: &str) -> Vec<Entry> {
 
 #[test]
 fn workbook_gives_the_same_payment_as_csv() {
-    for (source, csv) in
-        [(Source::Midtrans, midtrans()), (Source::Xendit, xendit_balance()), (Source::Xendit, xendit_transactions())]
-    {
+    for (source, csv) in [
+        (Source::Midtrans, midtrans()),
+        (Source::Xendit, xendit_balance()),
+        (Source::Xendit, xendit_transactions()),
+    ] {
         let [(order, clean)] = read(source, csv.as_bytes()).unwrap().try_into().unwrap();
-        assert_eq!((order, clean.amount_idr, clean.time.start), (OrderId::parse(ORDER).ok(), 30_000, PAID_AT_MS));
-        let with_amount = |amount| csv.replace("30000.00", "30000").replace(",30000,", &format!(",{amount},"));
-        let with_time = |time| csv.replace("2026-11-03T02:30:07.000Z", time).replace("2026-11-03 09:30:07", time);
+        assert_eq!(
+            (order, clean.amount_idr, clean.time.start),
+            (OrderId::parse(ORDER).ok(), 30_000, PAID_AT_MS)
+        );
+        let with_amount =
+            |amount| csv.replace("30000.00", "30000").replace(",30000,", &format!(",{amount},"));
+        let with_time = |time| {
+            csv.replace("2026-11-03T02:30:07.000Z", time).replace("2026-11-03 09:30:07", time)
+        };
         let indented: String = csv.lines().map(|line| format!(",{line}\n")).collect();
         for (form, bytes, row) in [
             ("opened and saved", xlsx(&csv), 2),
-            ("title and total", xlsx(&format!("Laporan November\n\n{indented}\nTotal,,,,,=SUM(F4:F9)=30000")), 4),
+            (
+                "title and total",
+                xlsx(&format!("Laporan November\n\n{indented}\nTotal,,,,,=SUM(F4:F9)=30000")),
+                4,
+            ),
             ("amount as text", xlsx(&with_amount("\"Rp30.000,00\"")), 2),
             ("amount as a formula", xlsx(&with_amount("=3*10000=30000")), 2),
             ("date cell", xlsx(&with_time("2026-11-03 09:30:07")), 2),
             ("date as text", xlsx(&with_time("'2026-11-03 09:30:07")), 2),
             ("Indonesian date", xlsx(&with_time("03/11/2026 09.30.07")), 2),
-            ("second sheet", workbook([sheet("Ringkasan\nAmount,30000"), sheet(&csv), sheet("")]), 2),
+            (
+                "second sheet",
+                workbook([sheet("Ringkasan\nAmount,30000"), sheet(&csv), sheet("")]),
+                2,
+            ),
         ] {
             assert_eq!(
                 read(source, &bytes),
-                Ok(vec![(order, Entry { location: Location { sheet: None, row }, ..clean.clone() })]),
+                Ok(vec![(
+                    order,
+                    Entry { location: Location { sheet: None, row }, ..clean.clone() }
+                )]),
                 "{form}"
             );
         }
@@ -130,14 +167,27 @@ fn row_that_is_not_compared_cannot_fail_the_file() {
 #[test]
 fn row_that_may_be_ours_is_refused_with_its_cell() {
     for (row, cause) in [
-        ("2026-11-03 10:00:00,@,QRIS,Payment,10000,Lunas", "row 4, column 6 (transactionstatus) is not one of"),
-        ("2026-11-03 10:00:00,@,QRIS,Payment,-10000,Settlement", "row 4, column 5 (amount) is negative"),
-        ("2026-11-03 10:00:00,@,QRIS,Payment,10000.50,Settlement", "row 4, column 5 (amount) must be whole"),
-        ("2026-11-03 10:00:00,,QRIS,Payment,10000,Settlement", "row 4, column 2 (orderid) is empty"),
+        (
+            "2026-11-03 10:00:00,@,QRIS,Payment,10000,Lunas",
+            "row 4, column 6 (transactionstatus) is not one of",
+        ),
+        (
+            "2026-11-03 10:00:00,@,QRIS,Payment,-10000,Settlement",
+            "row 4, column 5 (amount) is negative",
+        ),
+        (
+            "2026-11-03 10:00:00,@,QRIS,Payment,10000.50,Settlement",
+            "row 4, column 5 (amount) must be whole",
+        ),
+        (
+            "2026-11-03 10:00:00,,QRIS,Payment,10000,Settlement",
+            "row 4, column 2 (orderid) is empty",
+        ),
         ("yesterday,@,QRIS,Payment,10000,Settlement", "row 4, column 1 (datetime) must be a time"),
         ("3 Nov,10:00,@,QRIS,Payment,10000,Settlement,t,,,note", "row 4 has more cells"),
     ] {
-        let why = read(Source::Midtrans, (midtrans() + &row.replace('@', ORDER)).as_bytes()).unwrap_err();
+        let why =
+            read(Source::Midtrans, (midtrans() + &row.replace('@', ORDER)).as_bytes()).unwrap_err();
         assert!(why.starts_with(cause), "{why}");
     }
 }
@@ -148,7 +198,8 @@ fn success_at_midtrans_is_final_unless_it_may_be_a_capture() {
         ours(
             Source::Midtrans,
             &format!(
-                "Date & Time,Order ID,Transaction Type,Channel,Amount,{header}\n2026-11-03,@,Payment,{channel},20000,Success"
+                "Date & Time,Order ID,Transaction \
+                 Type,Channel,Amount,{header}\n2026-11-03,@,Payment,{channel},20000,Success"
             ),
         )[0]
         .movement
@@ -163,7 +214,10 @@ fn success_at_midtrans_is_final_unless_it_may_be_a_capture() {
 #[test]
 fn every_layout_gives_the_same_time() {
     for (headings, cells) in [
-        ("Request Time,Payment Time,Timezone", "2026-11-03T02:29:00Z,2026-11-03T02:30:07Z,+0000 UTC"),
+        (
+            "Request Time,Payment Time,Timezone",
+            "2026-11-03T02:29:00Z,2026-11-03T02:30:07Z,+0000 UTC",
+        ),
         ("Payment Date,Timestamp - Created,Timezone", ",\"03 Nov 2026, 02:30:07\",+0000 UTC"),
         ("Payment Date,Timestamp - Created,Time Zone", "\"03 Nov 2026, 10:30:07\",-,'+0800 UTC"),
         ("Payment Date,Timezone", "2026-11-03 09:30:07,"),
@@ -172,12 +226,16 @@ fn every_layout_gives_the_same_time() {
         ("Transaction Date,Transaction Time (GMT+8)", "03/11/2026,10.30.07"),
         ("Tanggal,Jam", "3 Nov 2026,9:30:07 AM"),
     ] {
-        let csv = format!("Status,Type,Amount,Reference,{headings}\nSUCCESS,PAYMENT,20000,@,{cells}");
+        let csv =
+            format!("Status,Type,Amount,Reference,{headings}\nSUCCESS,PAYMENT,20000,@,{cells}");
         assert_eq!(ours(Source::Xendit, &csv)[0].time, PAID_AT_MS..PAID_AT_MS + 1, "{headings}");
     }
-    let mut cells = sheet(&format!("Date,Time,Order ID,Amount,Status\n2026-11-03,,{ORDER},20000,Settlement"));
+    let mut cells =
+        sheet(&format!("Date,Time,Order ID,Amount,Status\n2026-11-03,,{ORDER},20000,Settlement"));
     let clock = rust_xlsxwriter::ExcelDateTime::from_hms(9, 30, 7).unwrap();
-    cells.write_with_format(1, 1, &clock, &rust_xlsxwriter::Format::new().set_num_format("hh:mm:ss")).unwrap();
+    cells
+        .write_with_format(1, 1, &clock, &rust_xlsxwriter::Format::new().set_num_format("hh:mm:ss"))
+        .unwrap();
     assert_eq!(read(Source::Midtrans, &workbook([cells])).unwrap()[0].1.time.start, PAID_AT_MS);
 }
 
@@ -194,14 +252,18 @@ fn period_covers_whole_days_and_every_sheet() {
 #[test]
 fn first_transactions_report_has_the_id_under_another_name() {
     const ID: &str = "5b0c1d52-7f3e-4c11-9a55-0e6f2a41c000";
-    let csv =
-        format!("Status,Type,Amount,Reference,Invoice ID,Payment ID,Payment Date\nSUCCESS,PAYMENT,20000,@,,{ID},2026-11-03");
+    let csv = format!(
+        "Status,Type,Amount,Reference,Invoice ID,Payment ID,Payment \
+         Date\nSUCCESS,PAYMENT,20000,@,,{ID},2026-11-03"
+    );
     assert_eq!(ours(Source::Xendit, &csv)[0].linked_ids, [ID]);
 }
 
 #[test]
 fn unknown_layout_is_read_with_mappings() {
-    let csv = format!("No. Pesanan,Nilai,Status,Dibayar pada\n{ORDER},20000,Settlement,2026-11-03 09:30:07");
+    let csv = format!(
+        "No. Pesanan,Nilai,Status,Dibayar pada\n{ORDER},20000,Settlement,2026-11-03 09:30:07"
+    );
     let read = |mappings: &[&str]| read_mapped(Source::Midtrans, csv.as_bytes(), mappings);
     let mappings = ["order-id=No. Pesanan", "amount=Nilai", "time=Dibayar pada"];
     assert_eq!(
@@ -209,20 +271,36 @@ fn unknown_layout_is_read_with_mappings() {
         "the header in row 1 has no column for time: name it with --column time=HEADING"
     );
     let [(order, entry)] = read(&mappings).unwrap().0.try_into().unwrap();
-    assert_eq!((order, entry.amount_idr, entry.time.start), (OrderId::parse(ORDER).ok(), 20_000, PAID_AT_MS));
+    assert_eq!(
+        (order, entry.amount_idr, entry.time.start),
+        (OrderId::parse(ORDER).ok(), 20_000, PAID_AT_MS)
+    );
 }
 
 #[test]
 fn rounded_id_of_our_payment_is_refused() {
-    let why = read(Source::Xendit, &xlsx(&xendit_balance().replace("Siti,,,", "Siti,,670100000000000000000002,"))).unwrap_err();
-    assert!(why.starts_with("row 2, column 22 (invoiceid) is a number of more than 15 digits"), "{why}");
+    let why = read(
+        Source::Xendit,
+        &xlsx(&xendit_balance().replace("Siti,,,", "Siti,,670100000000000000000002,")),
+    )
+    .unwrap_err();
+    assert!(
+        why.starts_with("row 2, column 22 (invoiceid) is a number of more than 15 digits"),
+        "{why}"
+    );
 }
 
 #[test]
 fn fuzz_statements() {
-    let mut seeds = [midtrans(), xendit_balance(), xendit_transactions()].map(|csv| fuzz_seeds(&csv)).concat();
-    for time in ["3 November 2026 pukul 09.30 WITA", "11/3/26 9:30:07 pm", "03-Nop-26", "1793673007000"] {
-        let csv = format!("Laporan\n\nOrder ID;Amount;Status;Time\n{ORDER}-2;(Rp30.000,-);Refund;{time}\nTotal;1;;\n");
+    let mut seeds =
+        [midtrans(), xendit_balance(), xendit_transactions()].map(|csv| fuzz_seeds(&csv)).concat();
+    for time in
+        ["3 November 2026 pukul 09.30 WITA", "11/3/26 9:30:07 pm", "03-Nop-26", "1793673007000"]
+    {
+        let csv = format!(
+            "Laporan\n\nOrder \
+             ID;Amount;Status;Time\n{ORDER}-2;(Rp30.000,-);Refund;{time}\nTotal;1;;\n"
+        );
         seeds.push(csv.into());
     }
     fuzz::run(&seeds, |input| {
@@ -232,7 +310,10 @@ fn fuzz_statements() {
             match &result {
                 Ok(entries) => {
                     assert!(entries.is_sorted_by(|(_, a), (_, b)| a.location < b.location));
-                    assert!(entries.iter().all(|(_, entry)| Rupiah::payment(entry.amount_idr).is_ok() && entry.time.start > 0));
+                    assert!(
+                        entries.iter().all(|(_, entry)| Rupiah::payment(entry.amount_idr).is_ok()
+                            && entry.time.start > 0)
+                    );
                 }
                 Err(why) => fuzz::assert_discreet(why, &["example.com", "Siti"]),
             }

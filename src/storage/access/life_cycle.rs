@@ -46,7 +46,8 @@ pub struct LifeCycles {
 
 impl LifeCycles {
     fn find(&self, holder: &Caller) -> Result<usize, usize> {
-        self.revoked_names.binary_search_by(|revoked| revoked.holder.role_and_name().cmp(&holder.role_and_name()))
+        self.revoked_names
+            .binary_search_by(|revoked| revoked.holder.role_and_name().cmp(&holder.role_and_name()))
     }
 
     pub(super) fn forget_key(&mut self, id: KeyId) {
@@ -56,11 +57,17 @@ impl LifeCycles {
 }
 
 impl AccessState {
-    pub(super) fn apply_to_life_cycle(&mut self, change: LifeCycleChange, now: LedgerTime) -> Result<(), AccessRefusal> {
+    pub(super) fn apply_to_life_cycle(
+        &mut self,
+        change: LifeCycleChange,
+        now: LedgerTime,
+    ) -> Result<(), AccessRefusal> {
         match change {
-            LifeCycleChange::CreateExpiringKey { id, secret, holder, expires_at } => {
-                self.create(id, ApiKey { secret, holder, created_at: now, revoked_at: None }, Some(expires_at))
-            }
+            LifeCycleChange::CreateExpiringKey { id, secret, holder, expires_at } => self.create(
+                id,
+                ApiKey { secret, holder, created_at: now, revoked_at: None },
+                Some(expires_at),
+            ),
             LifeCycleChange::RecordKeyUse { id, at } => {
                 let created_at = self.keys.get(&id).ok_or(AccessRefusal::KeyUnknown)?.created_at;
                 // A node's clock may be wrong in either direction.
@@ -74,7 +81,8 @@ impl AccessState {
 
     fn revoke_name(&mut self, revoked: RevokedName, now: LedgerTime) -> Result<(), AccessRefusal> {
         // The leader's own clock, from which the command has its time, may be slow.
-        let until = revoked.valid_from_until.max(LedgerTime(now.0.saturating_add(REVOKED_NAME_MARGIN_MS)));
+        let until =
+            revoked.valid_from_until.max(LedgerTime(now.0.saturating_add(REVOKED_NAME_MARGIN_MS)));
         let found = self.life_cycles.find(&revoked.holder);
         let names = &mut self.life_cycles.revoked_names;
         match found {
@@ -82,7 +90,11 @@ impl AccessState {
             Err(_) if names.len() >= REVOKED_NAMES_MAX => return Err(AccessRefusal::KeysFull),
             Err(index) => names.insert(index, RevokedName { valid_from_until: until, ..revoked }),
         }
-        for key in self.keys.values_mut().filter(|key| key.holder.role_and_name() == revoked.holder.role_and_name()) {
+        for key in self
+            .keys
+            .values_mut()
+            .filter(|key| key.holder.role_and_name() == revoked.holder.role_and_name())
+        {
             key.revoked_at.get_or_insert(now);
         }
         Ok(())
@@ -98,14 +110,20 @@ impl AccessState {
     }
 
     /// The keys that are valid at `now` and will expire, with their expiries.
-    pub(crate) fn expiring_keys(&self, now: LedgerTime) -> impl Iterator<Item = (&KeyId, &ApiKey, LedgerTime)> {
+    pub(crate) fn expiring_keys(
+        &self,
+        now: LedgerTime,
+    ) -> impl Iterator<Item = (&KeyId, &ApiKey, LedgerTime)> {
         let keys = self.keys.iter().filter_map(|(id, key)| Some((id, key, self.expiry_of(id)?)));
         keys.filter(move |(_, key, expires_at)| key.revoked_at.is_none() && now < *expires_at)
     }
 
     /// Returns [`RevokedName::valid_from_until`], if the holder's role and name were revoked.
     pub(crate) fn name_revoked_until(&self, holder: &Caller) -> Option<LedgerTime> {
-        self.life_cycles.find(holder).ok().map(|index| self.life_cycles.revoked_names[index].valid_from_until)
+        self.life_cycles
+            .find(holder)
+            .ok()
+            .map(|index| self.life_cycles.revoked_names[index].valid_from_until)
     }
 }
 
@@ -126,11 +144,13 @@ mod tests {
 
     fn create(number: usize, holder: Caller, expires_at: u64) -> AccessChange {
         let expires_at = LedgerTime(expires_at);
-        LifeCycleChange::CreateExpiringKey { id: id(number), secret: [1; 32], holder, expires_at }.into()
+        LifeCycleChange::CreateExpiringKey { id: id(number), secret: [1; 32], holder, expires_at }
+            .into()
     }
 
     fn revoke(holder: Caller, until: u64) -> AccessChange {
-        LifeCycleChange::RevokeName(RevokedName { holder, valid_from_until: LedgerTime(until) }).into()
+        LifeCycleChange::RevokeName(RevokedName { holder, valid_from_until: LedgerTime(until) })
+            .into()
     }
 
     #[test]
@@ -138,17 +158,32 @@ mod tests {
         let mut state = AccessState::default();
         let desk = holder(Role::Clerk, "desk");
         let mut apply = |change, now| state.apply(change, LedgerTime(now));
-        assert!((0..API_KEYS_MAX).all(|number| apply(create(number, desk, 1_000 - number as u64), 5).is_ok()));
+        assert!(
+            (0..API_KEYS_MAX)
+                .all(|number| apply(create(number, desk, 1_000 - number as u64), 5).is_ok())
+        );
         assert_eq!(apply(create(0, desk, 1_000), 6), Ok(()));
         let for_good = AccessChange::CreateKey { id: id(0), secret: [1; 32], holder: desk };
-        assert_eq!([apply(create(0, desk, 2_000), 6), apply(for_good, 6)], [Err(AccessRefusal::KeyIdReused); 2]);
+        assert_eq!(
+            [apply(create(0, desk, 2_000), 6), apply(for_good, 6)],
+            [Err(AccessRefusal::KeyIdReused); 2]
+        );
         let last = API_KEYS_MAX - 1;
         let first_expiry = 1_001 - API_KEYS_MAX as u64;
         apply(LifeCycleChange::RecordKeyUse { id: id(last), at: LedgerTime(6) }.into(), 6).unwrap();
-        assert_eq!(apply(create(API_KEYS_MAX, desk, 9_000), first_expiry - 1), Err(AccessRefusal::KeysFull));
+        assert_eq!(
+            apply(create(API_KEYS_MAX, desk, 9_000), first_expiry - 1),
+            Err(AccessRefusal::KeysFull)
+        );
         assert_eq!(apply(create(API_KEYS_MAX, desk, 9_000), first_expiry), Ok(()));
-        assert_eq!((state.keys.get(&id(last)), state.expiry_of(&id(last)), state.last_use_of(&id(last))), (None, None, None));
-        assert_eq!(state.expiring_keys(LedgerTime(1_000)).map(|(id, ..)| *id).collect::<Vec<_>>(), [id(API_KEYS_MAX)]);
+        assert_eq!(
+            (state.keys.get(&id(last)), state.expiry_of(&id(last)), state.last_use_of(&id(last))),
+            (None, None, None)
+        );
+        assert_eq!(
+            state.expiring_keys(LedgerTime(1_000)).map(|(id, ..)| *id).collect::<Vec<_>>(),
+            [id(API_KEYS_MAX)]
+        );
     }
 
     #[test]
@@ -157,7 +192,12 @@ mod tests {
         state.apply(create(1, holder(Role::Clerk, "desk"), 9_000), LedgerTime(10)).unwrap();
         assert_eq!(state.last_use_of(&id(1)), None);
         for (at, now, last_use) in [(2, 20, 10), (25, 30, 25), (15, 40, 25), (8_000, 50, 50)] {
-            state.apply(LifeCycleChange::RecordKeyUse { id: id(1), at: LedgerTime(at) }.into(), LedgerTime(now)).unwrap();
+            state
+                .apply(
+                    LifeCycleChange::RecordKeyUse { id: id(1), at: LedgerTime(at) }.into(),
+                    LedgerTime(now),
+                )
+                .unwrap();
             assert_eq!(state.last_use_of(&id(1)), Some(LedgerTime(last_use)));
         }
     }
@@ -166,15 +206,25 @@ mod tests {
     fn revoked_name_takes_its_own_keys_and_its_time_only_rises() {
         let mut state = AccessState::default();
         let shop = holder(Role::Portal, "shop");
-        let holders = [shop, shop.with_accounts(Some("web-")).unwrap(), holder(Role::Clerk, "shop"), holder(Role::Portal, "s")];
-        holders.into_iter().enumerate().for_each(|(number, it)| state.apply(create(number, it, 9_000), LedgerTime(1)).unwrap());
+        let holders = [
+            shop,
+            shop.with_accounts(Some("web-")).unwrap(),
+            holder(Role::Clerk, "shop"),
+            holder(Role::Portal, "s"),
+        ];
+        holders.into_iter().enumerate().for_each(|(number, it)| {
+            state.apply(create(number, it, 9_000), LedgerTime(1)).unwrap()
+        });
         let margin = REVOKED_NAME_MARGIN_MS;
-        for (given, now, until) in [(0, 5, margin + 5), (2 * margin, 6, 2 * margin), (0, 7, 2 * margin)] {
+        for (given, now, until) in
+            [(0, 5, margin + 5), (2 * margin, 6, 2 * margin), (0, 7, 2 * margin)]
+        {
             state.apply(revoke(shop, given), LedgerTime(now)).unwrap();
             assert_eq!(state.name_revoked_until(&shop), Some(LedgerTime(until)));
         }
         state.apply(create(4, shop, 9_000), LedgerTime(8)).unwrap();
-        let revoked: Vec<_> = state.keys.values().map(|key| key.revoked_at.map(|at| at.0)).collect();
+        let revoked: Vec<_> =
+            state.keys.values().map(|key| key.revoked_at.map(|at| at.0)).collect();
         assert_eq!(revoked, [Some(5), Some(5), None, None, None]);
         assert_eq!(state.check_applied(revoke(shop, 0)), Ok(()), "although it has a new key");
     }
@@ -183,9 +233,17 @@ mod tests {
     fn revoked_names_are_bounded_and_none_is_forgotten() {
         let mut state = AccessState::default();
         let name = |number| holder(Role::Clerk, &format!("n{number}"));
-        assert!((0..REVOKED_NAMES_MAX).all(|number| state.apply(revoke(name(number), 0), LedgerTime(1)).is_ok()));
+        assert!(
+            (0..REVOKED_NAMES_MAX)
+                .all(|number| state.apply(revoke(name(number), 0), LedgerTime(1)).is_ok())
+        );
         let one_more = revoke(name(REVOKED_NAMES_MAX), 0);
-        assert_eq!([state.apply(one_more, LedgerTime(2)), state.check_applied(one_more)], [Err(AccessRefusal::KeysFull); 2]);
-        assert!((0..REVOKED_NAMES_MAX).all(|number| state.name_revoked_until(&name(number)).is_some()));
+        assert_eq!(
+            [state.apply(one_more, LedgerTime(2)), state.check_applied(one_more)],
+            [Err(AccessRefusal::KeysFull); 2]
+        );
+        assert!(
+            (0..REVOKED_NAMES_MAX).all(|number| state.name_revoked_until(&name(number)).is_some())
+        );
     }
 }

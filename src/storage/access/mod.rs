@@ -84,7 +84,8 @@ pub enum AccessRefusal {
     #[error("the id belongs to another key, or to one that is revoked")]
     KeyIdReused,
     #[error(
-        "the limit of {API_KEYS_MAX} keys in use, {API_KEYS_MAX} revoked certificates or {REVOKED_NAMES_MAX} revoked names is reached"
+        "the limit of {API_KEYS_MAX} keys in use, {API_KEYS_MAX} revoked certificates or \
+         {REVOKED_NAMES_MAX} revoked names is reached"
     )]
     KeysFull,
 }
@@ -106,15 +107,28 @@ impl AccessState {
     pub fn apply(&mut self, change: AccessChange, now: LedgerTime) -> Result<(), AccessRefusal> {
         match change {
             AccessChange::CreateKey { id, secret, holder } => {
-                self.create(id, ApiKey { secret, holder, created_at: now, revoked_at: None }, None)?;
+                self.create(
+                    id,
+                    ApiKey { secret, holder, created_at: now, revoked_at: None },
+                    None,
+                )?;
             }
             AccessChange::RevokeKey { id } => {
-                self.keys.get_mut(&id).ok_or(AccessRefusal::KeyUnknown)?.revoked_at.get_or_insert(now);
+                self.keys
+                    .get_mut(&id)
+                    .ok_or(AccessRefusal::KeyUnknown)?
+                    .revoked_at
+                    .get_or_insert(now);
             }
             AccessChange::RevokeCertificate { public_key, revoked } => {
                 let revoked_certificates = &mut self.revoked_certificates;
-                if revoked_certificates.len() >= API_KEYS_MAX && !revoked_certificates.contains_key(&public_key) {
-                    let expired = revoked_certificates.iter().find(|(_, other)| other.expires_at < now).map(|(hash, _)| *hash);
+                if revoked_certificates.len() >= API_KEYS_MAX
+                    && !revoked_certificates.contains_key(&public_key)
+                {
+                    let expired = revoked_certificates
+                        .iter()
+                        .find(|(_, other)| other.expires_at < now)
+                        .map(|(hash, _)| *hash);
                     revoked_certificates.remove(&expired.ok_or(AccessRefusal::KeysFull)?);
                 }
                 let known = revoked_certificates.entry(public_key).or_insert(revoked);
@@ -130,7 +144,9 @@ impl AccessState {
     pub(crate) fn check_applied(&self, change: AccessChange) -> Result<(), AccessRefusal> {
         let took_effect = match change {
             AccessChange::NodeKey(_) => true,
-            AccessChange::LifeCycle(LifeCycleChange::RevokeName(revoked)) => self.name_revoked_until(&revoked.holder).is_some(),
+            AccessChange::LifeCycle(LifeCycleChange::RevokeName(revoked)) => {
+                self.name_revoked_until(&revoked.holder).is_some()
+            }
             // Repeating it now would succeed and change nothing.
             _ => {
                 let mut repeated = self.clone();
@@ -141,14 +157,22 @@ impl AccessState {
         took_effect.then_some(()).ok_or(AccessRefusal::KeysFull)
     }
 
-    fn create(&mut self, id: KeyId, key: ApiKey, expires_at: Option<LedgerTime>) -> Result<(), AccessRefusal> {
+    fn create(
+        &mut self,
+        id: KeyId,
+        key: ApiKey,
+        expires_at: Option<LedgerTime>,
+    ) -> Result<(), AccessRefusal> {
         if let Some(known) = self.keys.get(&id) {
-            let is_repeat = ApiKey { created_at: known.created_at, ..key } == *known && self.expiry_of(&id) == expires_at;
+            let is_repeat = ApiKey { created_at: known.created_at, ..key } == *known
+                && self.expiry_of(&id) == expires_at;
             return if is_repeat { Ok(()) } else { Err(AccessRefusal::KeyIdReused) };
         }
         if self.keys.len() >= API_KEYS_MAX {
             let expired_at = |id| self.expiry_of(id).filter(|at| *at <= key.created_at);
-            let ended = self.keys.iter().filter_map(|(id, known)| Some((known.revoked_at.or_else(|| expired_at(id))?, *id)));
+            let ended = self.keys.iter().filter_map(|(id, known)| {
+                Some((known.revoked_at.or_else(|| expired_at(id))?, *id))
+            });
             let (_, oldest) = ended.min().ok_or(AccessRefusal::KeysFull)?;
             self.keys.remove(&oldest);
             self.life_cycles.forget_key(oldest);
@@ -176,9 +200,15 @@ mod tests {
         let revoke = AccessChange::RevokeKey { id: [0; 8] };
         assert_eq!(apply(revoke), Err(AccessRefusal::KeyUnknown));
         assert!((0..API_KEYS_MAX).all(|number| apply(create(number, 1)).is_ok()));
-        assert_eq!([apply(create(0, 1)), apply(create(0, 2))], [Ok(()), Err(AccessRefusal::KeyIdReused)]);
+        assert_eq!(
+            [apply(create(0, 1)), apply(create(0, 2))],
+            [Ok(()), Err(AccessRefusal::KeyIdReused)]
+        );
         assert_eq!(apply(create(API_KEYS_MAX, 1)), Err(AccessRefusal::KeysFull));
-        assert_eq!([apply(revoke), apply(revoke), apply(create(0, 1))], [Ok(()), Ok(()), Err(AccessRefusal::KeyIdReused)]);
+        assert_eq!(
+            [apply(revoke), apply(revoke), apply(create(0, 1))],
+            [Ok(()), Ok(()), Err(AccessRefusal::KeyIdReused)]
+        );
         assert_eq!(apply(create(API_KEYS_MAX, 1)), Ok(()));
         assert_eq!(state.keys.len(), API_KEYS_MAX);
     }

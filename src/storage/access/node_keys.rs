@@ -61,8 +61,12 @@ impl NodeKeys {
 
     /// Whether [`Self::apply`] would add nothing.
     pub(crate) fn has(&self, change: &NodeKeyChange) -> bool {
-        let is_noted = |key: &NodeKey| change.presented_by.map_or(key.is_refused, |node_id| key.users.contains(&node_id));
-        self.0.get(&change.public_key).is_some_and(|key| key.expires_at >= change.expires_at && is_noted(key))
+        let is_noted = |key: &NodeKey| {
+            change.presented_by.map_or(key.is_refused, |node_id| key.users.contains(&node_id))
+        };
+        self.0
+            .get(&change.public_key)
+            .is_some_and(|key| key.expires_at >= change.expires_at && is_noted(key))
     }
 
     /// Idempotent. [`Self::settle`] must follow.
@@ -73,7 +77,8 @@ impl NodeKeys {
         });
         if self.0.len() >= NODE_KEYS_MAX && !self.0.contains_key(&change.public_key) {
             let unused = self.0.iter().filter(|(_, key)| key.users.is_empty());
-            let least_needed = unused.min_by_key(|(_, key)| (key.expires_at >= now, key.is_refused, key.expires_at));
+            let least_needed = unused
+                .min_by_key(|(_, key)| (key.expires_at >= now, key.is_refused, key.expires_at));
             if let Some(hash) = least_needed.map(|(hash, _)| *hash) {
                 self.0.remove(&hash);
             }
@@ -92,7 +97,9 @@ impl NodeKeys {
         let holders = self.0.values().filter(|key| !key.is_refused).flat_map(|key| &key.holders);
         let locked_out: BTreeSet<u64> = holders
             .copied()
-            .filter(|node_id| !is_member(node_id) && self.removal(*node_id, members) == Removal::Refused)
+            .filter(|node_id| {
+                !is_member(node_id) && self.removal(*node_id, members) == Removal::Refused
+            })
             .collect();
         self.0.values_mut().for_each(|key| key.is_refused |= !key.holders.is_disjoint(&locked_out));
     }
@@ -101,7 +108,8 @@ impl NodeKeys {
     pub(crate) fn removal(&self, node_id: u64, members: &[MemberNode]) -> Removal {
         let held = || self.0.values().filter(|key| key.holders.contains(&node_id));
         let ids = || members.iter().map(|member| member.node_id);
-        let sharing: Vec<u64> = ids().filter(|id| held().any(|key| key.users.contains(id))).collect();
+        let sharing: Vec<u64> =
+            ids().filter(|id| held().any(|key| key.users.contains(id))).collect();
         let unknown: Vec<u64> = ids().filter(|id| self.key_of(*id).is_none()).collect();
         if held().next().is_none() {
             Removal::NotRecorded
@@ -165,7 +173,11 @@ mod tests {
             present(&mut keys, &[1, 2, 3], presented);
             assert_eq!(refused(&keys), [0; 0], "{presented:?}");
             keys.settle(&members(&[1, 2]));
-            assert_eq!((keys.removal(3, &members(&[1, 2])), &refused(&keys)[..]), (removal, expected), "{presented:?}");
+            assert_eq!(
+                (keys.removal(3, &members(&[1, 2])), &refused(&keys)[..]),
+                (removal, expected),
+                "{presented:?}"
+            );
         }
     }
 
@@ -203,7 +215,9 @@ mod tests {
         (0..2 * NODE_KEYS_MAX).for_each(|number| keys.apply(renewal(number), LedgerTime(1)));
         assert_eq!(keys.0.len(), NODE_KEYS_MAX);
         keys.apply(renewal(0), LedgerTime(201));
-        assert!(keys.has(&change(None, 7)) && keys.has(&change(Some(1), 1)) && keys.has(&renewal(0)));
+        assert!(
+            keys.has(&change(None, 7)) && keys.has(&change(Some(1), 1)) && keys.has(&renewal(0))
+        );
         assert_eq!(keys.0.len(), 3, "the expired renewals are gone");
     }
 }

@@ -79,21 +79,35 @@ impl Chain {
         Ok(position)
     }
 
-    fn link(&mut self, position: LogPosition, previous: AuditHash, bytes: &[u8]) -> Result<(), StorageError> {
+    fn link(
+        &mut self,
+        position: LogPosition,
+        previous: AuditHash,
+        bytes: &[u8],
+    ) -> Result<(), StorageError> {
         let what = || format!("audit record {}", position.index);
         if let Some(expected) = self.next_index {
             if position.index != expected {
-                return Err(corrupt(&what(), format_args!("expected record {expected} at this position")));
+                return Err(corrupt(
+                    &what(),
+                    format_args!("expected record {expected} at this position"),
+                ));
             }
             if previous != self.head {
-                let cause = format_args!("links to hash {previous}, but the previous record has hash {}", self.head);
+                let cause = format_args!(
+                    "links to hash {previous}, but the previous record has hash {}",
+                    self.head
+                );
                 return Err(corrupt(&what(), cause));
             }
         }
         if position.term < self.term {
             return Err(corrupt(
                 &what(),
-                format_args!("has term {}, but the previous record has term {}", position.term, self.term),
+                format_args!(
+                    "has term {}, but the previous record has term {}",
+                    position.term, self.term
+                ),
             ));
         }
         *self = Self::behind(position, AuditHash::of(bytes));
@@ -108,7 +122,12 @@ mod tests {
     use crate::storage::codec::encode_audit_record;
 
     fn blank(index: u64, previous: AuditHash) -> Vec<u8> {
-        encode_audit_record(&AuditRecord { position: at(index), previous, ledger_time: LedgerTime(5), body: AuditBody::Blank })
+        encode_audit_record(&AuditRecord {
+            position: at(index),
+            previous,
+            ledger_time: LedgerTime(5),
+            body: AuditBody::Blank,
+        })
     }
 
     fn at(index: u64) -> LogPosition {

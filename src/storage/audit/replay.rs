@@ -18,7 +18,10 @@ pub enum ReplayError {
     Differs { place: Place, recorded: String, ruled: String },
     #[error("entry {index}: the recorded {what} differs from the replay")]
     EntryDiffers { index: u64, what: &'static str },
-    #[error("entry {index} raises the feature level to {level}, whose rules this program lacks: verify with a newer one")]
+    #[error(
+        "entry {index} raises the feature level to {level}, whose rules this program lacks: \
+         verify with a newer one"
+    )]
     LevelUnsupported { index: u64, level: FeatureLevel },
 }
 
@@ -58,14 +61,21 @@ impl Replay {
             return Err(difference(&record, &applied));
         }
         if meta.cluster.level > FeatureLevel::LATEST {
-            return Err(ReplayError::LevelUnsupported { index: record.position.index, level: meta.cluster.level });
+            return Err(ReplayError::LevelUnsupported {
+                index: record.position.index,
+                level: meta.cluster.level,
+            });
         }
         self.meta = meta;
         Ok(record)
     }
 
     /// Applies the record's entry and returns the audit record that results.
-    fn apply(&mut self, meta: &mut LedgerMeta, record: &AuditRecord) -> Result<Vec<u8>, Infallible> {
+    fn apply(
+        &mut self,
+        meta: &mut LedgerMeta,
+        record: &AuditRecord,
+    ) -> Result<Vec<u8>, Infallible> {
         let applied = apply_entry(&mut Overlay::new(&self.ledger), meta, &record.entry())?;
         applied.edits.into_iter().for_each(|edit| self.ledger.absorb(edit.after));
         Ok(applied.audit.value)
@@ -89,7 +99,11 @@ pub(in crate::storage) fn difference(recorded: &AuditRecord, applied: &[u8]) -> 
     let differs = (0..).zip(pairs).find(|(_, (recorded, ruled))| recorded != ruled);
     if let Some((offset, (recorded, ruled))) = differs {
         let place = Place { log_index: index, offset };
-        return ReplayError::Differs { place, recorded: describe_outcome(recorded), ruled: describe_outcome(ruled) };
+        return ReplayError::Differs {
+            place,
+            recorded: describe_outcome(recorded),
+            ruled: describe_outcome(ruled),
+        };
     }
     let what = if recorded.ledger_time == ruled.ledger_time { "encoding" } else { "time" };
     ReplayError::EntryDiffers { index, what }
@@ -97,5 +111,10 @@ pub(in crate::storage) fn difference(recorded: &AuditRecord, applied: &[u8]) -> 
 
 fn describe_outcome(audited: &AuditedCommand) -> String {
     let replayed = if audited.reply.replayed { ", replayed" } else { "" };
-    format!("{:?} at {}{replayed}, {} expired", audited.reply.outcome, audited.reply.place, audited.expired.len())
+    format!(
+        "{:?} at {}{replayed}, {} expired",
+        audited.reply.outcome,
+        audited.reply.place,
+        audited.expired.len()
+    )
 }

@@ -43,19 +43,32 @@ pub(super) fn caller_to_proto(caller: &Caller) -> proto::Caller {
         name: caller.name().to_owned(),
         credential: credential_to_proto(caller.credential).into(),
         accounts: caller.accounts().map(str::to_owned),
-        credential_id: caller.credential_id().map(|id| Bytes::copy_from_slice(&id)).unwrap_or_default(),
+        credential_id: caller
+            .credential_id()
+            .map(|id| Bytes::copy_from_slice(&id))
+            .unwrap_or_default(),
     }
 }
 
 pub(super) fn caller_from_proto(caller: &proto::Caller) -> Result<Caller, StorageError> {
     let role = Role::every().find(|role| role_to_proto(*role) == caller.role());
-    let credential = Credential::ALL.into_iter().find(|credential| credential_to_proto(*credential) == caller.credential());
+    let credential = Credential::ALL
+        .into_iter()
+        .find(|credential| credential_to_proto(*credential) == caller.credential());
     let (Some(role), Some(credential)) = (role, credential) else {
-        return Err(corrupt(CALLER, format_args!("has role {} and credential {}", caller.role, caller.credential)));
+        return Err(corrupt(
+            CALLER,
+            format_args!("has role {} and credential {}", caller.role, caller.credential),
+        ));
     };
     let named = checked(CALLER, "name", Caller::new(role, &caller.name, credential))?;
-    let id = (!caller.credential_id.is_empty()).then(|| fixed_bytes(CALLER, "credential_id", &caller.credential_id));
-    checked(CALLER, "accounts", named.with_credential_id(id.transpose()?).with_accounts(caller.accounts.as_deref()))
+    let id = (!caller.credential_id.is_empty())
+        .then(|| fixed_bytes(CALLER, "credential_id", &caller.credential_id));
+    checked(
+        CALLER,
+        "accounts",
+        named.with_credential_id(id.transpose()?).with_accounts(caller.accounts.as_deref()),
+    )
 }
 
 pub(super) fn key_to_proto(id: KeyId, secret: &[u8; 32], holder: &Caller) -> proto::CreateKey {
@@ -64,12 +77,20 @@ pub(super) fn key_to_proto(id: KeyId, secret: &[u8; 32], holder: &Caller) -> pro
     proto::CreateKey { key_id, secret_blake3, holder: Some(caller_to_proto(holder)) }
 }
 
-pub(super) fn key_from_proto(key: &proto::CreateKey) -> Result<(KeyId, [u8; 32], Caller), StorageError> {
+pub(super) fn key_from_proto(
+    key: &proto::CreateKey,
+) -> Result<(KeyId, [u8; 32], Caller), StorageError> {
     let holder = caller_from_proto(required(KEY, "holder", key.holder.as_ref())?)?;
-    Ok((fixed_bytes(KEY, "key_id", &key.key_id)?, fixed_bytes(KEY, "secret_blake3", &key.secret_blake3)?, holder))
+    Ok((
+        fixed_bytes(KEY, "key_id", &key.key_id)?,
+        fixed_bytes(KEY, "secret_blake3", &key.secret_blake3)?,
+        holder,
+    ))
 }
 
-pub(super) fn revoked_to_proto((public_key, revoked): (&PublicKeyHash, &RevokedCertificate)) -> proto::RevokedCertificate {
+pub(super) fn revoked_to_proto(
+    (public_key, revoked): (&PublicKeyHash, &RevokedCertificate),
+) -> proto::RevokedCertificate {
     proto::RevokedCertificate {
         public_key_blake3: Bytes::copy_from_slice(public_key),
         holder: Some(caller_to_proto(&revoked.holder)),
@@ -86,7 +107,10 @@ pub(super) fn revoked_from_proto(
 }
 
 pub(super) fn name_to_proto(revoked: &RevokedName) -> proto::RevokedName {
-    proto::RevokedName { holder: Some(caller_to_proto(&revoked.holder)), valid_from_until_ms: revoked.valid_from_until.0 }
+    proto::RevokedName {
+        holder: Some(caller_to_proto(&revoked.holder)),
+        valid_from_until_ms: revoked.valid_from_until.0,
+    }
 }
 
 pub(super) fn name_from_proto(revoked: &proto::RevokedName) -> Result<RevokedName, StorageError> {
@@ -106,9 +130,14 @@ pub(super) fn keys_to_proto(state: &AccessState) -> Vec<proto::KeyRecord> {
 }
 
 pub(super) fn state_from_proto(record: &proto::ClusterRecord) -> Result<AccessState, StorageError> {
-    let revoked_names = record.revoked_names.iter().map(name_from_proto).collect::<Result<_, _>>()?;
+    let revoked_names =
+        record.revoked_names.iter().map(name_from_proto).collect::<Result<_, _>>()?;
     let mut state = AccessState {
-        revoked_certificates: record.revoked_certificates.iter().map(revoked_from_proto).collect::<Result<_, _>>()?,
+        revoked_certificates: record
+            .revoked_certificates
+            .iter()
+            .map(revoked_from_proto)
+            .collect::<Result<_, _>>()?,
         life_cycles: LifeCycles { revoked_names, ..LifeCycles::default() },
         node_keys: node_keys::keys_from_proto(&record.node_keys)?,
         ..AccessState::default()

@@ -41,16 +41,20 @@ pub(in crate::storage) fn encode_audit_parts(
     record.number(3, ledger_time.0);
     match body {
         AuditBodyRef::Blank => record.message(4, &proto::Blank {}),
-        AuditBodyRef::Commands { batch, replies, expired, cluster } => record.nested(5, |audited| {
-            // A reply is usually shorter than its command.
-            audited.0.reserve(2 * batch.encoded().len());
-            audited.bytes(1, batch.encoded());
-            replies.into_iter().for_each(|reply| write_reply(audited, 2, reply));
-            expired.into_iter().for_each(|expired| audited.message(3, &expired_to_proto(expired)));
-            if let Some(outcome) = cluster {
-                audited.message(4, &outcome_to_proto(outcome));
-            }
-        }),
+        AuditBodyRef::Commands { batch, replies, expired, cluster } => {
+            record.nested(5, |audited| {
+                // A reply is usually shorter than its command.
+                audited.0.reserve(2 * batch.encoded().len());
+                audited.bytes(1, batch.encoded());
+                replies.into_iter().for_each(|reply| write_reply(audited, 2, reply));
+                expired
+                    .into_iter()
+                    .for_each(|expired| audited.message(3, &expired_to_proto(expired)));
+                if let Some(outcome) = cluster {
+                    audited.message(4, &outcome_to_proto(outcome));
+                }
+            })
+        }
         AuditBodyRef::Membership(membership) => record.message(6, membership),
     }
     bytes
@@ -61,7 +65,8 @@ pub fn encode_audit_record(record: &AuditRecord) -> Vec<u8> {
     let body = match &record.body {
         AuditBody::Blank => AuditBodyRef::Blank,
         AuditBody::Commands { batch, commands, cluster } => {
-            let expired = (0..).zip(commands).map(|(offset, audited)| (offset, audited.expired.as_slice()));
+            let expired =
+                (0..).zip(commands).map(|(offset, audited)| (offset, audited.expired.as_slice()));
             AuditBodyRef::Commands {
                 batch,
                 replies: commands.iter().map(|audited| &audited.reply).collect(),
@@ -97,7 +102,10 @@ pub fn decode_audit_record(bytes: &[u8]) -> Result<AuditRecord, StorageError> {
 /// As [`decode_audit_record`].
 pub fn decode_audit_link(bytes: &[u8]) -> Result<(LogPosition, AuditHash), StorageError> {
     let link: proto::AuditLink = message(WHAT, bytes)?;
-    Ok((required(WHAT, "position", link.position)?, AuditHash(fixed_bytes(WHAT, "previous", &link.previous)?)))
+    Ok((
+        required(WHAT, "position", link.position)?,
+        AuditHash(fixed_bytes(WHAT, "previous", &link.previous)?),
+    ))
 }
 
 fn expired_to_proto((offset, orders): (u32, &[OrderId])) -> proto::Expired {
@@ -114,19 +122,33 @@ fn audited_commands(audited: proto::AuditedCommands) -> Result<AuditBody, Storag
         return Err(corrupt(WHAT, format_args!("has {answered} replies to {asked} commands")));
     }
     let with_reply = |(command, reply): (&_, &_)| {
-        Ok(AuditedCommand { command: Clone::clone(command), reply: reply_from_proto(reply)?, expired: Vec::new() })
+        Ok(AuditedCommand {
+            command: Clone::clone(command),
+            reply: reply_from_proto(reply)?,
+            expired: Vec::new(),
+        })
     };
-    let mut commands: Vec<AuditedCommand> =
-        batch.commands.iter().zip(&audited.replies).map(with_reply).collect::<Result<_, StorageError>>()?;
+    let mut commands: Vec<AuditedCommand> = batch
+        .commands
+        .iter()
+        .zip(&audited.replies)
+        .map(with_reply)
+        .collect::<Result<_, StorageError>>()?;
     for expired in &audited.expired {
-        let orders = expired.order_ids.iter().map(|id| order_id(WHAT, id)).collect::<Result<_, _>>()?;
+        let orders =
+            expired.order_ids.iter().map(|id| order_id(WHAT, id)).collect::<Result<_, _>>()?;
         let command = commands.get_mut(expired.offset as usize);
-        let command = command.ok_or_else(|| corrupt(WHAT, format_args!("has no command {} to expire", expired.offset)))?;
+        let command = command.ok_or_else(|| {
+            corrupt(WHAT, format_args!("has no command {} to expire", expired.offset))
+        })?;
         command.expired = orders;
     }
     let cluster = audited.cluster.map(outcome_from_proto).transpose()?;
     if batch.cluster.is_some() != cluster.is_some() {
-        return Err(corrupt(WHAT, "has a cluster command without an outcome, or an outcome without a command"));
+        return Err(corrupt(
+            WHAT,
+            "has a cluster command without an outcome, or an outcome without a command",
+        ));
     }
     Ok(AuditBody::Commands { batch, commands, cluster })
 }

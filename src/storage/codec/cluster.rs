@@ -11,7 +11,9 @@ use crate::proto::storage::cluster_outcome::Outcome as OutcomeKind;
 use crate::storage::StorageError;
 use crate::storage::access::AccessChange;
 use crate::storage::access::life_cycle::LifeCycleChange;
-use crate::storage::cluster::{AdmittedNode, ClusterCommand, ClusterOutcome, ClusterRefusal, ClusterState, Token};
+use crate::storage::cluster::{
+    AdmittedNode, ClusterCommand, ClusterOutcome, ClusterRefusal, ClusterState, Token,
+};
 
 const COMMAND: &str = "cluster command";
 const OUTCOME: &str = "cluster outcome";
@@ -23,44 +25,66 @@ fn copied(bytes: &[u8]) -> bytes::Bytes {
 
 pub(crate) fn command_to_proto(command: &ClusterCommand) -> proto::ClusterCommand {
     let kind = match command {
-        ClusterCommand::IssueToken { token, secret, valid_for_ms } => Kind::IssueToken(proto::IssueToken {
-            token_id: copied(token),
-            secret_blake3: copied(secret),
-            valid_for_ms: *valid_for_ms,
-        }),
+        ClusterCommand::IssueToken { token, secret, valid_for_ms } => {
+            Kind::IssueToken(proto::IssueToken {
+                token_id: copied(token),
+                secret_blake3: copied(secret),
+                valid_for_ms: *valid_for_ms,
+            })
+        }
         ClusterCommand::AdmitNode { token, joiner } => {
             Kind::AdmitNode(proto::AdmitNode { token_id: copied(token), joiner: copied(joiner) })
         }
-        ClusterCommand::RaiseLevel { level } => Kind::RaiseLevel(proto::RaiseLevel { level: level.0 }),
+        ClusterCommand::RaiseLevel { level } => {
+            Kind::RaiseLevel(proto::RaiseLevel { level: level.0 })
+        }
         ClusterCommand::ChangeAccess { change, .. } => match change {
-            AccessChange::CreateKey { id, secret, holder } => Kind::CreateKey(access::key_to_proto(*id, secret, holder)),
-            AccessChange::RevokeKey { id } => Kind::RevokeKey(proto::RevokeKey { key_id: copied(id) }),
+            AccessChange::CreateKey { id, secret, holder } => {
+                Kind::CreateKey(access::key_to_proto(*id, secret, holder))
+            }
+            AccessChange::RevokeKey { id } => {
+                Kind::RevokeKey(proto::RevokeKey { key_id: copied(id) })
+            }
             AccessChange::RevokeCertificate { public_key, revoked } => {
                 Kind::RevokeCertificate(access::revoked_to_proto((public_key, revoked)))
             }
-            AccessChange::LifeCycle(LifeCycleChange::CreateExpiringKey { id, secret, holder, expires_at }) => {
+            AccessChange::LifeCycle(LifeCycleChange::CreateExpiringKey {
+                id,
+                secret,
+                holder,
+                expires_at,
+            }) => {
                 let key = Some(access::key_to_proto(*id, secret, holder));
                 Kind::CreateExpiringKey(proto::ExpiringKey { key, expires_at_ms: expires_at.0 })
             }
             AccessChange::LifeCycle(LifeCycleChange::RecordKeyUse { id, at }) => {
                 Kind::RecordKeyUse(proto::KeyUse { key_id: copied(id), used_at_ms: at.0 })
             }
-            AccessChange::LifeCycle(LifeCycleChange::RevokeName(revoked)) => Kind::RevokeName(access::name_to_proto(revoked)),
+            AccessChange::LifeCycle(LifeCycleChange::RevokeName(revoked)) => {
+                Kind::RevokeName(access::name_to_proto(revoked))
+            }
             AccessChange::NodeKey(change) => Kind::NodeKey(node_keys::change_to_proto(change)),
         },
-        ClusterCommand::RecordRequest { request, .. } => Kind::RecordRequest(request.as_str().to_owned()),
+        ClusterCommand::RecordRequest { request, .. } => {
+            Kind::RecordRequest(request.as_str().to_owned())
+        }
     };
     proto::ClusterCommand { command: Some(kind), caller: command.caller().map(caller_to_proto) }
 }
 
-pub(crate) fn command_from_proto(command: proto::ClusterCommand) -> Result<ClusterCommand, StorageError> {
+pub(crate) fn command_from_proto(
+    command: proto::ClusterCommand,
+) -> Result<ClusterCommand, StorageError> {
     let caller = command.caller.as_ref().map(caller_from_proto).transpose()?;
     let change_access = |change| ClusterCommand::ChangeAccess { change, caller };
     Ok(match required(COMMAND, "command", command.command)? {
         Kind::IssueToken(issue) => {
             let range = limits::JOIN_TOKEN_VALID_MS_MIN..=limits::JOIN_TOKEN_VALID_MS_MAX;
             if !range.contains(&issue.valid_for_ms) {
-                return Err(corrupt(COMMAND, format_args!("valid_for_ms is {}", issue.valid_for_ms)));
+                return Err(corrupt(
+                    COMMAND,
+                    format_args!("valid_for_ms is {}", issue.valid_for_ms),
+                ));
             }
             ClusterCommand::IssueToken {
                 token: fixed_bytes(COMMAND, "token_id", &issue.token_id)?,
@@ -72,27 +96,40 @@ pub(crate) fn command_from_proto(command: proto::ClusterCommand) -> Result<Clust
             token: fixed_bytes(COMMAND, "token_id", &admit.token_id)?,
             joiner: fixed_bytes(COMMAND, "joiner", &admit.joiner)?,
         },
-        Kind::RaiseLevel(raise) => ClusterCommand::RaiseLevel { level: raised_level(COMMAND, raise.level)? },
+        Kind::RaiseLevel(raise) => {
+            ClusterCommand::RaiseLevel { level: raised_level(COMMAND, raise.level)? }
+        }
         Kind::CreateKey(key) => {
             let (id, secret, holder) = access::key_from_proto(&key)?;
             change_access(AccessChange::CreateKey { id, secret, holder })
         }
-        Kind::RevokeKey(key) => change_access(AccessChange::RevokeKey { id: fixed_bytes(COMMAND, "key_id", &key.key_id)? }),
+        Kind::RevokeKey(key) => change_access(AccessChange::RevokeKey {
+            id: fixed_bytes(COMMAND, "key_id", &key.key_id)?,
+        }),
         Kind::RevokeCertificate(revoked) => {
             let (public_key, revoked) = access::revoked_from_proto(&revoked)?;
             change_access(AccessChange::RevokeCertificate { public_key, revoked })
         }
         Kind::CreateExpiringKey(expiring) => {
-            let (id, secret, holder) = access::key_from_proto(required(COMMAND, "key", expiring.key.as_ref())?)?;
+            let (id, secret, holder) =
+                access::key_from_proto(required(COMMAND, "key", expiring.key.as_ref())?)?;
             let expires_at = LedgerTime(expiring.expires_at_ms);
-            change_access(LifeCycleChange::CreateExpiringKey { id, secret, holder, expires_at }.into())
+            change_access(
+                LifeCycleChange::CreateExpiringKey { id, secret, holder, expires_at }.into(),
+            )
         }
         Kind::RecordKeyUse(used) => {
             let id = fixed_bytes(COMMAND, "key_id", &used.key_id)?;
-            change_access(LifeCycleChange::RecordKeyUse { id, at: LedgerTime(used.used_at_ms) }.into())
+            change_access(
+                LifeCycleChange::RecordKeyUse { id, at: LedgerTime(used.used_at_ms) }.into(),
+            )
         }
-        Kind::RevokeName(revoked) => change_access(LifeCycleChange::RevokeName(access::name_from_proto(&revoked)?).into()),
-        Kind::NodeKey(change) => change_access(AccessChange::NodeKey(node_keys::change_from_proto(&change)?)),
+        Kind::RevokeName(revoked) => {
+            change_access(LifeCycleChange::RevokeName(access::name_from_proto(&revoked)?).into())
+        }
+        Kind::NodeKey(change) => {
+            change_access(AccessChange::NodeKey(node_keys::change_from_proto(&change)?))
+        }
         Kind::RecordRequest(request) => ClusterCommand::RecordRequest {
             request: checked(COMMAND, "record_request", ShortText::new(&request))?,
             caller: required(COMMAND, "caller", caller)?,
@@ -105,23 +142,42 @@ pub(super) fn outcome_to_proto(outcome: ClusterOutcome) -> proto::ClusterOutcome
         ClusterOutcome::TokenIssued { expires_at } => {
             OutcomeKind::TokenIssued(proto::TokenIssued { expires_at_ms: expires_at.0 })
         }
-        ClusterOutcome::NodeAdmitted { node_id } => OutcomeKind::NodeAdmitted(proto::NodeAdmitted { node_id }),
-        ClusterOutcome::LevelRaised { level } => OutcomeKind::LevelRaised(proto::LevelRaised { level: level.0 }),
+        ClusterOutcome::NodeAdmitted { node_id } => {
+            OutcomeKind::NodeAdmitted(proto::NodeAdmitted { node_id })
+        }
+        ClusterOutcome::LevelRaised { level } => {
+            OutcomeKind::LevelRaised(proto::LevelRaised { level: level.0 })
+        }
         ClusterOutcome::Done => OutcomeKind::Done(proto::Done {}),
-        ClusterOutcome::Refused(refusal) => OutcomeKind::Refused(proto::ClusterRefused { reason: refusal.name().to_owned() }),
+        ClusterOutcome::Refused(refusal) => {
+            OutcomeKind::Refused(proto::ClusterRefused { reason: refusal.name().to_owned() })
+        }
     };
     proto::ClusterOutcome { outcome: Some(kind) }
 }
 
-pub(super) fn outcome_from_proto(outcome: proto::ClusterOutcome) -> Result<ClusterOutcome, StorageError> {
+pub(super) fn outcome_from_proto(
+    outcome: proto::ClusterOutcome,
+) -> Result<ClusterOutcome, StorageError> {
     Ok(match required(OUTCOME, "outcome", outcome.outcome)? {
-        OutcomeKind::TokenIssued(issued) => ClusterOutcome::TokenIssued { expires_at: LedgerTime(issued.expires_at_ms) },
-        OutcomeKind::NodeAdmitted(admitted) => ClusterOutcome::NodeAdmitted { node_id: node_id(OUTCOME, admitted.node_id)? },
-        OutcomeKind::LevelRaised(raised) => ClusterOutcome::LevelRaised { level: raised_level(OUTCOME, raised.level)? },
+        OutcomeKind::TokenIssued(issued) => {
+            ClusterOutcome::TokenIssued { expires_at: LedgerTime(issued.expires_at_ms) }
+        }
+        OutcomeKind::NodeAdmitted(admitted) => {
+            ClusterOutcome::NodeAdmitted { node_id: node_id(OUTCOME, admitted.node_id)? }
+        }
+        OutcomeKind::LevelRaised(raised) => {
+            ClusterOutcome::LevelRaised { level: raised_level(OUTCOME, raised.level)? }
+        }
         OutcomeKind::Done(_) => ClusterOutcome::Done,
         OutcomeKind::Refused(refused) => {
-            let known = ClusterRefusal::ALL.into_iter().find(|refusal| refusal.name() == refused.reason);
-            ClusterOutcome::Refused(known.ok_or_else(|| corrupt(OUTCOME, format_args!("reason is {:?}", refused.reason)))?)
+            let known =
+                ClusterRefusal::ALL.into_iter().find(|refusal| refusal.name() == refused.reason);
+            ClusterOutcome::Refused(
+                known.ok_or_else(|| {
+                    corrupt(OUTCOME, format_args!("reason is {:?}", refused.reason))
+                })?,
+            )
         }
     })
 }
@@ -133,8 +189,19 @@ pub(super) fn record_to_proto(state: &ClusterState) -> Option<proto::ClusterReco
         tokens: state.tokens.iter().map(token_to_proto).collect(),
         level: state.level.0,
         keys: access::keys_to_proto(&state.access),
-        revoked_certificates: state.access.revoked_certificates.iter().map(access::revoked_to_proto).collect(),
-        revoked_names: state.access.life_cycles.revoked_names.iter().map(access::name_to_proto).collect(),
+        revoked_certificates: state
+            .access
+            .revoked_certificates
+            .iter()
+            .map(access::revoked_to_proto)
+            .collect(),
+        revoked_names: state
+            .access
+            .life_cycles
+            .revoked_names
+            .iter()
+            .map(access::name_to_proto)
+            .collect(),
         node_keys: node_keys::keys_to_proto(&state.access.node_keys),
     })
 }
@@ -151,11 +218,18 @@ fn token_to_proto((id, token): (&[u8; 16], &Token)) -> proto::TokenRecord {
     }
 }
 
-pub(super) fn record_from_proto(record: Option<proto::ClusterRecord>) -> Result<ClusterState, StorageError> {
+pub(super) fn record_from_proto(
+    record: Option<proto::ClusterRecord>,
+) -> Result<ClusterState, StorageError> {
     let Some(record) = record else { return Ok(ClusterState::default()) };
     let tokens = record.tokens.iter().map(token_from_proto).collect::<Result<_, StorageError>>()?;
     let access = access::state_from_proto(&record)?.into();
-    Ok(ClusterState { next_node_id: record.next_node_id, tokens, level: FeatureLevel(record.level), access })
+    Ok(ClusterState {
+        next_node_id: record.next_node_id,
+        tokens,
+        level: FeatureLevel(record.level),
+        access,
+    })
 }
 
 fn token_from_proto(record: &proto::TokenRecord) -> Result<([u8; 16], Token), StorageError> {

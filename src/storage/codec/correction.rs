@@ -4,7 +4,9 @@ use prost::Message;
 
 use super::command::paid_amount;
 use super::reply::{recorded_from_proto, recorded_to_proto};
-use super::{checked, message, order_id, order_id_bytes, payment_name, place, place_to_proto, required};
+use super::{
+    checked, message, order_id, order_id_bytes, payment_name, place, place_to_proto, required,
+};
 use crate::domain::{Correction, CorrectionReason, LedgerTime, PaymentName, Place, Rupiah, Undone};
 use crate::proto::storage as proto;
 use crate::storage::StorageError;
@@ -39,9 +41,13 @@ pub(super) fn correction_to_proto(correction: &Correction) -> proto::CorrectionR
     }
 }
 
-pub(super) fn correction_from_proto(record: &proto::CorrectionRecord) -> Result<Correction, StorageError> {
-    let (payment, entry, reason) = request_from_proto(required(WHAT, "request", record.request.as_ref())?)?;
-    let outcome = record.payment.as_ref().map(|recorded| recorded_from_proto(WHAT, recorded)).transpose()?;
+pub(super) fn correction_from_proto(
+    record: &proto::CorrectionRecord,
+) -> Result<Correction, StorageError> {
+    let (payment, entry, reason) =
+        request_from_proto(required(WHAT, "request", record.request.as_ref())?)?;
+    let outcome =
+        record.payment.as_ref().map(|recorded| recorded_from_proto(WHAT, recorded)).transpose()?;
     Ok(Correction {
         entry,
         undone: outcome.map_or(Undone::Settlement, Undone::Payment),
@@ -57,7 +63,11 @@ pub(super) fn correction_from_proto(record: &proto::CorrectionRecord) -> Result<
     })
 }
 
-pub(super) fn request_to_proto(payment: &PaymentName, entry: Place, reason: &CorrectionReason) -> proto::CorrectEntry {
+pub(super) fn request_to_proto(
+    payment: &PaymentName,
+    entry: Place,
+    reason: &CorrectionReason,
+) -> proto::CorrectEntry {
     proto::CorrectEntry {
         gateway: payment.gateway.to_string(),
         payment_id: payment.payment_id.to_string(),

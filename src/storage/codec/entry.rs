@@ -4,7 +4,9 @@
 use bytes::Bytes;
 use prost::Message;
 
-use super::cluster::{command_from_proto as command_from_cluster_proto, command_to_proto as command_to_cluster_proto};
+use super::cluster::{
+    command_from_proto as command_from_cluster_proto, command_to_proto as command_to_cluster_proto,
+};
 use super::{command_from_proto, command_to_proto, corrupt, message, required};
 use crate::domain::{Command, LedgerTime};
 use crate::limits;
@@ -32,13 +34,18 @@ pub(in crate::storage) fn decode_commands(
 ) -> Result<(LedgerTime, Vec<Command>, Option<ClusterCommand>), StorageError> {
     let batch: proto::CommandBatch = message("command batch", bytes)?;
     if batch.commands.len() > limits::BATCH_COMMANDS_MAX {
-        let cause = format_args!("has {} commands, the limit is {}", batch.commands.len(), limits::BATCH_COMMANDS_MAX);
+        let cause = format_args!(
+            "has {} commands, the limit is {}",
+            batch.commands.len(),
+            limits::BATCH_COMMANDS_MAX
+        );
         return Err(corrupt("command batch", cause));
     }
     if batch.cluster.is_some() && !batch.commands.is_empty() {
         return Err(corrupt("command batch", "has both a cluster command and ledger commands"));
     }
-    let commands = batch.commands.iter().map(command_from_proto).collect::<Result<Vec<Command>, _>>()?;
+    let commands =
+        batch.commands.iter().map(command_from_proto).collect::<Result<Vec<Command>, _>>()?;
     let cluster = batch.cluster.map(command_from_cluster_proto).transpose()?;
     Ok((LedgerTime(batch.proposed_at_ms), commands, cluster))
 }

@@ -38,7 +38,9 @@ use std::fmt::Display;
 
 pub(in crate::storage) use audit::{AuditBodyRef, encode_audit_parts};
 pub use audit::{decode_audit_link, decode_audit_record, encode_audit_record};
-pub(crate) use cluster::{command_from_proto as cluster_command_from_proto, command_to_proto as cluster_command_to_proto};
+pub(crate) use cluster::{
+    command_from_proto as cluster_command_from_proto, command_to_proto as cluster_command_to_proto,
+};
 pub use command::{command_from_proto, command_to_proto};
 pub use correction::{decode_correction, encode_correction};
 pub(in crate::storage) use entry::{decode_commands, encode_commands};
@@ -49,7 +51,8 @@ pub(crate) use payout::{decode_approval, encode_approval};
 pub(crate) use portal::{decode_endpoint, decode_quota, encode_endpoint, encode_quota};
 pub(in crate::storage) use record::write_order;
 pub use record::{
-    decode_meta, decode_order, decode_series, encode_meta, encode_order, encode_series, meta_from_proto, meta_to_proto,
+    decode_meta, decode_order, decode_series, encode_meta, encode_order, encode_series,
+    meta_from_proto, meta_to_proto,
 };
 pub use refund::{decode_policy, decode_refund, encode_policy, encode_refund};
 pub use reply::{reply_from_proto, reply_to_proto};
@@ -59,7 +62,10 @@ pub use totals::{decode_totals, encode_totals};
 
 use super::StorageError;
 use crate::domain::names::InvalidValue;
-use crate::domain::{DocumentDigest, Gateway, OrderId, PaymentId, PaymentName, Quantity, SerialRange, SeriesCode, StampNumber};
+use crate::domain::{
+    DocumentDigest, Gateway, OrderId, PaymentId, PaymentName, Quantity, SerialRange, SeriesCode,
+    StampNumber,
+};
 use crate::proto::storage as proto;
 
 /// Builds a [`StorageError::Corrupt`] for the record or file `what`.
@@ -80,12 +86,23 @@ fn required<T>(what: &str, field: &str, value: Option<T>) -> Result<T, StorageEr
     value.ok_or_else(|| corrupt(what, format_args!("{field} is missing")))
 }
 
-fn fixed_bytes<const N: usize>(what: &str, field: &str, bytes: &[u8]) -> Result<[u8; N], StorageError> {
-    bytes.try_into().map_err(|_| corrupt(what, format_args!("{field} must have {N} bytes, has {}", bytes.len())))
+fn fixed_bytes<const N: usize>(
+    what: &str,
+    field: &str,
+    bytes: &[u8],
+) -> Result<[u8; N], StorageError> {
+    bytes.try_into().map_err(|_| {
+        corrupt(what, format_args!("{field} must have {N} bytes, has {}", bytes.len()))
+    })
 }
 
 /// Decodes a range of issued stamps, and checks that its last number is valid too.
-fn serial_range(what: &str, series: SeriesCode, first_number: u64, quantity: Quantity) -> Result<SerialRange, StorageError> {
+fn serial_range(
+    what: &str,
+    series: SeriesCode,
+    first_number: u64,
+    quantity: Quantity,
+) -> Result<SerialRange, StorageError> {
     let first = checked(what, "first_number", StampNumber::new(first_number))?;
     let last = first_number + u64::from(quantity.get()) - 1;
     checked(what, "last number", StampNumber::new(last))?;
@@ -119,7 +136,11 @@ fn place_to_proto(place: crate::domain::Place) -> proto::Place {
     proto::Place { log_index: place.log_index, offset: place.offset }
 }
 
-fn place(what: &str, field: &str, place: Option<proto::Place>) -> Result<crate::domain::Place, StorageError> {
+fn place(
+    what: &str,
+    field: &str,
+    place: Option<proto::Place>,
+) -> Result<crate::domain::Place, StorageError> {
     let place = required(what, field, place)?;
     Ok(crate::domain::Place { log_index: place.log_index, offset: place.offset })
 }

@@ -18,9 +18,15 @@ pub(super) fn change_to_proto(change: &NodeKeyChange) -> proto::NodeKeyChange {
     }
 }
 
-pub(super) fn change_from_proto(change: &proto::NodeKeyChange) -> Result<NodeKeyChange, StorageError> {
+pub(super) fn change_from_proto(
+    change: &proto::NodeKeyChange,
+) -> Result<NodeKeyChange, StorageError> {
     let public_key = fixed_bytes(KEY, "public_key_blake3", &change.public_key_blake3)?;
-    Ok(NodeKeyChange { public_key, expires_at: LedgerTime(change.expires_at_ms), presented_by: change.presented_by })
+    Ok(NodeKeyChange {
+        public_key,
+        expires_at: LedgerTime(change.expires_at_ms),
+        presented_by: change.presented_by,
+    })
 }
 
 pub(super) fn keys_to_proto(keys: &NodeKeys) -> Vec<proto::NodeKeyRecord> {
@@ -55,17 +61,23 @@ mod tests {
 
     #[test]
     fn stored_forms_are_fixed_and_read_back() {
-        let presented = NodeKeyChange { public_key: [7; 32], expires_at: LedgerTime(9), presented_by: Some(3) };
+        let presented =
+            NodeKeyChange { public_key: [7; 32], expires_at: LedgerTime(9), presented_by: Some(3) };
         let mut keys = NodeKeys::default();
         let key_and_expiry = format!("0a20{}1009", "07".repeat(32));
-        for (change, rest) in [(presented, "1803"), (NodeKeyChange { presented_by: None, ..presented }, "")] {
+        for (change, rest) in
+            [(presented, "1803"), (NodeKeyChange { presented_by: None, ..presented }, "")]
+        {
             let stored = change_to_proto(&change);
             assert_eq!(hex::encode(stored.encode_to_vec()), format!("{key_and_expiry}{rest}"));
             assert_eq!(change_from_proto(&stored).unwrap(), change);
             keys.apply(change, LedgerTime(1));
         }
         let stored = keys_to_proto(&keys);
-        assert_eq!(hex::encode(stored[0].encode_to_vec()), format!("{key_and_expiry}1a01032201032801"));
+        assert_eq!(
+            hex::encode(stored[0].encode_to_vec()),
+            format!("{key_and_expiry}1a01032201032801")
+        );
         assert_eq!(keys_from_proto(&stored).unwrap(), keys);
     }
 }

@@ -5,10 +5,16 @@ use prost::Message as _;
 use super::command::paid_amount;
 use super::fields::Fields;
 use super::reply::{payment_outcome, write_payment_outcome};
-use super::{checked, corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto, required};
+use super::{
+    checked, corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto,
+    required,
+};
 use crate::domain::payment::failure::FailedTransfer;
 use crate::domain::payment::method::PaymentMethod;
-use crate::domain::{LedgerTime, Payment, PaymentId, Reversal, ReversalKind, ReversedPayment, Rupiah, SettlementReference};
+use crate::domain::{
+    LedgerTime, Payment, PaymentId, Reversal, ReversalKind, ReversedPayment, Rupiah,
+    SettlementReference,
+};
 use crate::limits;
 use crate::proto::storage as proto;
 use crate::storage::StorageError;
@@ -36,11 +42,17 @@ pub(in crate::storage) fn write_payment(bytes: &mut Vec<u8>, payment: &Payment) 
     record.number(14, payment.lost.as_idr());
     record.bytes(15, method_name(payment.method));
     // Messages merge by concatenation, and these rare fields come last.
-    if !(payment.disputes.is_empty() && payment.failures.is_empty() && payment.paid_links.is_empty()) {
-        let [disputes, paid_links] =
-            [&payment.disputes, &payment.paid_links].map(|all| all.iter().map(ToString::to_string).collect());
+    if !(payment.disputes.is_empty()
+        && payment.failures.is_empty()
+        && payment.paid_links.is_empty())
+    {
+        let [disputes, paid_links] = [&payment.disputes, &payment.paid_links]
+            .map(|all| all.iter().map(ToString::to_string).collect());
         let failures = payment.failures.iter().map(failure_to_proto).collect();
-        bytes.extend(proto::PaymentRecord { disputes, failures, paid_links, ..Default::default() }.encode_to_vec());
+        bytes.extend(
+            proto::PaymentRecord { disputes, failures, paid_links, ..Default::default() }
+                .encode_to_vec(),
+        );
     }
 }
 
@@ -49,12 +61,23 @@ pub(in crate::storage) fn write_payment(bytes: &mut Vec<u8>, payment: &Payment) 
 pub fn decode_payment(bytes: &[u8]) -> Result<Payment, StorageError> {
     let what = "payment record";
     let record: proto::PaymentRecord = message(what, bytes)?;
-    let outcome = payment_outcome(what, record.outcome, &record.series_code, record.first_number, record.quantity)?;
+    let outcome = payment_outcome(
+        what,
+        record.outcome,
+        &record.series_code,
+        record.first_number,
+        record.quantity,
+    )?;
     if record.fee_idr >= record.amount_idr.max(1) {
-        return Err(corrupt(what, format_args!("fee_idr is {} of {}", record.fee_idr, record.amount_idr)));
+        return Err(corrupt(
+            what,
+            format_args!("fee_idr is {} of {}", record.fee_idr, record.amount_idr),
+        ));
     }
     let references = |all: &[String]| {
-        all.iter().map(|it| checked(what, "reference", SettlementReference::new(it))).collect::<Result<_, _>>()
+        all.iter()
+            .map(|it| checked(what, "reference", SettlementReference::new(it)))
+            .collect::<Result<_, _>>()
     };
     Ok(Payment {
         name: payment_name(what, &record.gateway, &record.payment_id)?,
@@ -95,7 +118,9 @@ pub(super) fn failure_to_proto(failure: &FailedTransfer) -> proto::FailedTransfe
     }
 }
 
-pub(super) fn failure_from_proto(failure: &proto::FailedTransfer) -> Result<FailedTransfer, StorageError> {
+pub(super) fn failure_from_proto(
+    failure: &proto::FailedTransfer,
+) -> Result<FailedTransfer, StorageError> {
     let what = "failed transfer";
     Ok(FailedTransfer {
         reference: checked(what, "reference", SettlementReference::new(&failure.reference))?,
@@ -108,7 +133,11 @@ pub(super) fn failure_from_proto(failure: &proto::FailedTransfer) -> Result<Fail
     })
 }
 
-pub(super) fn payment_ids(what: &str, field: &str, ids: &[String]) -> Result<Vec<PaymentId>, StorageError> {
+pub(super) fn payment_ids(
+    what: &str,
+    field: &str,
+    ids: &[String],
+) -> Result<Vec<PaymentId>, StorageError> {
     ids.iter().map(|id| checked(what, field, PaymentId::new(id))).collect()
 }
 
@@ -156,7 +185,9 @@ pub(super) fn reversed_to_proto(reversed: &ReversedPayment) -> proto::PaymentRev
     }
 }
 
-pub(super) fn reversed_from_proto(reversed: &proto::PaymentReversed) -> Result<ReversedPayment, StorageError> {
+pub(super) fn reversed_from_proto(
+    reversed: &proto::PaymentReversed,
+) -> Result<ReversedPayment, StorageError> {
     let what = "reversed payment";
     Ok(ReversedPayment {
         payment: payment_name(what, &reversed.gateway, &reversed.payment_id)?,

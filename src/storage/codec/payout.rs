@@ -6,13 +6,18 @@ use prost::Message;
 use super::access::{caller_from_proto, caller_to_proto};
 use super::command::paid_amount;
 use super::payment::reversal_kind;
-use super::{checked, corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto, required};
+use super::{
+    checked, corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto,
+    required,
+};
 use crate::domain::payment::approval::{Approval, ManualEntry};
 use crate::domain::payment::obstacle::Obstacle;
 use crate::domain::payment::payout::{Attempt, AttemptState, Channel, Claim, PaidPart, Payout};
 use crate::domain::payment::refund_policy::{Payouts, RefundPolicy};
 use crate::domain::payment::waits::Waits;
-use crate::domain::{LedgerTime, ReversalKind, ReversedAmount, Rupiah, Settlement, SettlementReference};
+use crate::domain::{
+    LedgerTime, ReversalKind, ReversedAmount, Rupiah, Settlement, SettlementReference,
+};
 use crate::proto::storage as proto;
 use crate::proto::storage::manual_entry::{self, Entry};
 use crate::proto::storage::stated_amount::Amount;
@@ -22,7 +27,10 @@ pub(super) fn reference(what: &str, text: &str) -> Result<SettlementReference, S
     checked(what, "reference", SettlementReference::new(text))
 }
 
-pub(super) fn optional_reference(what: &str, text: &str) -> Result<Option<SettlementReference>, StorageError> {
+pub(super) fn optional_reference(
+    what: &str,
+    text: &str,
+) -> Result<Option<SettlementReference>, StorageError> {
     (!text.is_empty()).then(|| reference(what, text)).transpose()
 }
 
@@ -36,9 +44,16 @@ pub(super) fn settlement_to_proto(settled: &Settlement) -> proto::Settlement {
     proto::Settlement { reference, place, at_ms: settled.at.0 }
 }
 
-pub(super) fn settlement_from_proto(what: &str, settled: &proto::Settlement) -> Result<Settlement, StorageError> {
+pub(super) fn settlement_from_proto(
+    what: &str,
+    settled: &proto::Settlement,
+) -> Result<Settlement, StorageError> {
     Ok(Settlement {
-        reference: checked(what, "settled.reference", SettlementReference::new(&settled.reference))?,
+        reference: checked(
+            what,
+            "settled.reference",
+            SettlementReference::new(&settled.reference),
+        )?,
         place: place(what, "settled.place", settled.place)?,
         at: LedgerTime(settled.at_ms),
     })
@@ -93,13 +108,16 @@ pub(super) fn payout_from_proto(payout: &proto::Payout) -> Result<Payout, Storag
         })
     };
     let part = |part: &proto::PaidPart| {
-        let settlement = settlement_from_proto(what, required(what, "settlement", part.settlement.as_ref())?)?;
+        let settlement =
+            settlement_from_proto(what, required(what, "settlement", part.settlement.as_ref())?)?;
         Ok::<_, StorageError>(PaidPart { settlement, amount: paid_amount(what, part.amount_idr)? })
     };
     Ok(Payout {
         attempt: payout.attempt.as_ref().map(attempt_from_proto).transpose()?,
         claim: payout.claim.as_ref().map(claim).transpose()?,
-        obstacle: (!payout.obstacle.is_empty()).then(|| obstacle(what, &payout.obstacle)).transpose()?,
+        obstacle: (!payout.obstacle.is_empty())
+            .then(|| obstacle(what, &payout.obstacle))
+            .transpose()?,
         failures: payout.failures,
         links: payout.links,
         is_released: payout.is_released,
@@ -115,7 +133,11 @@ fn attempt_from_proto(attempt: &proto::Attempt) -> Result<Attempt, StorageError>
         number: attempt.number,
         channel: Channel::of_link(attempt.link),
         amount: paid_amount(what, attempt.amount_idr)?,
-        state: required(what, "a known state", AttemptState::ALL.into_iter().find(|state| state.name() == attempt.state))?,
+        state: required(
+            what,
+            "a known state",
+            AttemptState::ALL.into_iter().find(|state| state.name() == attempt.state),
+        )?,
         started: place(what, "started", attempt.started)?,
         started_at: LedgerTime(attempt.started_at_ms),
         sends: attempt.sends,
@@ -125,18 +147,49 @@ fn attempt_from_proto(attempt: &proto::Attempt) -> Result<Attempt, StorageError>
 }
 
 pub(super) fn policy_to_proto(policy: &RefundPolicy) -> proto::RefundPolicy {
-    let RefundPolicy { version, midtrans, xendit, payout_links, is_dry_run, daily_cap, second_clerk_above } = *policy;
+    let RefundPolicy {
+        version,
+        midtrans,
+        xendit,
+        payout_links,
+        is_dry_run,
+        daily_cap,
+        second_clerk_above,
+    } = *policy;
     let daily_cap_idr = daily_cap.as_idr();
     let second_clerk_above_idr = second_clerk_above.map(Rupiah::as_idr);
-    proto::RefundPolicy { version, midtrans, xendit, payout_links, is_dry_run, daily_cap_idr, second_clerk_above_idr }
+    proto::RefundPolicy {
+        version,
+        midtrans,
+        xendit,
+        payout_links,
+        is_dry_run,
+        daily_cap_idr,
+        second_clerk_above_idr,
+    }
 }
 
 pub(super) fn policy_from_proto(policy: &proto::RefundPolicy) -> RefundPolicy {
-    let proto::RefundPolicy { version, midtrans, xendit, payout_links, is_dry_run, daily_cap_idr, second_clerk_above_idr } =
-        *policy;
+    let proto::RefundPolicy {
+        version,
+        midtrans,
+        xendit,
+        payout_links,
+        is_dry_run,
+        daily_cap_idr,
+        second_clerk_above_idr,
+    } = *policy;
     let daily_cap = Rupiah::from_idr(daily_cap_idr);
     let second_clerk_above = second_clerk_above_idr.map(Rupiah::from_idr);
-    RefundPolicy { version, midtrans, xendit, payout_links, is_dry_run, daily_cap, second_clerk_above }
+    RefundPolicy {
+        version,
+        midtrans,
+        xendit,
+        payout_links,
+        is_dry_run,
+        daily_cap,
+        second_clerk_above,
+    }
 }
 
 /// Returns `None` for the default, so that the totals below level 2 keep their bytes.
@@ -153,13 +206,22 @@ pub(super) fn totals_to_proto(payouts: &Payouts) -> Option<proto::Payouts> {
 }
 
 pub(super) fn totals_from_proto(payouts: &proto::Payouts) -> Result<Payouts, StorageError> {
-    let policy = policy_from_proto(required("totals record", "payouts.policy", payouts.policy.as_ref())?);
+    let policy =
+        policy_from_proto(required("totals record", "payouts.policy", payouts.policy.as_ref())?);
     let counts = match payouts.wait_counts.as_slice() {
         [] => Waits::default().counts,
-        counts => counts.try_into().map_err(|_| corrupt("totals record", "payouts.wait_counts has the wrong length"))?,
+        counts => counts
+            .try_into()
+            .map_err(|_| corrupt("totals record", "payouts.wait_counts has the wrong length"))?,
     };
     let waits = Waits { counts, sum_ms: payouts.wait_sum_ms };
-    Ok(Payouts { policy, day: payouts.day, spent: Rupiah::from_idr(payouts.spent_idr), reopened: payouts.reopened, waits })
+    Ok(Payouts {
+        policy,
+        day: payouts.day,
+        spent: Rupiah::from_idr(payouts.spent_idr),
+        reopened: payouts.reopened,
+        waits,
+    })
 }
 
 pub(super) fn stated_to_proto(amount: ReversedAmount) -> proto::StatedAmount {
@@ -171,7 +233,10 @@ pub(super) fn stated_to_proto(amount: ReversedAmount) -> proto::StatedAmount {
     proto::StatedAmount { amount }
 }
 
-pub(super) fn stated_from_proto(what: &str, stated: Option<proto::StatedAmount>) -> Result<ReversedAmount, StorageError> {
+pub(super) fn stated_from_proto(
+    what: &str,
+    stated: Option<proto::StatedAmount>,
+) -> Result<ReversedAmount, StorageError> {
     Ok(match required(what, "amount", stated)?.amount {
         Some(Amount::PartIdr(idr)) => ReversedAmount::Part(paid_amount(what, idr)?),
         Some(Amount::TotalIdr(idr)) => ReversedAmount::Total(paid_amount(what, idr)?),
@@ -181,18 +246,24 @@ pub(super) fn stated_from_proto(what: &str, stated: Option<proto::StatedAmount>)
 
 pub(super) fn entry_to_proto(entry: &ManualEntry) -> proto::ManualEntry {
     let entry = match entry {
-        ManualEntry::Payment { order, amount } => {
-            Entry::Payment(manual_entry::Payment { order_id: order_id_bytes(*order), amount_idr: amount.as_idr() })
-        }
+        ManualEntry::Payment { order, amount } => Entry::Payment(manual_entry::Payment {
+            order_id: order_id_bytes(*order),
+            amount_idr: amount.as_idr(),
+        }),
         ManualEntry::Settlement { amount, reference } => {
-            Entry::Settlement(manual_entry::Settlement { amount_idr: amount.as_idr(), reference: reference.to_string() })
+            Entry::Settlement(manual_entry::Settlement {
+                amount_idr: amount.as_idr(),
+                reference: reference.to_string(),
+            })
         }
         ManualEntry::Correction { entry } => Entry::Correction(place_to_proto(*entry)),
-        ManualEntry::Reversal { reference, kind, amount } => Entry::Reversal(manual_entry::Reversal {
-            reference: reference.to_string(),
-            is_chargeback: *kind == ReversalKind::Chargeback,
-            amount: Some(stated_to_proto(*amount)),
-        }),
+        ManualEntry::Reversal { reference, kind, amount } => {
+            Entry::Reversal(manual_entry::Reversal {
+                reference: reference.to_string(),
+                is_chargeback: *kind == ReversalKind::Chargeback,
+                amount: Some(stated_to_proto(*amount)),
+            })
+        }
         ManualEntry::FailedTransfer { reference } => Entry::FailedTransfer(reference.to_string()),
         ManualEntry::AbandonedAttempt { number } => Entry::AbandonedAttempt(*number),
     };
@@ -202,19 +273,25 @@ pub(super) fn entry_to_proto(entry: &ManualEntry) -> proto::ManualEntry {
 pub(super) fn entry_from_proto(entry: &proto::ManualEntry) -> Result<ManualEntry, StorageError> {
     let what = "approved entry";
     Ok(match required(what, "kind", entry.entry.as_ref())? {
-        Entry::Payment(it) => {
-            ManualEntry::Payment { order: order_id(what, &it.order_id)?, amount: paid_amount(what, it.amount_idr)? }
+        Entry::Payment(it) => ManualEntry::Payment {
+            order: order_id(what, &it.order_id)?,
+            amount: paid_amount(what, it.amount_idr)?,
+        },
+        Entry::Settlement(it) => ManualEntry::Settlement {
+            amount: paid_amount(what, it.amount_idr)?,
+            reference: reference(what, &it.reference)?,
+        },
+        Entry::Correction(entry) => {
+            ManualEntry::Correction { entry: place(what, "correction", Some(*entry))? }
         }
-        Entry::Settlement(it) => {
-            ManualEntry::Settlement { amount: paid_amount(what, it.amount_idr)?, reference: reference(what, &it.reference)? }
-        }
-        Entry::Correction(entry) => ManualEntry::Correction { entry: place(what, "correction", Some(*entry))? },
         Entry::Reversal(it) => ManualEntry::Reversal {
             reference: reference(what, &it.reference)?,
             kind: reversal_kind(it.is_chargeback),
             amount: stated_from_proto(what, it.amount)?,
         },
-        Entry::FailedTransfer(text) => ManualEntry::FailedTransfer { reference: reference(what, text)? },
+        Entry::FailedTransfer(text) => {
+            ManualEntry::FailedTransfer { reference: reference(what, text)? }
+        }
         Entry::AbandonedAttempt(number) => ManualEntry::AbandonedAttempt { number: *number },
     })
 }

@@ -18,7 +18,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 
 use crate::domain::names::{
-    AccountId, DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Quantity, Rupiah, SeriesCode, StampNumber,
+    AccountId, DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Quantity,
+    Rupiah, SeriesCode, StampNumber,
 };
 use crate::domain::order::Order;
 use crate::domain::payment::{Payment, PaymentDetails};
@@ -47,7 +48,9 @@ pub(crate) struct Receipt {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum InvalidReceipt {
-    #[error("is not a whole recovery receipt: give the text of a response unchanged, from `sr1.` on")]
+    #[error(
+        "is not a whole recovery receipt: give the text of a response unchanged, from `sr1.` on"
+    )]
     Malformed,
     #[error("is altered, or was made with a serial key that this node lacks")]
     NotOurs,
@@ -63,13 +66,19 @@ impl LostSale {
             payment: order.issue()?.paid_by.clone(),
             amount: payment.map_or(order.amount, |payment| payment.amount),
             // A receipt has no method. The gateway names it again when a refund is due.
-            details: PaymentDetails { method: None, ..payment.map(Payment::details).unwrap_or_default() },
+            details: PaymentDetails {
+                method: None,
+                ..payment.map(Payment::details).unwrap_or_default()
+            },
         })
     }
 }
 
 /// Returns the receipt of a sale, or of a stamping. Each comes with the key of its series.
-pub(crate) fn encode(sale: (&LostSale, &SerialKey), stamping: Option<(&LostStamping, &SerialKey)>) -> String {
+pub(crate) fn encode(
+    sale: (&LostSale, &SerialKey),
+    stamping: Option<(&LostStamping, &SerialKey)>,
+) -> String {
     encode_with_seal(sale, stamping, None)
 }
 
@@ -81,7 +90,9 @@ pub(crate) fn encode_with_seal(
 ) -> String {
     let mut bytes = Vec::with_capacity(limits::RECEIPT_BYTES_TYPICAL);
     bytes.push(stamping.map_or(0, |(stamping, _)| {
-        HAS_STAMPING | stamping.reference.map_or(0, |_| HAS_REFERENCE) | sealed.map_or(0, |_| HAS_SEAL)
+        HAS_STAMPING
+            | stamping.reference.map_or(0, |_| HAS_REFERENCE)
+            | sealed.map_or(0, |_| HAS_SEAL)
     }));
     bytes.extend(sale.order.as_bytes());
     bytes.extend(sale.serials.series.as_bytes());
@@ -90,7 +101,9 @@ pub(crate) fn encode_with_seal(
     bytes.extend(sale.amount.as_idr().to_be_bytes());
     bytes.extend(sale.details.fee.as_idr().to_be_bytes());
     let length = |length: usize| u8::try_from(length).expect("names and their lists are short");
-    let name = |bytes: &mut Vec<u8>, name: &str| bytes.extend([length(name.len())].iter().chain(name.as_bytes()));
+    let name = |bytes: &mut Vec<u8>, name: &str| {
+        bytes.extend([length(name.len())].iter().chain(name.as_bytes()))
+    };
     name(&mut bytes, sale.account.as_ref().map_or("", AccountId::as_str));
     name(&mut bytes, sale.payment.gateway.as_str());
     name(&mut bytes, sale.payment.payment_id.as_str());
@@ -107,7 +120,8 @@ pub(crate) fn encode_with_seal(
         }
         bytes.extend(sealed.iter().flat_map(DocumentDigest::as_bytes));
     }
-    let tags = [Some(key), stamping.map(|(_, key)| key)].map(|key| key.map(|key| key.receipt_tag(&bytes)));
+    let tags =
+        [Some(key), stamping.map(|(_, key)| key)].map(|key| key.map(|key| key.receipt_tag(&bytes)));
     bytes.extend(tags.into_iter().flatten().flatten());
     let mut text = PREFIX.to_owned();
     URL_SAFE_NO_PAD.encode_string(bytes, &mut text);
@@ -117,12 +131,17 @@ pub(crate) fn encode_with_seal(
 /// Reads a receipt, which may have been wrapped or indented, and checks its tags.
 pub(crate) fn decode(text: &str, keys: &KeyRing) -> Result<Receipt, InvalidReceipt> {
     let text: String = text.split_whitespace().collect();
-    let bytes =
-        text.strip_prefix(PREFIX).and_then(|text| URL_SAFE_NO_PAD.decode(text).ok()).ok_or(InvalidReceipt::Malformed)?;
+    let bytes = text
+        .strip_prefix(PREFIX)
+        .and_then(|text| URL_SAFE_NO_PAD.decode(text).ok())
+        .ok_or(InvalidReceipt::Malformed)?;
     let mut reader = Reader(&bytes);
     let mut receipt = reader.parts().ok_or(InvalidReceipt::Malformed)?;
     let signed = &bytes[..bytes.len() - reader.0.len()];
-    for series in [Some(receipt.sale.serials.series), receipt.stamping.map(|it| it.series)].into_iter().flatten() {
+    for series in [Some(receipt.sale.serials.series), receipt.stamping.map(|it| it.series)]
+        .into_iter()
+        .flatten()
+    {
         let tag: [u8; RECEIPT_TAG_BYTES] = reader.bytes().ok_or(InvalidReceipt::Malformed)?;
         let key = keys.keys().find(|key| same_in_constant_time(&key.receipt_tag(signed), &tag));
         receipt.keys.push((series, key.ok_or(InvalidReceipt::NotOurs)?.key_check()));
@@ -160,32 +179,66 @@ impl<'a> Reader<'a> {
         let [parts] = self.bytes::<1>()?;
         let sale = self.sale()?;
         if parts & !(HAS_REFERENCE | HAS_SEAL) != HAS_STAMPING {
-            return (parts == 0).then_some(Receipt { sale, stamping: None, seal: None, keys: Vec::new() });
+            return (parts == 0).then_some(Receipt {
+                sale,
+                stamping: None,
+                seal: None,
+                keys: Vec::new(),
+            });
         }
         let order = sale.order;
         let document = DocumentDigest::from_bytes(self.bytes()?);
         let series = self.series()?;
         let number = StampNumber::new(self.number()?).ok()?;
         let at = LedgerTime(self.number()?);
-        let reference = if parts & HAS_REFERENCE == 0 { None } else { Some(DocumentRef::new(self.name()?).ok()?) };
-        let file = if parts & HAS_SEAL == 0 { None } else { Some(DocumentDigest::from_bytes(self.bytes()?)) };
+        let reference = if parts & HAS_REFERENCE == 0 {
+            None
+        } else {
+            Some(DocumentRef::new(self.name()?).ok()?)
+        };
+        let file = if parts & HAS_SEAL == 0 {
+            None
+        } else {
+            Some(DocumentDigest::from_bytes(self.bytes()?))
+        };
         let stamping = Some(LostStamping { order, document, series, number, at, reference });
-        Some(Receipt { sale, stamping, seal: file.map(|file| SealedFile { series, number, document, file }), keys: Vec::new() })
+        Some(Receipt {
+            sale,
+            stamping,
+            seal: file.map(|file| SealedFile { series, number, document, file }),
+            keys: Vec::new(),
+        })
     }
 
     fn sale(&mut self) -> Option<LostSale> {
         let order = OrderId::from_bytes(self.bytes()?);
         let series = self.series()?;
         let first = StampNumber::new(self.number()?).ok()?;
-        let serials = SerialRange { series, first, quantity: Quantity::new(u32::from_be_bytes(self.bytes()?)).ok()? };
+        let serials = SerialRange {
+            series,
+            first,
+            quantity: Quantity::new(u32::from_be_bytes(self.bytes()?)).ok()?,
+        };
         StampNumber::new(serials.numbers().last()?).ok()?;
         let amount = Rupiah::payment(self.number()?.try_into().ok()?).ok()?;
         let fee = Rupiah::from_idr(self.number()?);
-        let account = Some(self.name()?).filter(|name| !name.is_empty()).map(AccountId::new).transpose().ok()?;
-        let payment = PaymentName { gateway: Gateway::new(self.name()?).ok()?, payment_id: PaymentId::new(self.name()?).ok()? };
-        let exclusive_id = Some(self.name()?).filter(|name| !name.is_empty()).map(PaymentId::new).transpose().ok()?;
+        let account = Some(self.name()?)
+            .filter(|name| !name.is_empty())
+            .map(AccountId::new)
+            .transpose()
+            .ok()?;
+        let payment = PaymentName {
+            gateway: Gateway::new(self.name()?).ok()?,
+            payment_id: PaymentId::new(self.name()?).ok()?,
+        };
+        let exclusive_id = Some(self.name()?)
+            .filter(|name| !name.is_empty())
+            .map(PaymentId::new)
+            .transpose()
+            .ok()?;
         let [count] = self.bytes()?;
-        let other_ids = (0..count).map(|_| PaymentId::new(self.name()?).ok()).collect::<Option<_>>()?;
+        let other_ids =
+            (0..count).map(|_| PaymentId::new(self.name()?).ok()).collect::<Option<_>>()?;
         let details = PaymentDetails { fee, other_ids, exclusive_id, method: None };
         details.check(amount).ok()?;
         Some(LostSale { order, account, serials, payment, amount, details })
@@ -206,8 +259,15 @@ mod tests {
         let sale = LostSale {
             order,
             account: Some(AccountId::new("buyer").unwrap()),
-            serials: SerialRange { series: SeriesCode::new("A24").unwrap(), first, quantity: Quantity::new(2).unwrap() },
-            payment: PaymentName { gateway: Gateway::new("midtrans").unwrap(), payment_id: id("p1") },
+            serials: SerialRange {
+                series: SeriesCode::new("A24").unwrap(),
+                first,
+                quantity: Quantity::new(2).unwrap(),
+            },
+            payment: PaymentName {
+                gateway: Gateway::new("midtrans").unwrap(),
+                payment_id: id("p1"),
+            },
             amount: Rupiah::from_idr(22_500),
             details: PaymentDetails {
                 fee: Rupiah::from_idr(2_500),
@@ -218,7 +278,17 @@ mod tests {
         };
         let document = DocumentDigest::from_bytes([9; 32]);
         let series = SeriesCode::new("B24").unwrap();
-        (sale, LostStamping { order, document, series, number, at: LedgerTime(1_725_498_000_000), reference: None })
+        (
+            sale,
+            LostStamping {
+                order,
+                document,
+                series,
+                number,
+                at: LedgerTime(1_725_498_000_000),
+                reference: None,
+            },
+        )
     }
 
     fn both_keys() -> KeyRing {
@@ -236,27 +306,43 @@ mod tests {
             "sr1.AQcHBwcHBwcHBwcHBwcHBwdBMjQAAAAAAAAAKAAAAAIAAAAAAABX5AAAAAAAAAnEBWJ1eWVyCG1pZHRyYW5zAnAxAnQxAQJvMQkJCQkJCQkJ\
              CQkJCQkJCQkJCQkJCQkJCQkJCQkJCQkJQjI0AAAAAAAAA4QAAAGRv7ICgGvfKFuTsggOgxGegYzPbYdsQCDWaEWS8ofuniXhLcuE"
         );
-        let keys = vec![(sale.serials.series, KEYS[0].key_check()), (stamping.series, KEYS[1].key_check())];
+        let keys = vec![
+            (sale.serials.series, KEYS[0].key_check()),
+            (stamping.series, KEYS[1].key_check()),
+        ];
         let wrapped = format!(" {}\r\n  {}\n", &text[..70], &text[70..]);
-        assert_eq!(decode(&wrapped, &both_keys()), Ok(Receipt { sale, stamping: Some(stamping), seal: None, keys }));
+        assert_eq!(
+            decode(&wrapped, &both_keys()),
+            Ok(Receipt { sale, stamping: Some(stamping), seal: None, keys })
+        );
     }
 
     #[test]
     fn reference_and_seal_follow_the_stamping() {
         let (sale, plain) = parts();
         let file = DocumentDigest::from_bytes([5; 32]);
-        let referenced = LostStamping { reference: Some(DocumentRef::new("INV/7").unwrap()), ..plain };
+        let referenced =
+            LostStamping { reference: Some(DocumentRef::new("INV/7").unwrap()), ..plain };
         let bytes_of = |text: &str| URL_SAFE_NO_PAD.decode(&text[PREFIX.len()..]).unwrap();
         let common = bytes_of(&encode((&sale, &KEYS[0]), Some((&plain, &KEYS[1]))));
         let common = &common[1..common.len() - 2 * RECEIPT_TAG_BYTES];
-        for (parts, stamping, sealed) in [(3, referenced, None), (5, plain, Some(file)), (7, referenced, Some(file))] {
+        for (parts, stamping, sealed) in
+            [(3, referenced, None), (5, plain, Some(file)), (7, referenced, Some(file))]
+        {
             let text = encode_with_seal((&sale, &KEYS[0]), Some((&stamping, &KEYS[1])), sealed);
             let reference = stamping.reference.map_or(&[][..], |_| b"\x05INV/7");
             let seal = sealed.map_or(&[][..], |_| &[5; 32]);
             let bytes = bytes_of(&text);
-            assert_eq!(bytes[..bytes.len() - 2 * RECEIPT_TAG_BYTES], [&[parts][..], common, reference, seal].concat());
-            let seal =
-                sealed.map(|file| SealedFile { series: plain.series, number: plain.number, document: plain.document, file });
+            assert_eq!(
+                bytes[..bytes.len() - 2 * RECEIPT_TAG_BYTES],
+                [&[parts][..], common, reference, seal].concat()
+            );
+            let seal = sealed.map(|file| SealedFile {
+                series: plain.series,
+                number: plain.number,
+                document: plain.document,
+                file,
+            });
             let decoded = decode(&text, &both_keys()).unwrap();
             assert_eq!((decoded.stamping, decoded.seal), (Some(stamping), seal));
         }
@@ -267,13 +353,21 @@ mod tests {
         let (sale, stamping) = parts();
         let sale = (&sale, &KEYS[0]);
         let referenced = LostStamping { reference: DocumentRef::new("INV/7").ok(), ..stamping };
-        let sealed = encode_with_seal(sale, Some((&referenced, &KEYS[1])), Some(DocumentDigest::from_bytes([5; 32])));
+        let sealed = encode_with_seal(
+            sale,
+            Some((&referenced, &KEYS[1])),
+            Some(DocumentDigest::from_bytes([5; 32])),
+        );
         for text in [encode(sale, None), encode(sale, Some((&stamping, &KEYS[1]))), sealed] {
             assert!(decode(&text, &both_keys()).is_ok());
             assert!(decode(&format!("{text}AAAA"), &both_keys()).is_err());
             for at in 0..text.len() {
                 let other = if &text[at..=at] == "A" { "Q" } else { "A" };
-                assert!(decode(&format!("{}{other}{}", &text[..at], &text[at + 1..]), &both_keys()).is_err(), "{at}");
+                assert!(
+                    decode(&format!("{}{other}{}", &text[..at], &text[at + 1..]), &both_keys())
+                        .is_err(),
+                    "{at}"
+                );
                 assert!(decode(&text[..at], &both_keys()).is_err(), "{at}");
             }
             assert_eq!(decode(&text, &KeyRing::new(KEYS[1].clone())), Err(InvalidReceipt::NotOurs));

@@ -5,9 +5,15 @@ use prost::Message;
 use super::command::{paid_amount, series_terms};
 use super::fields::Fields;
 use super::reply::{gap_from_proto, gap_to_proto};
-use super::{checked, corrupt, fixed_bytes, message, order_id, payment_name, place, place_to_proto, required, serial_range};
+use super::{
+    checked, corrupt, fixed_bytes, message, order_id, payment_name, place, place_to_proto,
+    required, serial_range,
+};
 use crate::domain::series::SeriesRecovery;
-use crate::domain::{AccountId, Issue, LedgerTime, Order, OrderState, Quantity, Revoked, SerialGap, Series, SeriesCode};
+use crate::domain::{
+    AccountId, Issue, LedgerTime, Order, OrderState, Quantity, Revoked, SerialGap, Series,
+    SeriesCode,
+};
 use crate::limits;
 use crate::proto::storage as proto;
 use crate::proto::storage::order_record::State;
@@ -51,15 +57,29 @@ pub fn decode_series(bytes: &[u8]) -> Result<Series, StorageError> {
     };
     let terms = series_terms(what, &terms)?;
     // `Series::free` subtracts these from the capacity. No valid record makes it underflow.
-    let proto::SeriesRecord { issued, voided, reserved, capacity, ceiling, replacements, restored, .. } = record;
+    let proto::SeriesRecord {
+        issued,
+        voided,
+        reserved,
+        capacity,
+        ceiling,
+        replacements,
+        restored,
+        ..
+    } = record;
     // Serials that were put back lie in the gaps, so they take none of the others.
-    let taken = (u128::from(issued) + u128::from(voided)).checked_sub(restored.into()).map(|it| it + u128::from(replacements));
+    let taken = (u128::from(issued) + u128::from(voided))
+        .checked_sub(restored.into())
+        .map(|it| it + u128::from(replacements));
     let Some(taken) = taken.filter(|taken| taken + u128::from(reserved) <= capacity.into()) else {
-        let cause = format_args!("{issued} issued, {voided} voided and {reserved} reserved of {capacity} stamps");
+        let cause = format_args!(
+            "{issued} issued, {voided} voided and {reserved} reserved of {capacity} stamps"
+        );
         return Err(corrupt(what, cause));
     };
     let opened = place(what, "opened", record.opened)?;
-    let gaps: Vec<SerialGap> = record.gaps.iter().map(|gap| gap_from_proto(what, *gap)).collect::<Result<_, _>>()?;
+    let gaps: Vec<SerialGap> =
+        record.gaps.iter().map(|gap| gap_from_proto(what, *gap)).collect::<Result<_, _>>()?;
     let skipped: u128 = gaps.iter().map(|gap| u128::from(gap.end - gap.first)).sum();
     if !(restored.into()..=u128::from(capacity) - taken).contains(&skipped)
         || !gaps.is_sorted_by(|lower, higher| lower.end <= higher.first)
@@ -88,10 +108,13 @@ pub(in crate::storage) fn write_order(bytes: &mut Vec<u8>, order: &Order) {
     record.place(6, order.placed);
     record.number(7, order.placed_at.0);
     record.number(8, order.expires_at.0);
-    let ended = |place, at: LedgerTime| proto::Ended { place: Some(place_to_proto(place)), at_ms: at.0 };
+    let ended =
+        |place, at: LedgerTime| proto::Ended { place: Some(place_to_proto(place)), at_ms: at.0 };
     match &order.state {
         OrderState::AwaitingPayment => record.message(9, &proto::Awaiting {}),
-        OrderState::Issued { issue, stamped } => record.nested(10, |issued| write_issue(issued, issue, *stamped)),
+        OrderState::Issued { issue, stamped } => {
+            record.nested(10, |issued| write_issue(issued, issue, *stamped))
+        }
         OrderState::Cancelled { place, at } => record.message(11, &ended(*place, *at)),
         OrderState::Expired { place, at } => record.message(12, &ended(*place, *at)),
         OrderState::Voided { issue, place, at } => record.nested(13, |voided| {
@@ -122,28 +145,41 @@ pub fn decode_order(bytes: &[u8]) -> Result<Order, StorageError> {
             let cause = format_args!("{} stamped of {} stamps", issued.stamped, quantity.get());
             return Err(corrupt(what, cause));
         }
-        State::Issued(issued) => OrderState::Issued { issue: issue(what, series, quantity, &issued)?, stamped: issued.stamped },
+        State::Issued(issued) => OrderState::Issued {
+            issue: issue(what, series, quantity, &issued)?,
+            stamped: issued.stamped,
+        },
         State::Voided(voided) => {
             let issued = required(what, "voided.issued", voided.issued)?;
             if issued.stamped > 0 {
                 return Err(corrupt(what, "is voided, but has stamps on documents"));
             }
             let issue = issue(what, series, quantity, &issued)?;
-            OrderState::Voided { issue, place: place(what, "voided.place", voided.place)?, at: LedgerTime(voided.at_ms) }
+            OrderState::Voided {
+                issue,
+                place: place(what, "voided.place", voided.place)?,
+                at: LedgerTime(voided.at_ms),
+            }
         }
-        State::Cancelled(ended) => {
-            OrderState::Cancelled { place: place(what, "cancelled.place", ended.place)?, at: LedgerTime(ended.at_ms) }
-        }
-        State::Expired(ended) => {
-            OrderState::Expired { place: place(what, "expired.place", ended.place)?, at: LedgerTime(ended.at_ms) }
-        }
+        State::Cancelled(ended) => OrderState::Cancelled {
+            place: place(what, "cancelled.place", ended.place)?,
+            at: LedgerTime(ended.at_ms),
+        },
+        State::Expired(ended) => OrderState::Expired {
+            place: place(what, "expired.place", ended.place)?,
+            at: LedgerTime(ended.at_ms),
+        },
     };
     // Every payment window has at least the minimum length. Ledger time may be 0 or `u64::MAX`, so
     // the sum saturates. Only an order that a receipt has put back never awaited its payment.
     let expires_at_ms_min = record.placed_at_ms.saturating_add(limits::PAYMENT_WINDOW_MS_MIN);
-    let is_put_back = record.expires_at_ms == record.placed_at_ms && !matches!(state, OrderState::AwaitingPayment);
+    let is_put_back = record.expires_at_ms == record.placed_at_ms
+        && !matches!(state, OrderState::AwaitingPayment);
     if record.expires_at_ms < expires_at_ms_min && !is_put_back {
-        let cause = format_args!("expires_at_ms must be {expires_at_ms_min} or later, is {}", record.expires_at_ms);
+        let cause = format_args!(
+            "expires_at_ms must be {expires_at_ms_min} or later, is {}",
+            record.expires_at_ms
+        );
         return Err(corrupt(what, cause));
     }
     let order = Order {
@@ -156,7 +192,9 @@ pub fn decode_order(bytes: &[u8]) -> Result<Order, StorageError> {
         placed_at: LedgerTime(record.placed_at_ms),
         expires_at: LedgerTime(record.expires_at_ms),
         state,
-        revoked: record.revoked.map(|revoked| Revoked { stamps: revoked.stamps, at: LedgerTime(revoked.at_ms) }),
+        revoked: record
+            .revoked
+            .map(|revoked| Revoked { stamps: revoked.stamps, at: LedgerTime(revoked.at_ms) }),
         portal: super::portal::optional_name(what, &record.portal)?,
     };
     // `Order::valid_stamps` subtracts them from the quantity.
@@ -178,7 +216,12 @@ fn write_issue(issued: &mut Fields<'_>, issue: &Issue, stamped: u32) {
     issued.number(6, stamped);
 }
 
-fn issue(what: &str, series: SeriesCode, quantity: Quantity, issued: &proto::Issued) -> Result<Issue, StorageError> {
+fn issue(
+    what: &str,
+    series: SeriesCode,
+    quantity: Quantity,
+    issued: &proto::Issued,
+) -> Result<Issue, StorageError> {
     Ok(Issue {
         first: serial_range(what, series, issued.first_number, quantity)?.first,
         paid_by: payment_name(what, &issued.gateway, &issued.payment_id)?,
@@ -205,7 +248,13 @@ pub fn meta_from_proto(meta: proto::LedgerMeta) -> Result<LedgerMeta, StorageErr
     let digest = StateDigest::from_bytes(fixed_bytes("ledger meta", "digest", &meta.digest)?);
     let audit_head = AuditHash(fixed_bytes("ledger meta", "audit_head", &meta.audit_head)?);
     let cluster = super::cluster::record_from_proto(meta.cluster)?;
-    Ok(LedgerMeta { applied: meta.applied, membership: meta.membership, digest, audit_head, cluster })
+    Ok(LedgerMeta {
+        applied: meta.applied,
+        membership: meta.membership,
+        digest,
+        audit_head,
+        cluster,
+    })
 }
 
 #[must_use]

@@ -4,13 +4,19 @@ use super::command::{paid_amount, record_from_proto, record_to_proto};
 use super::correction::{correction_from_proto, correction_to_proto};
 use super::reply::{recorded_from_proto, recorded_to_proto};
 use super::stamping::{sealed_from_proto, sealed_to_proto};
-use super::{checked, corrupt, document, document_bytes, order_id, order_id_bytes, payment_name, required, serial_range};
+use super::{
+    checked, corrupt, document, document_bytes, order_id, order_id_bytes, payment_name, required,
+    serial_range,
+};
 use crate::domain::recovery::{
-    LeaseChange, LostSale, LostStamping, OpenRecovery, Recovery, RecoveryCommand, RecoveryCounts, RecoveryOutcome,
-    RecoveryTerms, SaleEffects, SerialLeases,
+    LeaseChange, LostSale, LostStamping, OpenRecovery, Recovery, RecoveryCommand, RecoveryCounts,
+    RecoveryOutcome, RecoveryTerms, SaleEffects, SerialLeases,
 };
 use crate::domain::stamping::DocumentRef;
-use crate::domain::{AccountId, LedgerTime, PaymentDetails, Quantity, Rupiah, SeriesCode, SettlementReference, StampNumber};
+use crate::domain::{
+    AccountId, LedgerTime, PaymentDetails, Quantity, Rupiah, SeriesCode, SettlementReference,
+    StampNumber,
+};
 use crate::proto::storage as proto;
 use crate::proto::storage::recovery_command::Command as Kind;
 use crate::proto::storage::recovery_outcome::Outcome as OutcomeKind;
@@ -40,41 +46,64 @@ pub(super) fn command_to_proto(command: &RecoveryCommand) -> proto::RecoveryComm
             document_ref: DocumentRef::text_of(stamping.reference),
         }),
         RecoveryCommand::RestoreSeal(sealed) => Kind::RestoreSeal(sealed_to_proto(sealed)),
-        RecoveryCommand::ReapplyPayment { payment } => Kind::ReapplyPayment(proto::ReapplyPayment {
-            gateway: payment.gateway.to_string(),
-            payment_id: payment.payment_id.to_string(),
-        }),
-        RecoveryCommand::RecordLostPayout { payment, amount, reference } => Kind::RecordLostPayout(proto::SettleRefund {
-            gateway: payment.gateway.to_string(),
-            payment_id: payment.payment_id.to_string(),
-            amount_idr: amount.as_idr(),
-            reference: reference.to_string(),
-        }),
+        RecoveryCommand::ReapplyPayment { payment } => {
+            Kind::ReapplyPayment(proto::ReapplyPayment {
+                gateway: payment.gateway.to_string(),
+                payment_id: payment.payment_id.to_string(),
+            })
+        }
+        RecoveryCommand::RecordLostPayout { payment, amount, reference } => {
+            Kind::RecordLostPayout(proto::SettleRefund {
+                gateway: payment.gateway.to_string(),
+                payment_id: payment.payment_id.to_string(),
+                amount_idr: amount.as_idr(),
+                reference: reference.to_string(),
+            })
+        }
         RecoveryCommand::SetLeases(LeaseChange { revision, target, record, ceilings }) => {
             let ceiling = |(series, ceiling): &(SeriesCode, u64)| proto::SeriesCeiling {
                 series_code: series.to_string(),
                 ceiling: *ceiling,
             };
-            let leases = leases_to_proto(&SerialLeases { revision: *revision, target: target.clone(), record: *record });
-            Kind::SetLeases(proto::LeaseChange { leases: Some(leases), ceilings: ceilings.iter().map(ceiling).collect() })
+            let leases = leases_to_proto(&SerialLeases {
+                revision: *revision,
+                target: target.clone(),
+                record: *record,
+            });
+            Kind::SetLeases(proto::LeaseChange {
+                leases: Some(leases),
+                ceilings: ceilings.iter().map(ceiling).collect(),
+            })
         }
     };
     proto::RecoveryCommand { command: Some(kind) }
 }
 
-pub(super) fn command_from_proto(command: &proto::RecoveryCommand) -> Result<RecoveryCommand, StorageError> {
+pub(super) fn command_from_proto(
+    command: &proto::RecoveryCommand,
+) -> Result<RecoveryCommand, StorageError> {
     let series = |code: &str| checked(COMMAND, "series_code", SeriesCode::new(code));
     Ok(match required(COMMAND, "kind", command.command.as_ref())? {
         Kind::Begin(terms) => RecoveryCommand::Begin(terms_from_proto(*terms)),
         Kind::Resume(_) => RecoveryCommand::Resume,
         Kind::Finish(_) => RecoveryCommand::Finish,
         Kind::RestoreSale(sale) => {
-            let (payment, order, amount, details) = record_from_proto(required(COMMAND, "payment", sale.payment.as_ref())?)?;
-            let account = (!sale.account_id.is_empty()).then(|| AccountId::new(&sale.account_id)).transpose();
+            let (payment, order, amount, details) =
+                record_from_proto(required(COMMAND, "payment", sale.payment.as_ref())?)?;
+            let account =
+                (!sale.account_id.is_empty()).then(|| AccountId::new(&sale.account_id)).transpose();
             let account = checked(COMMAND, "account_id", account)?;
             let quantity = checked(COMMAND, "quantity", Quantity::new(sale.quantity))?;
-            let serials = serial_range(COMMAND, series(&sale.series_code)?, sale.first_number, quantity)?;
-            RecoveryCommand::RestoreSale(LostSale { order, account, serials, payment, amount, details })
+            let serials =
+                serial_range(COMMAND, series(&sale.series_code)?, sale.first_number, quantity)?;
+            RecoveryCommand::RestoreSale(LostSale {
+                order,
+                account,
+                serials,
+                payment,
+                amount,
+                details,
+            })
         }
         Kind::RestoreStamping(stamping) => RecoveryCommand::RestoreStamping(LostStamping {
             order: order_id(COMMAND, &stamping.order_id)?,
@@ -82,12 +111,16 @@ pub(super) fn command_from_proto(command: &proto::RecoveryCommand) -> Result<Rec
             series: series(&stamping.series_code)?,
             number: checked(COMMAND, "number", StampNumber::new(stamping.number))?,
             at: LedgerTime(stamping.at_ms),
-            reference: checked(COMMAND, "document_ref", DocumentRef::optional(&stamping.document_ref))?,
+            reference: checked(
+                COMMAND,
+                "document_ref",
+                DocumentRef::optional(&stamping.document_ref),
+            )?,
         }),
         Kind::RestoreSeal(sealed) => RecoveryCommand::RestoreSeal(sealed_from_proto(sealed)?),
-        Kind::ReapplyPayment(it) => {
-            RecoveryCommand::ReapplyPayment { payment: payment_name(COMMAND, &it.gateway, &it.payment_id)? }
-        }
+        Kind::ReapplyPayment(it) => RecoveryCommand::ReapplyPayment {
+            payment: payment_name(COMMAND, &it.gateway, &it.payment_id)?,
+        },
         Kind::RecordLostPayout(payout) => RecoveryCommand::RecordLostPayout {
             payment: payment_name(COMMAND, &payout.gateway, &payout.payment_id)?,
             amount: paid_amount(COMMAND, payout.amount_idr)?,
@@ -96,8 +129,14 @@ pub(super) fn command_from_proto(command: &proto::RecoveryCommand) -> Result<Rec
         Kind::SetLeases(change) => {
             let SerialLeases { revision, target, record } =
                 leases_from_proto(required(COMMAND, "leases", change.leases.as_ref())?);
-            let ceilings = change.ceilings.iter().map(|it| Ok((series(&it.series_code)?, it.ceiling)));
-            RecoveryCommand::SetLeases(LeaseChange { revision, target, record, ceilings: ceilings.collect::<Result<_, _>>()? })
+            let ceilings =
+                change.ceilings.iter().map(|it| Ok((series(&it.series_code)?, it.ceiling)));
+            RecoveryCommand::SetLeases(LeaseChange {
+                revision,
+                target,
+                record,
+                ceilings: ceilings.collect::<Result<_, _>>()?,
+            })
         }
     })
 }
@@ -105,13 +144,20 @@ pub(super) fn command_from_proto(command: &proto::RecoveryCommand) -> Result<Rec
 pub(super) fn outcome_to_proto(outcome: &RecoveryOutcome) -> proto::RecoveryOutcome {
     let kind = match outcome {
         RecoveryOutcome::Done => OutcomeKind::Done(proto::Done {}),
-        RecoveryOutcome::VoidedAndSettled { order } => OutcomeKind::VoidedOrderId(order_id_bytes(*order)),
+        RecoveryOutcome::VoidedAndSettled { order } => {
+            OutcomeKind::VoidedOrderId(order_id_bytes(*order))
+        }
         RecoveryOutcome::Sold(sale) => OutcomeKind::Sold(Box::new(proto::SaleEffects {
             order_id: order_id_bytes(sale.order),
             placed_idr: sale.placed.map(Rupiah::as_idr),
             corrected: sale.corrected.as_ref().map(correction_to_proto),
             payment: sale.recorded.as_ref().map(|(payment, amount, fee, _)| {
-                record_to_proto(payment, sale.order, *amount, &PaymentDetails { fee: *fee, ..PaymentDetails::default() })
+                record_to_proto(
+                    payment,
+                    sale.order,
+                    *amount,
+                    &PaymentDetails { fee: *fee, ..PaymentDetails::default() },
+                )
             }),
             recorded: sale.recorded.as_ref().map(|(.., outcome)| recorded_to_proto(outcome)),
         })),
@@ -119,10 +165,14 @@ pub(super) fn outcome_to_proto(outcome: &RecoveryOutcome) -> proto::RecoveryOutc
     proto::RecoveryOutcome { outcome: Some(kind) }
 }
 
-pub(super) fn outcome_from_proto(outcome: &proto::RecoveryOutcome) -> Result<RecoveryOutcome, StorageError> {
+pub(super) fn outcome_from_proto(
+    outcome: &proto::RecoveryOutcome,
+) -> Result<RecoveryOutcome, StorageError> {
     Ok(match required(OUTCOME, "kind", outcome.outcome.as_ref())? {
         OutcomeKind::Done(_) => RecoveryOutcome::Done,
-        OutcomeKind::VoidedOrderId(id) => RecoveryOutcome::VoidedAndSettled { order: order_id(OUTCOME, id)? },
+        OutcomeKind::VoidedOrderId(id) => {
+            RecoveryOutcome::VoidedAndSettled { order: order_id(OUTCOME, id)? }
+        }
         OutcomeKind::Sold(sale) => RecoveryOutcome::Sold(SaleEffects {
             order: order_id(OUTCOME, &sale.order_id)?,
             placed: sale.placed_idr.map(Rupiah::from_idr),
@@ -145,7 +195,10 @@ pub(super) fn state_to_proto(state: &Recovery) -> Option<proto::RecoveryState> {
     (*state != Recovery::default()).then(|| proto::RecoveryState {
         began_at_index: state.began_at_index,
         terms: Some(terms_to_proto(state.terms)),
-        open: state.open.map(|open| proto::OpenRecovery { since_index: open.since_index, since_ms: open.since.0 }),
+        open: state.open.map(|open| proto::OpenRecovery {
+            since_index: open.since_index,
+            since_ms: open.since.0,
+        }),
         void_delay_ms: state.void_delay_ms,
         finished_at_ms: state.finished_at.0,
         unconfirmed_stamps: counts.unconfirmed_stamps,
@@ -160,13 +213,18 @@ pub(super) fn state_to_proto(state: &Recovery) -> Option<proto::RecoveryState> {
     })
 }
 
-pub(super) fn state_from_proto(state: Option<&proto::RecoveryState>) -> Result<Recovery, StorageError> {
+pub(super) fn state_from_proto(
+    state: Option<&proto::RecoveryState>,
+) -> Result<Recovery, StorageError> {
     let Some(state) = state else { return Ok(Recovery::default()) };
     let what = "recovery state";
     Ok(Recovery {
         began_at_index: state.began_at_index,
         terms: terms_from_proto(required(what, "terms", state.terms)?),
-        open: state.open.map(|open| OpenRecovery { since_index: open.since_index, since: LedgerTime(open.since_ms) }),
+        open: state.open.map(|open| OpenRecovery {
+            since_index: open.since_index,
+            since: LedgerTime(open.since_ms),
+        }),
         void_delay_ms: state.void_delay_ms,
         finished_at: LedgerTime(state.finished_at_ms),
         counts: RecoveryCounts {
@@ -189,7 +247,8 @@ const fn terms_to_proto(terms: RecoveryTerms) -> proto::RecoveryTerms {
 }
 
 const fn terms_from_proto(terms: proto::RecoveryTerms) -> RecoveryTerms {
-    let proto::RecoveryTerms { holds_traffic, is_rehearsal, knows_all_series, needs_new_key } = terms;
+    let proto::RecoveryTerms { holds_traffic, is_rehearsal, knows_all_series, needs_new_key } =
+        terms;
     RecoveryTerms { holds_traffic, is_rehearsal, knows_all_series, needs_new_key }
 }
 
@@ -202,5 +261,9 @@ fn leases_to_proto(leases: &SerialLeases) -> proto::SerialLeases {
 }
 
 fn leases_from_proto(leases: &proto::SerialLeases) -> SerialLeases {
-    SerialLeases { revision: leases.revision, target: leases.target.as_deref().map(Into::into), record: leases.record }
+    SerialLeases {
+        revision: leases.revision,
+        target: leases.target.as_deref().map(Into::into),
+        record: leases.record,
+    }
 }

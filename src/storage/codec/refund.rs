@@ -3,7 +3,9 @@
 use prost::Message;
 
 use super::command::{paid_amount, policy_terms};
-use super::payout::{payout_from_proto, payout_to_proto, settlement_from_proto, settlement_to_proto};
+use super::payout::{
+    payout_from_proto, payout_to_proto, settlement_from_proto, settlement_to_proto,
+};
 use super::{corrupt, message, order_id, order_id_bytes, payment_name, place, place_to_proto};
 use crate::domain::{LedgerTime, Policy, Refund, RefundReason, Rupiah};
 use crate::proto::storage as proto;
@@ -42,7 +44,8 @@ pub fn encode_refund(refund: &Refund) -> Vec<u8> {
 pub fn decode_refund(bytes: &[u8]) -> Result<Refund, StorageError> {
     let what = "refund record";
     let record: proto::RefundRecord = message(what, bytes)?;
-    let reason = proto::RefundReason::try_from(record.reason).map_err(|error| corrupt(what, error))?;
+    let reason =
+        proto::RefundReason::try_from(record.reason).map_err(|error| corrupt(what, error))?;
     let reason = match reason {
         proto::RefundReason::Unspecified => return Err(corrupt(what, "reason is missing")),
         proto::RefundReason::OrderUnknown => RefundReason::OrderUnknown,
@@ -62,7 +65,11 @@ pub fn decode_refund(bytes: &[u8]) -> Result<Refund, StorageError> {
         reason,
         due: place(what, "due", record.due)?,
         due_at: LedgerTime(record.due_at_ms),
-        settled: record.settled.as_ref().map(|settled| settlement_from_proto(what, settled)).transpose()?,
+        settled: record
+            .settled
+            .as_ref()
+            .map(|settled| settlement_from_proto(what, settled))
+            .transpose()?,
         returned: Rupiah::from_idr(record.returned_idr),
         payout: record.payout.as_ref().map(payout_from_proto).transpose()?.unwrap_or_default(),
     })
@@ -85,7 +92,9 @@ pub fn encode_policy(policy: &Policy) -> Vec<u8> {
 pub fn decode_policy(bytes: &[u8]) -> Result<Policy, StorageError> {
     let what = "policy record";
     let record: proto::PolicyRecord = message(what, bytes)?;
-    let proto::PolicyRecord { version, void_refund_percent, void_window_ms, set, set_at_ms } = record;
-    let terms = policy_terms(what, &proto::SetPolicy { version, void_refund_percent, void_window_ms })?;
+    let proto::PolicyRecord { version, void_refund_percent, void_window_ms, set, set_at_ms } =
+        record;
+    let terms =
+        policy_terms(what, &proto::SetPolicy { version, void_refund_percent, void_window_ms })?;
     Ok(Policy { terms, set: place(what, "set", set)?, set_at: LedgerTime(set_at_ms) })
 }

@@ -3,8 +3,8 @@
 use super::command::paid_amount;
 use super::payment::{failure_from_proto, failure_to_proto};
 use super::payout::{
-    entry_from_proto, entry_to_proto, obstacle, optional_reference, policy_from_proto, policy_to_proto, reference,
-    stated_from_proto, stated_to_proto,
+    entry_from_proto, entry_to_proto, obstacle, optional_reference, policy_from_proto,
+    policy_to_proto, reference, stated_from_proto, stated_to_proto,
 };
 use super::{corrupt, order_id, order_id_bytes, payment_name, required};
 use crate::domain::payment::failure::FailedTransferOf;
@@ -19,9 +19,10 @@ const WHAT: &str = "refund command";
 
 pub(super) fn command_to_proto(command: &RefundCommand) -> proto::RefundCommand {
     match command {
-        RefundCommand::SetPolicy(policy) => {
-            proto::RefundCommand { command: Some(Kind::SetPolicy(policy_to_proto(policy))), ..Default::default() }
-        }
+        RefundCommand::SetPolicy(policy) => proto::RefundCommand {
+            command: Some(Kind::SetPolicy(policy_to_proto(policy))),
+            ..Default::default()
+        },
         RefundCommand::Of(payment, step) => proto::RefundCommand {
             gateway: payment.gateway.to_string(),
             payment_id: payment.payment_id.to_string(),
@@ -48,8 +49,12 @@ fn step_to_proto(action: &RefundStep) -> Kind {
         RefundStep::Defer { attempts, obstacle } => {
             Kind::Defer(step::Defer { attempts: *attempts, obstacle: obstacle.name().to_owned() })
         }
-        RefundStep::Start { number, channel, amount } => Kind::Start(start(*number, *channel, *amount, String::new())),
-        RefundStep::Resend { number, sends } => Kind::Resend(step::Resend { number: *number, sends: *sends }),
+        RefundStep::Start { number, channel, amount } => {
+            Kind::Start(start(*number, *channel, *amount, String::new()))
+        }
+        RefundStep::Resend { number, sends } => {
+            Kind::Resend(step::Resend { number: *number, sends: *sends })
+        }
         RefundStep::Accept { number, channel, amount, reference } => {
             Kind::Accept(start(*number, *channel, *amount, reference.to_string()))
         }
@@ -69,7 +74,9 @@ fn step_to_proto(action: &RefundStep) -> Kind {
     }
 }
 
-pub(super) fn command_from_proto(command: &proto::RefundCommand) -> Result<RefundCommand, StorageError> {
+pub(super) fn command_from_proto(
+    command: &proto::RefundCommand,
+) -> Result<RefundCommand, StorageError> {
     let action = match required(WHAT, "kind", command.command.as_ref())? {
         Kind::SetPolicy(policy) => return Ok(RefundCommand::SetPolicy(policy_from_proto(policy))),
         Kind::Approve(entry) => RefundStep::Approve(entry_from_proto(entry)?),
@@ -79,7 +86,9 @@ pub(super) fn command_from_proto(command: &proto::RefundCommand) -> Result<Refun
         Kind::Abandon(number) => RefundStep::Abandon { number: *number },
         Kind::OpenDispute(text) => RefundStep::OpenDispute { reference: reference(WHAT, text)? },
         Kind::FailTransfer(text) => RefundStep::FailTransfer { reference: reference(WHAT, text)? },
-        Kind::Defer(it) => RefundStep::Defer { attempts: it.attempts, obstacle: obstacle(WHAT, &it.obstacle)? },
+        Kind::Defer(it) => {
+            RefundStep::Defer { attempts: it.attempts, obstacle: obstacle(WHAT, &it.obstacle)? }
+        }
         Kind::Start(it) => RefundStep::Start {
             number: it.number,
             channel: Channel::of_link(it.link),
@@ -104,14 +113,20 @@ pub(super) fn command_from_proto(command: &proto::RefundCommand) -> Result<Refun
                 (link, ReversedAmount::Part(amount)) => PaidOut::Link(link, amount),
                 _ => return Err(corrupt(WHAT, "a link's payout states no amount of its own")),
             };
-            RefundStep::RecordPayout { number: it.number, paid, reference: reference(WHAT, &it.reference)? }
+            RefundStep::RecordPayout {
+                number: it.number,
+                paid,
+                reference: reference(WHAT, &it.reference)?,
+            }
         }
     };
     Ok(RefundCommand::Of(payment_name(WHAT, &command.gateway, &command.payment_id)?, action))
 }
 
 pub(super) fn outcome_to_proto(outcome: &RefundOutcome) -> proto::RefundOutcome {
-    let RefundOutcome::TransferFailed(failed) = outcome else { return proto::RefundOutcome::default() };
+    let RefundOutcome::TransferFailed(failed) = outcome else {
+        return proto::RefundOutcome::default();
+    };
     proto::RefundOutcome {
         gateway: failed.payment.gateway.to_string(),
         payment_id: failed.payment.payment_id.to_string(),
@@ -120,7 +135,9 @@ pub(super) fn outcome_to_proto(outcome: &RefundOutcome) -> proto::RefundOutcome 
     }
 }
 
-pub(super) fn outcome_from_proto(outcome: &proto::RefundOutcome) -> Result<RefundOutcome, StorageError> {
+pub(super) fn outcome_from_proto(
+    outcome: &proto::RefundOutcome,
+) -> Result<RefundOutcome, StorageError> {
     let what = "refund outcome";
     let Some(failed) = &outcome.failed else { return Ok(RefundOutcome::Done) };
     Ok(RefundOutcome::TransferFailed(FailedTransferOf {

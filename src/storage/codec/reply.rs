@@ -3,9 +3,12 @@
 use super::correction::{correction_from_proto, correction_to_proto};
 use super::fields::Fields;
 use super::payment::{reversed_from_proto, reversed_to_proto};
-use super::{checked, corrupt, order_id, order_id_bytes, place, place_to_proto, required, serial_range};
+use super::{
+    checked, corrupt, order_id, order_id_bytes, place, place_to_proto, required, serial_range,
+};
 use crate::domain::{
-    LedgerTime, Outcome, PaymentOutcome, Quantity, Refusal, Reply, Rupiah, SerialGap, SerialRange, SeriesCode, StampNumber,
+    LedgerTime, Outcome, PaymentOutcome, Quantity, Refusal, Reply, Rupiah, SerialGap, SerialRange,
+    SeriesCode, StampNumber,
 };
 use crate::proto::storage as proto;
 use crate::proto::storage::reply::Outcome as Kind;
@@ -17,29 +20,49 @@ const WHAT: &str = "reply";
 pub fn reply_to_proto(reply: &Reply) -> proto::Reply {
     let outcome = match &reply.outcome {
         Outcome::SeriesOpened => Kind::SeriesOpened(proto::SeriesOpened {}),
-        Outcome::OrderPlaced { amount, expires_at } => {
-            Kind::OrderPlaced(proto::OrderPlaced { amount_idr: amount.as_idr(), expires_at_ms: expires_at.0 })
-        }
-        Outcome::PaymentRecorded(outcome) => Kind::PaymentRecorded(recorded_to_proto(outcome)),
-        Outcome::PaymentReversed(reversed) => Kind::PaymentReversed(Box::new(reversed_to_proto(reversed))),
-        Outcome::EntryCorrected(correction) => Kind::EntryCorrected(Box::new(correction_to_proto(correction))),
-        Outcome::Recovery(outcome) => Kind::Recovery(Box::new(super::recovery::outcome_to_proto(outcome))),
-        Outcome::Refund(outcome) => Kind::Refund(Box::new(super::refund_command::outcome_to_proto(outcome))),
-        Outcome::OrderCancelled => Kind::OrderCancelled(proto::OrderCancelled {}),
-        Outcome::OrderVoided { refund } => Kind::OrderVoided(proto::OrderVoided { refund_idr: refund.as_idr() }),
-        Outcome::DocumentStamped { series, number } => {
-            Kind::DocumentStamped(proto::DocumentStamped { series_code: series.as_str().to_owned(), number: number.get() })
-        }
-        Outcome::StampedFromAccount { order, series, number } => Kind::StampedFromAccount(proto::StampedFromAccount {
-            order_id: order_id_bytes(*order),
-            series_code: series.as_str().to_owned(),
-            number: number.get(),
+        Outcome::OrderPlaced { amount, expires_at } => Kind::OrderPlaced(proto::OrderPlaced {
+            amount_idr: amount.as_idr(),
+            expires_at_ms: expires_at.0,
         }),
-        Outcome::SealRecorded { count } => Kind::SealRecorded(proto::SealRecorded { count: *count }),
+        Outcome::PaymentRecorded(outcome) => Kind::PaymentRecorded(recorded_to_proto(outcome)),
+        Outcome::PaymentReversed(reversed) => {
+            Kind::PaymentReversed(Box::new(reversed_to_proto(reversed)))
+        }
+        Outcome::EntryCorrected(correction) => {
+            Kind::EntryCorrected(Box::new(correction_to_proto(correction)))
+        }
+        Outcome::Recovery(outcome) => {
+            Kind::Recovery(Box::new(super::recovery::outcome_to_proto(outcome)))
+        }
+        Outcome::Refund(outcome) => {
+            Kind::Refund(Box::new(super::refund_command::outcome_to_proto(outcome)))
+        }
+        Outcome::OrderCancelled => Kind::OrderCancelled(proto::OrderCancelled {}),
+        Outcome::OrderVoided { refund } => {
+            Kind::OrderVoided(proto::OrderVoided { refund_idr: refund.as_idr() })
+        }
+        Outcome::DocumentStamped { series, number } => {
+            Kind::DocumentStamped(proto::DocumentStamped {
+                series_code: series.as_str().to_owned(),
+                number: number.get(),
+            })
+        }
+        Outcome::StampedFromAccount { order, series, number } => {
+            Kind::StampedFromAccount(proto::StampedFromAccount {
+                order_id: order_id_bytes(*order),
+                series_code: series.as_str().to_owned(),
+                number: number.get(),
+            })
+        }
+        Outcome::SealRecorded { count } => {
+            Kind::SealRecorded(proto::SealRecorded { count: *count })
+        }
         Outcome::PortalUpdated => Kind::PortalUpdated(proto::Done {}),
         Outcome::RefundSettled => Kind::RefundSettled(proto::RefundSettled {}),
         Outcome::PolicySet => Kind::PolicySet(proto::PolicySet {}),
-        Outcome::OrdersExpired { count } => Kind::OrdersExpired(proto::OrdersExpired { count: *count }),
+        Outcome::OrdersExpired { count } => {
+            Kind::OrdersExpired(proto::OrdersExpired { count: *count })
+        }
         Outcome::RestoreRecorded => Kind::RestoreRecorded(proto::RestoreRecorded {}),
         Outcome::SerialsSkipped(gap) => Kind::SerialsSkipped(gap_to_proto(*gap)),
         Outcome::SerialKeyRotated => Kind::SerialKeyRotated(proto::SerialKeyRotated {}),
@@ -48,7 +71,11 @@ pub fn reply_to_proto(reply: &Reply) -> proto::Reply {
             field: refusal.field().unwrap_or_default().to_owned(),
         }),
     };
-    proto::Reply { place: Some(place_to_proto(reply.place)), replayed: reply.replayed, outcome: Some(outcome) }
+    proto::Reply {
+        place: Some(place_to_proto(reply.place)),
+        replayed: reply.replayed,
+        outcome: Some(outcome),
+    }
 }
 
 /// Appends what [`reply_to_proto`] encodes to, without building the message for the common replies.
@@ -90,16 +117,25 @@ pub fn reply_from_proto(reply: &proto::Reply) -> Result<Reply, StorageError> {
     let place = place(WHAT, "place", reply.place)?;
     let outcome = match required(WHAT, "outcome", reply.outcome.as_ref())? {
         Kind::SeriesOpened(_) => Outcome::SeriesOpened,
-        Kind::OrderPlaced(placed) => {
-            Outcome::OrderPlaced { amount: Rupiah::from_idr(placed.amount_idr), expires_at: LedgerTime(placed.expires_at_ms) }
+        Kind::OrderPlaced(placed) => Outcome::OrderPlaced {
+            amount: Rupiah::from_idr(placed.amount_idr),
+            expires_at: LedgerTime(placed.expires_at_ms),
+        },
+        Kind::PaymentRecorded(recorded) => {
+            Outcome::PaymentRecorded(recorded_from_proto(WHAT, recorded)?)
         }
-        Kind::PaymentRecorded(recorded) => Outcome::PaymentRecorded(recorded_from_proto(WHAT, recorded)?),
-        Kind::PaymentReversed(reversed) => Outcome::PaymentReversed(Box::new(reversed_from_proto(reversed)?)),
-        Kind::EntryCorrected(correction) => Outcome::EntryCorrected(Box::new(correction_from_proto(correction)?)),
+        Kind::PaymentReversed(reversed) => {
+            Outcome::PaymentReversed(Box::new(reversed_from_proto(reversed)?))
+        }
+        Kind::EntryCorrected(correction) => {
+            Outcome::EntryCorrected(Box::new(correction_from_proto(correction)?))
+        }
         Kind::Recovery(outcome) => super::recovery::outcome_from_proto(outcome)?.into(),
         Kind::Refund(outcome) => super::refund_command::outcome_from_proto(outcome)?.into(),
         Kind::OrderCancelled(_) => Outcome::OrderCancelled,
-        Kind::OrderVoided(voided) => Outcome::OrderVoided { refund: Rupiah::from_idr(voided.refund_idr) },
+        Kind::OrderVoided(voided) => {
+            Outcome::OrderVoided { refund: Rupiah::from_idr(voided.refund_idr) }
+        }
         Kind::DocumentStamped(stamped) => Outcome::DocumentStamped {
             series: checked(WHAT, "series_code", SeriesCode::new(&stamped.series_code))?,
             number: checked(WHAT, "number", StampNumber::new(stamped.number))?,
@@ -145,11 +181,22 @@ pub(super) fn recorded_to_proto(outcome: &PaymentOutcome) -> proto::PaymentRecor
     }
 }
 
-pub(super) fn recorded_from_proto(what: &str, recorded: &proto::PaymentRecorded) -> Result<PaymentOutcome, StorageError> {
-    payment_outcome(what, recorded.outcome, &recorded.series_code, recorded.first_number, recorded.quantity)
+pub(super) fn recorded_from_proto(
+    what: &str,
+    recorded: &proto::PaymentRecorded,
+) -> Result<PaymentOutcome, StorageError> {
+    payment_outcome(
+        what,
+        recorded.outcome,
+        &recorded.series_code,
+        recorded.first_number,
+        recorded.quantity,
+    )
 }
 
-fn payment_outcome_to_proto(outcome: &PaymentOutcome) -> (proto::PaymentOutcome, Option<&SerialRange>) {
+fn payment_outcome_to_proto(
+    outcome: &PaymentOutcome,
+) -> (proto::PaymentOutcome, Option<&SerialRange>) {
     match outcome {
         PaymentOutcome::Applied(serials) => (proto::PaymentOutcome::Applied, Some(serials)),
         PaymentOutcome::OrderUnknown => (proto::PaymentOutcome::OrderUnknown, None),
@@ -215,12 +262,14 @@ const FIELDS: [&str; 20] = [
 
 fn refusal(refused: &proto::Refused) -> Result<Refusal, StorageError> {
     let known = Refusal::of_reason(&refused.reason, "");
-    let refusal = known.ok_or_else(|| corrupt(WHAT, format_args!("unknown reason {:?}", refused.reason)))?;
+    let refusal =
+        known.ok_or_else(|| corrupt(WHAT, format_args!("unknown reason {:?}", refused.reason)))?;
     if refusal.field().is_none() {
         return Ok(refusal);
     }
     let known = FIELDS.into_iter().find(|field| *field == refused.field);
-    let field = known.ok_or_else(|| corrupt(WHAT, format_args!("unknown field {:?}", refused.field)))?;
+    let field =
+        known.ok_or_else(|| corrupt(WHAT, format_args!("unknown field {:?}", refused.field)))?;
     Ok(Refusal::of_reason(&refused.reason, field).expect("the reason is known"))
 }
 
@@ -254,31 +303,47 @@ mod tests {
     fn outcome_after(outcome: Option<&Outcome>) -> Option<Outcome> {
         Some(match outcome {
             None => Outcome::SeriesOpened,
-            Some(Outcome::SeriesOpened) => {
-                Outcome::OrderPlaced { amount: Rupiah::from_idr(20_000), expires_at: LedgerTime(1_725_498_000_000) }
-            }
+            Some(Outcome::SeriesOpened) => Outcome::OrderPlaced {
+                amount: Rupiah::from_idr(20_000),
+                expires_at: LedgerTime(1_725_498_000_000),
+            },
             Some(Outcome::OrderPlaced { .. }) => Outcome::OrderCancelled,
-            Some(Outcome::OrderCancelled) => Outcome::OrderVoided { refund: Rupiah::from_idr(15_000) },
+            Some(Outcome::OrderCancelled) => {
+                Outcome::OrderVoided { refund: Rupiah::from_idr(15_000) }
+            }
             Some(Outcome::OrderVoided { .. }) => Outcome::DocumentStamped {
                 series: SeriesCode::new("A24").expect("three of base 32"),
                 number: StampNumber::new(7).expect("in range"),
             },
-            Some(&Outcome::DocumentStamped { series, number }) => {
-                Outcome::StampedFromAccount { order: crate::domain::OrderId::from_bytes([3; 16]), series, number }
-            }
+            Some(&Outcome::DocumentStamped { series, number }) => Outcome::StampedFromAccount {
+                order: crate::domain::OrderId::from_bytes([3; 16]),
+                series,
+                number,
+            },
             Some(Outcome::StampedFromAccount { .. }) => Outcome::SealRecorded { count: 2 },
             Some(Outcome::SealRecorded { .. }) => Outcome::PortalUpdated,
             Some(Outcome::PortalUpdated) => Outcome::RefundSettled,
             Some(Outcome::RefundSettled) => Outcome::PolicySet,
             Some(Outcome::PolicySet) => Outcome::OrdersExpired { count: 5 },
             Some(Outcome::OrdersExpired { .. }) => Outcome::RestoreRecorded,
-            Some(Outcome::RestoreRecorded) => Outcome::SerialsSkipped(SerialGap { first: 7, end: 90 }),
+            Some(Outcome::RestoreRecorded) => {
+                Outcome::SerialsSkipped(SerialGap { first: 7, end: 90 })
+            }
             Some(Outcome::SerialsSkipped(_)) => Outcome::SerialKeyRotated,
-            Some(Outcome::SerialKeyRotated) => Outcome::PaymentRecorded(payment_outcome_after(None)?),
-            Some(Outcome::PaymentRecorded(outcome)) => Outcome::PaymentRecorded(payment_outcome_after(Some(outcome))?),
+            Some(Outcome::SerialKeyRotated) => {
+                Outcome::PaymentRecorded(payment_outcome_after(None)?)
+            }
+            Some(Outcome::PaymentRecorded(outcome)) => {
+                Outcome::PaymentRecorded(payment_outcome_after(Some(outcome))?)
+            }
             Some(Outcome::Refused(_)) => return None,
             // `tests/storage/golden.rs` round-trips these.
-            Some(Outcome::PaymentReversed(_) | Outcome::EntryCorrected(_) | Outcome::Recovery(_) | Outcome::Refund(_)) => {
+            Some(
+                Outcome::PaymentReversed(_)
+                | Outcome::EntryCorrected(_)
+                | Outcome::Recovery(_)
+                | Outcome::Refund(_),
+            ) => {
                 return None;
             }
         })
@@ -289,14 +354,18 @@ mod tests {
         let outcomes = successors(outcome_after(None), |outcome| outcome_after(Some(outcome)));
         let refusals = FIELDS.into_iter().flat_map(Refusal::all).map(Outcome::Refused);
         for (outcome, offset) in outcomes.chain(refusals).zip(0..) {
-            let reply = Reply { place: Place { log_index: 9, offset }, replayed: offset % 2 == 1, outcome };
+            let reply =
+                Reply { place: Place { log_index: 9, offset }, replayed: offset % 2 == 1, outcome };
             assert_eq!(reply_from_proto(&reply_to_proto(&reply)), Ok(reply));
         }
     }
 
     #[test]
     fn unknown_reason_or_field_is_rejected() {
-        let refused = |reason: &str, field: &str| proto::Refused { reason: reason.to_owned(), field: field.to_owned() };
+        let refused = |reason: &str, field: &str| proto::Refused {
+            reason: reason.to_owned(),
+            field: field.to_owned(),
+        };
         assert!(refusal(&refused("OUT_OF_PAPER", "")).is_err());
         assert!(refusal(&refused("ORDER_ID_REUSED", "")).is_err());
         assert!(refusal(&refused("ORDER_ID_REUSED", "colour")).is_err());

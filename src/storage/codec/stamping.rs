@@ -3,8 +3,13 @@
 
 use prost::Message;
 
-use super::{checked, corrupt, document, document_bytes, message, order_id, order_id_bytes, place, place_to_proto, required};
-use crate::domain::stamping::{DocumentCommand, DocumentRef, Origin, Seal, SealedFile, Seals, StampSource, StampingRecovery};
+use super::{
+    checked, corrupt, document, document_bytes, message, order_id, order_id_bytes, place,
+    place_to_proto, required,
+};
+use crate::domain::stamping::{
+    DocumentCommand, DocumentRef, Origin, Seal, SealedFile, Seals, StampSource, StampingRecovery,
+};
 use crate::domain::{AccountId, LedgerTime, SeriesCode, StampNumber, Stamping};
 use crate::proto::storage as proto;
 use crate::proto::storage::command::Command as Kind;
@@ -42,7 +47,9 @@ pub fn encode_stamping(stamping: &Stamping) -> Vec<u8> {
 pub fn decode_stamping(bytes: &[u8]) -> Result<Stamping, StorageError> {
     let what = "stamping record";
     let record: proto::StampingRecord = message(what, bytes)?;
-    let origin = match proto::StampingOrigin::try_from(record.origin).map_err(|error| corrupt(what, error))? {
+    let origin = match proto::StampingOrigin::try_from(record.origin)
+        .map_err(|error| corrupt(what, error))?
+    {
         proto::StampingOrigin::Unspecified => Origin::Own,
         proto::StampingOrigin::Replacement => Origin::Replacement,
         proto::StampingOrigin::Restored => Origin::Restored,
@@ -52,7 +59,10 @@ pub fn decode_stamping(bytes: &[u8]) -> Result<Stamping, StorageError> {
     for (nth, other) in record.other_serials.iter().enumerate() {
         let series = checked(what, "other_serials", SeriesCode::new(&other.series_code))?;
         let number = checked(what, "other_serials", StampNumber::new(other.number))?;
-        *recovery.others.get_mut(nth).ok_or_else(|| corrupt(what, "has too many other_serials"))? = Some((series, number));
+        *recovery
+            .others
+            .get_mut(nth)
+            .ok_or_else(|| corrupt(what, "has too many other_serials"))? = Some((series, number));
     }
     Ok(Stamping {
         order: order_id(what, &record.order_id)?,
@@ -73,7 +83,8 @@ pub(crate) fn encode_seals(seals: &Seals) -> Vec<u8> {
         at_ms: seal.at.0,
     };
     let files = seals.files.iter().map(seal).collect();
-    proto::SealsRecord { series_code: seals.series.to_string(), number: seals.number.get(), files }.encode_to_vec()
+    proto::SealsRecord { series_code: seals.series.to_string(), number: seals.number.get(), files }
+        .encode_to_vec()
 }
 
 pub(crate) fn decode_seals(bytes: &[u8]) -> Result<Seals, StorageError> {
@@ -96,24 +107,30 @@ pub(crate) fn decode_seals(bytes: &[u8]) -> Result<Seals, StorageError> {
 
 pub(super) fn command_to_proto(command: &DocumentCommand) -> Kind {
     match command {
-        DocumentCommand::Stamp { source, document, reference } => Kind::StampWithReference(proto::StampWithReference {
-            source: Some(match source {
-                StampSource::Order(order) => Source::OrderId(order_id_bytes(*order)),
-                StampSource::Account(account) => Source::AccountId(account.to_string()),
-            }),
-            document_sha256: document_bytes(*document),
-            document_ref: reference.to_string(),
-        }),
+        DocumentCommand::Stamp { source, document, reference } => {
+            Kind::StampWithReference(proto::StampWithReference {
+                source: Some(match source {
+                    StampSource::Order(order) => Source::OrderId(order_id_bytes(*order)),
+                    StampSource::Account(account) => Source::AccountId(account.to_string()),
+                }),
+                document_sha256: document_bytes(*document),
+                document_ref: reference.to_string(),
+            })
+        }
         DocumentCommand::RecordSeal(sealed) => Kind::RecordSeal(sealed_to_proto(sealed)),
     }
 }
 
-pub(super) fn stamp_from_proto(command: &proto::StampWithReference) -> Result<DocumentCommand, StorageError> {
+pub(super) fn stamp_from_proto(
+    command: &proto::StampWithReference,
+) -> Result<DocumentCommand, StorageError> {
     let what = "StampWithReference command";
     Ok(DocumentCommand::Stamp {
         source: match required(what, "source", command.source.as_ref())? {
             Source::OrderId(order) => StampSource::Order(order_id(what, order)?),
-            Source::AccountId(account) => StampSource::Account(checked(what, "account_id", AccountId::new(account))?),
+            Source::AccountId(account) => {
+                StampSource::Account(checked(what, "account_id", AccountId::new(account))?)
+            }
         },
         document: document(what, &command.document_sha256)?,
         reference: checked(what, "document_ref", DocumentRef::new(&command.document_ref))?,

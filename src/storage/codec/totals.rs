@@ -61,7 +61,8 @@ pub fn decode_totals(bytes: &[u8]) -> Result<Totals, StorageError> {
     }
     // `Totals::refunds_due` subtracts one from the other.
     if record.refunds_settled > record.refunds {
-        let cause = format_args!("{} refunds settled of {}", record.refunds_settled, record.refunds);
+        let cause =
+            format_args!("{} refunds settled of {}", record.refunds_settled, record.refunds);
         return Err(corrupt(what, cause));
     }
     Ok(Totals {
@@ -93,14 +94,23 @@ pub fn decode_totals(bytes: &[u8]) -> Result<Totals, StorageError> {
         policy_version: record.policy_version,
         ledger_time: LedgerTime(record.ledger_time_ms),
         restored_at_index: record.restored_at_index,
-        key_rotations: record.key_rotations.iter().map(rotation_from_proto).collect::<Result<_, _>>()?,
+        key_rotations: record
+            .key_rotations
+            .iter()
+            .map(rotation_from_proto)
+            .collect::<Result<_, _>>()?,
         fees: Rupiah::from_idr(record.fees_idr),
         reversed: Rupiah::from_idr(record.reversed_idr),
         lost: Rupiah::from_idr(record.lost_idr),
         reversals: record.reversals,
         corrections: record.corrections,
         recovery: super::recovery::state_from_proto(record.recovery.as_ref())?,
-        payouts: record.payouts.as_ref().map(super::payout::totals_from_proto).transpose()?.unwrap_or_default(),
+        payouts: record
+            .payouts
+            .as_ref()
+            .map(super::payout::totals_from_proto)
+            .transpose()?
+            .unwrap_or_default(),
     })
 }
 

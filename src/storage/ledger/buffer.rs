@@ -81,7 +81,8 @@ impl Writes {
 
     fn value(&self, number: u32) -> Option<&[u8]> {
         let write = &self.list[number as usize];
-        (write.kind != Kind::Delete).then(|| &self.bytes[write.value_start as usize..write.end as usize])
+        (write.kind != Kind::Delete)
+            .then(|| &self.bytes[write.value_start as usize..write.end as usize])
     }
 
     fn item(&self, number: u32) -> Item {
@@ -97,8 +98,12 @@ impl Writes {
         sorted.resize(unmoved + new.len(), 0);
         for (rank, number) in new.into_iter().enumerate().rev() {
             let old = &sorted[..unmoved];
-let is_lower = |old: &u32| self.key(*old) <= self.key(number);
-            let at = if old.last().is_none_or(is_lower) { unmoved } else { old.partition_point(is_lower) };
+            let is_lower = |old: &u32| self.key(*old) <= self.key(number);
+            let at = if old.last().is_none_or(is_lower) {
+                unmoved
+            } else {
+                old.partition_point(is_lower)
+            };
             sorted.copy_within(at..unmoved, at + rank + 1);
             sorted[at + rank] = number;
             unmoved = at;
@@ -108,7 +113,10 @@ let is_lower = |old: &u32| self.key(*old) <= self.key(number);
 
 impl WriteBuffer {
     pub(super) fn with_capacity(bytes: usize) -> Self {
-        Self { writes: RwLock::new(Writes { bytes: Vec::with_capacity(bytes), ..Writes::default() }), ..Self::default() }
+        Self {
+            writes: RwLock::new(Writes { bytes: Vec::with_capacity(bytes), ..Writes::default() }),
+            ..Self::default()
+        }
     }
 
     /// Empties the buffer and keeps its memory, because the kernel would have to zero new pages.
@@ -152,12 +160,15 @@ impl WriteBuffer {
         let mut previous = number;
         if keys::has_look_ups(key[0]) {
             let hash = self.hash(key);
-            let is_same = |other: &(u32, u32)| other.0 == hash && list[other.1 as usize].key(bytes) == key;
+            let is_same =
+                |other: &(u32, u32)| other.0 == hash && list[other.1 as usize].key(bytes) == key;
             if highest[table].is_none_or(|highest| list[highest as usize].key(bytes) < key) {
                 highest[table] = Some(number);
             }
             match newest[table].entry(widen(hash), is_same, |other| widen(other.0)) {
-                Entry::Occupied(entry) => previous = std::mem::replace(&mut entry.into_mut().1, number),
+                Entry::Occupied(entry) => {
+                    previous = std::mem::replace(&mut entry.into_mut().1, number)
+                }
                 Entry::Vacant(entry) => drop(entry.insert((hash, number))),
             }
         }
@@ -173,7 +184,11 @@ impl WriteBuffer {
         let mut sorted = self.sorted[table].lock();
         let count = self.writes.read().of_table[table].len();
         while sorted.len() < count {
-            self.writes.read().sort(table, count.min(sorted.len() + limits::LEDGER_SORT_STEP_KEYS), &mut sorted);
+            self.writes.read().sort(
+                table,
+                count.min(sorted.len() + limits::LEDGER_SORT_STEP_KEYS),
+                &mut sorted,
+            );
         }
         read(&self.writes.read(), &sorted)
     }
@@ -185,7 +200,7 @@ impl WriteBuffer {
         mut visit: impl FnMut(&[u8], Option<&[u8]>) -> Result<(), E>,
     ) -> Result<(), E> {
         let table = usize::from(table);
-let mut sorted = self.sorted[table].lock().clone();
+        let mut sorted = self.sorted[table].lock().clone();
         let writes = self.writes.read();
         writes.sort(table, writes.of_table[table].len(), &mut sorted);
         for versions in sorted.chunk_by(|one, next| writes.key(*one) == writes.key(*next)) {
@@ -215,7 +230,10 @@ impl BufferView {
 
     /// A view of the writes so far.
     pub(super) fn pinned(&self) -> Self {
-        Self { buffer: Arc::clone(&self.buffer), visible: narrow(self.buffer.writes.read().list.len()) }
+        Self {
+            buffer: Arc::clone(&self.buffer),
+            visible: narrow(self.buffer.writes.read().list.len()),
+        }
     }
 
     /// Returns `None` if the key was not written here, and `Some(None)` if it was deleted. `read`
@@ -226,9 +244,12 @@ impl BufferView {
         let writes = self.buffer.writes.read();
         writes.highest[table].filter(|highest| key <= writes.key(*highest))?;
         let hash = self.buffer.hash(key);
-        let mut number = writes.newest[table].find(widen(hash), |other| other.0 == hash && writes.key(other.1) == key)?.1;
+        let mut number = writes.newest[table]
+            .find(widen(hash), |other| other.0 == hash && writes.key(other.1) == key)?
+            .1;
         while number >= self.visible {
-            number = Some(writes.list[number as usize].previous).filter(|previous| *previous < number)?;
+            number = Some(writes.list[number as usize].previous)
+                .filter(|previous| *previous < number)?;
         }
         Some(writes.value(number).map(read))
     }
@@ -236,13 +257,15 @@ impl BufferView {
     /// Returns the lowest key in `range` that was written here.
     pub(super) fn first_in(&self, range: Range<&[u8]>) -> Option<Item> {
         // An end of one byte is the start of a table that is outside the range.
-        let tables = usize::from(range.start[0])..usize::from(range.end[0]) + usize::from(range.end.len() > 1);
+        let tables = usize::from(range.start[0])
+            ..usize::from(range.end[0]) + usize::from(range.end.len() > 1);
         tables.filter(|table| *table < TABLE_COUNT).find_map(|table| {
             self.buffer.with_sorted(table, |writes, sorted| {
                 let found = within(writes, sorted, &range);
                 let found = &found[found.iter().position(|number| *number < self.visible)?..];
                 let key = writes.key(found[0]);
-                let versions = found.partition_point(|number| *number < self.visible && writes.key(*number) == key);
+                let versions = found
+                    .partition_point(|number| *number < self.visible && writes.key(*number) == key);
                 Some(writes.item(found[versions - 1]))
             })
         })
@@ -251,7 +274,10 @@ impl BufferView {
     /// Returns the highest key in `range`, which is within one table, that was written here.
     pub(super) fn last_in(&self, range: Range<&[u8]>) -> Option<Item> {
         self.buffer.with_sorted(range.start[0].into(), |writes, sorted| {
-            within(writes, sorted, &range).iter().rfind(|number| **number < self.visible).map(|number| writes.item(*number))
+            within(writes, sorted, &range)
+                .iter()
+                .rfind(|number| **number < self.visible)
+                .map(|number| writes.item(*number))
         })
     }
 }
@@ -277,7 +303,8 @@ mod tests {
         let mut model = BTreeMap::new();
         let mut views = Vec::new();
         for step in 0..1_500_u32 {
-            let [key, one, other] = [(); 3].map(|()| vec![rng.random_range(3..6), rng.random_range(0..60)]);
+            let [key, one, other] =
+                [(); 3].map(|()| vec![rng.random_range(3..6), rng.random_range(0..60)]);
             let value = rng.random_bool(0.7).then(|| step.to_be_bytes().to_vec());
             match &value {
                 Some(value) => live.buffer.put(&key, value),
@@ -292,7 +319,11 @@ mod tests {
             assert_eq!(view.find(&one, <[u8]>::to_vec), model.get(&one).cloned());
             let start = one.clone().min(other.clone());
             let end = one.max(other);
-            let expected = || model.range(start.clone()..end.clone()).map(|(key, value)| (key.clone(), value.clone()));
+            let expected = || {
+                model
+                    .range(start.clone()..end.clone())
+                    .map(|(key, value)| (key.clone(), value.clone()))
+            };
             assert_eq!(view.first_in(&start[..]..&end[..]), expected().next());
             if start[0] == end[0] {
                 assert_eq!(view.last_in(&start[..]..&end[..]), expected().next_back());

@@ -26,15 +26,23 @@ struct OfTable {
 impl EmptyRanges {
     pub(super) fn contains(&mut self, key: &[u8]) -> bool {
         let ranges = &mut self.0[usize::from(key[0])].ranges;
-        let found = ranges.iter().position(|range| range.start.as_slice() <= key && key < range.end.as_slice());
+        let found = ranges
+            .iter()
+            .position(|range| range.start.as_slice() <= key && key < range.end.as_slice());
         found.inspect(|at| ranges[..=*at].rotate_right(1)).is_some()
     }
 
     /// Call when `db` turned out not to have `key`.
-    pub(super) fn note_absent(&mut self, db: &impl ReadSource, key: &[u8]) -> Result<(), StorageError> {
+    pub(super) fn note_absent(
+        &mut self,
+        db: &impl ReadSource,
+        key: &[u8],
+    ) -> Result<(), StorageError> {
         let OfTable { ranges, misses } = &mut self.0[usize::from(key[0])];
         *misses += 1;
-        if *misses <= limits::EMPTY_RANGES_MAX || misses.is_multiple_of(limits::MISSES_PER_EMPTY_RANGE) {
+        if *misses <= limits::EMPTY_RANGES_MAX
+            || misses.is_multiple_of(limits::MISSES_PER_EMPTY_RANGE)
+        {
             ranges.truncate(limits::EMPTY_RANGES_MAX - 1);
             ranges.push(range_around(db, key).map_err(rocks("read the ledger"))?);
         }

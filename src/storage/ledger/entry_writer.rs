@@ -67,29 +67,48 @@ fn update_indexes(buffer: &WriteBuffer, edit: &Edit, last: &mut Vec<EncodedRecor
     let (drill, after) = edit.after.in_ledger();
     let here = |key| keys::in_ledger(drill, key);
     match before {
-        Some(Change::Refund(refund)) if refund.settled.is_none() => buffer.delete(&here(keys::refund_due(refund.due))),
-        Some(Change::Payment(payment)) => payment.alias_names().for_each(|alias| buffer.delete(&here(keys::alias(&alias)))),
+        Some(Change::Refund(refund)) if refund.settled.is_none() => {
+            buffer.delete(&here(keys::refund_due(refund.due)))
+        }
+        Some(Change::Payment(payment)) => {
+            payment.alias_names().for_each(|alias| buffer.delete(&here(keys::alias(&alias))))
+        }
         _ => {}
     }
     match after {
         Change::Order(order) => {
-            let waited = matches!(before, Some(Change::Order(before)) if before.is_awaiting_payment());
+            let waited =
+                matches!(before, Some(Change::Order(before)) if before.is_awaiting_payment());
             match (waited, order.is_awaiting_payment()) {
-                (false, true) => buffer.insert(&here(keys::expiry(order.expires_at, order.id)), &[]),
+                (false, true) => {
+                    buffer.insert(&here(keys::expiry(order.expires_at, order.id)), &[])
+                }
                 (true, false) => buffer.delete(&here(keys::expiry(order.expires_at, order.id))),
                 _ => {}
             }
-            let had_stamps = matches!(before, Some(Change::Order(before)) if before.issue().is_some());
+            let had_stamps =
+                matches!(before, Some(Change::Order(before)) if before.issue().is_some());
             if let Some(issue) = order.issue().filter(|_| !had_stamps) {
-                buffer.put(&here(keys::holder(order.series, issue.first)), &keys::holder_value(order.id, order.quantity.get()));
+                buffer.put(
+                    &here(keys::holder(order.series, issue.first)),
+                    &keys::holder_value(order.id, order.quantity.get()),
+                );
             }
         }
         Change::Refund(refund) if refund.settled.is_none() => {
-            last.push(EncodedRecord { key: here(keys::refund_due(refund.due)), value: keys::refund(&refund.payment) });
+            last.push(EncodedRecord {
+                key: here(keys::refund_due(refund.due)),
+                value: keys::refund(&refund.payment),
+            });
         }
         Change::Payment(payment) => {
             let id = payment.name.payment_id.as_str();
-            last.extend(payment.alias_names().map(|alias| EncodedRecord { key: here(keys::alias(&alias)), value: id.into() }));
+            last.extend(
+                payment.alias_names().map(|alias| EncodedRecord {
+                    key: here(keys::alias(&alias)),
+                    value: id.into(),
+                }),
+            );
         }
         Change::Stamping(stamping) => {
             for (series, number) in stamping.serials() {

@@ -6,15 +6,16 @@ use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use rocksdb::{
-    BlockBasedIndexType, BlockBasedOptions, Cache, CompactionPri, DB, DBCompressionType, DBRecoveryMode, ErrorKind,
-    IteratorMode, Options, WriteBatch, WriteOptions, properties,
+    BlockBasedIndexType, BlockBasedOptions, Cache, CompactionPri, DB, DBCompressionType,
+    DBRecoveryMode, ErrorKind, IteratorMode, Options, WriteBatch, WriteOptions, properties,
 };
 
 use super::recovery;
 use crate::limits;
 use crate::storage::codec::corrupt;
 use crate::storage::files::{
-    create_dir, io, list_dir, read_file, remove_dir, replace_file, rocks, spawn_blocking_or_run, sync_dir,
+    create_dir, io, list_dir, read_file, remove_dir, replace_file, rocks, spawn_blocking_or_run,
+    sync_dir,
 };
 use crate::storage::{MemoryBudget, StorageError, crash_point};
 
@@ -24,7 +25,8 @@ const CURRENT: &str = "CURRENT";
 /// hours with blocks that can never be read. The value is RocksDB's for "always" (`options.h`).
 const UNCACHE_COMPACTED_TABLES: &str = "uncache_aggressiveness=10000";
 /// A compacted file that spanned two tables would overlap all new keys at the end of the first.
-const ONE_TABLE_PER_FILE: &str = "sst_partitioner_factory={id=SstPartitionerFixedPrefixFactory;length=1}";
+const ONE_TABLE_PER_FILE: &str =
+    "sst_partitioner_factory={id=SstPartitionerFixedPrefixFactory;length=1}";
 
 /// The generation number of a new ledger.
 const FIRST: u64 = 1;
@@ -42,10 +44,19 @@ pub(in crate::storage) struct Generation {
 impl Generation {
     /// Opens the generation that `CURRENT` names, or creates the first one. Removes other
     /// generations that a crash left behind.
-    pub(super) fn open_current(ledger_dir: &Path, memory: MemoryBudget) -> Result<Self, StorageError> {
+    pub(super) fn open_current(
+        ledger_dir: &Path,
+        memory: MemoryBudget,
+    ) -> Result<Self, StorageError> {
         create_dir(ledger_dir)?;
-        let Some(number) = current_number(ledger_dir)? else { return Self::create(ledger_dir, memory) };
-        recovery::cut_wal_at_first_gap(&Self::existing_path(ledger_dir, number)?, ledger_dir, options())?;
+        let Some(number) = current_number(ledger_dir)? else {
+            return Self::create(ledger_dir, memory);
+        };
+        recovery::cut_wal_at_first_gap(
+            &Self::existing_path(ledger_dir, number)?,
+            ledger_dir,
+            options(),
+        )?;
         let named = Self::open(ledger_dir, number, memory)?;
         remove_others(ledger_dir, number)?;
         Ok(named)
@@ -54,7 +65,8 @@ impl Generation {
     /// Creates the first generation, or resumes a creation that a crash interrupted. Nothing is
     /// removed while `CURRENT` is missing, because the files may be all that remains of a ledger.
     fn create(ledger_dir: &Path, memory: MemoryBudget) -> Result<Self, StorageError> {
-        let missing = |cause: String| Err(corrupt("ledger", format_args!("CURRENT is missing, but {cause}")));
+        let missing =
+            |cause: String| Err(corrupt("ledger", format_args!("CURRENT is missing, but {cause}")));
         let numbers = list_generations(ledger_dir)?;
         if let Some(other) = numbers.iter().find(|number| **number != FIRST) {
             return missing(format!("generation {other} exists"));
@@ -64,7 +76,13 @@ impl Generation {
         reject_leftover_files(&dir)?;
         let first = Self::open_with(ledger_dir, FIRST, true, memory)?;
         // Nothing is applied before `CURRENT` exists.
-        if first.iterator(IteratorMode::Start).next().transpose().map_err(rocks("read the ledger"))?.is_some() {
+        if first
+            .iterator(IteratorMode::Start)
+            .next()
+            .transpose()
+            .map_err(rocks("read the ledger"))?
+            .is_some()
+        {
             return missing(format!("generation {FIRST} contains records"));
         }
         first.make_current(ledger_dir, || crash_point::reach("ledger.create.before_current"))?;
@@ -77,12 +95,19 @@ impl Generation {
 
     /// Returns the directory of the generation that `CURRENT` names, and changes nothing.
     pub(super) fn current_path(ledger_dir: &Path) -> Result<PathBuf, StorageError> {
-        Self::existing_path(ledger_dir, current_number(ledger_dir)?.ok_or_else(|| corrupt("ledger", "CURRENT is missing"))?)
+        Self::existing_path(
+            ledger_dir,
+            current_number(ledger_dir)?.ok_or_else(|| corrupt("ledger", "CURRENT is missing"))?,
+        )
     }
 
     /// Opens an existing generation. It never creates one, because an empty database here would be
     /// a ledger that lost all its data.
-    pub(super) fn open(ledger_dir: &Path, number: u64, memory: MemoryBudget) -> Result<Self, StorageError> {
+    pub(super) fn open(
+        ledger_dir: &Path,
+        number: u64,
+        memory: MemoryBudget,
+    ) -> Result<Self, StorageError> {
         Self::existing_path(ledger_dir, number)?;
         Self::open_with(ledger_dir, number, false, memory)
     }
@@ -90,12 +115,20 @@ impl Generation {
     fn existing_path(ledger_dir: &Path, number: u64) -> Result<PathBuf, StorageError> {
         let dir = Self::path(ledger_dir, number);
         if !dir.join(CURRENT).is_file() {
-            return Err(corrupt("ledger", format_args!("{} is missing", dir.join(CURRENT).display())));
+            return Err(corrupt(
+                "ledger",
+                format_args!("{} is missing", dir.join(CURRENT).display()),
+            ));
         }
         Ok(dir)
     }
 
-    fn open_with(ledger_dir: &Path, number: u64, create: bool, memory: MemoryBudget) -> Result<Self, StorageError> {
+    fn open_with(
+        ledger_dir: &Path,
+        number: u64,
+        create: bool,
+        memory: MemoryBudget,
+    ) -> Result<Self, StorageError> {
         let dir = Self::path(ledger_dir, number);
         let mut options = options_with_cache(memory.ledger_cache_bytes());
         options.create_if_missing(create);
@@ -106,13 +139,21 @@ impl Generation {
     }
 
     /// Points `CURRENT` at this generation. Any start after the rename uses it.
-    pub(super) fn make_current(&self, ledger_dir: &Path, before_rename: impl FnOnce()) -> Result<(), StorageError> {
+    pub(super) fn make_current(
+        &self,
+        ledger_dir: &Path,
+        before_rename: impl FnOnce(),
+    ) -> Result<(), StorageError> {
         replace_file(ledger_dir, CURRENT, format!("{}\n", self.number).as_bytes(), before_rename)
     }
 
     /// Fails if a compaction has failed in a way that stops RocksDB. Only a write learns the cause.
     pub(super) fn check_compactions(&self) -> Result<(), StorageError> {
-        if self.property_int_value(properties::BACKGROUND_ERRORS).map_err(rocks("read storage statistics"))? == Some(0) {
+        if self
+            .property_int_value(properties::BACKGROUND_ERRORS)
+            .map_err(rocks("read storage statistics"))?
+            == Some(0)
+        {
             return Ok(());
         }
         let mut options = WriteOptions::default();
@@ -161,7 +202,9 @@ pub(super) fn adopt(checkpoint: &Path, ledger_dir: &Path) -> Result<(), StorageE
     let dir = Generation::path(ledger_dir, FIRST);
     std::fs::rename(checkpoint, &dir).map_err(io("move a checkpoint"))?;
     for name in list_dir(&dir)? {
-        std::fs::File::open(dir.join(name)).and_then(|file| file.sync_all()).map_err(io("sync a checkpoint's file"))?;
+        std::fs::File::open(dir.join(name))
+            .and_then(|file| file.sync_all())
+            .map_err(io("sync a checkpoint's file"))?;
     }
     sync_dir(&dir)?;
     replace_file(ledger_dir, CURRENT, format!("{FIRST}\n").as_bytes(), || ())
@@ -171,11 +214,16 @@ pub(super) fn adopt(checkpoint: &Path, ledger_dir: &Path) -> Result<(), StorageE
 /// `CURRENT` before any table or write-ahead log, so such files remain from an old database, which
 /// RocksDB would overwrite.
 pub(in crate::storage) fn reject_leftover_files(database: &Path) -> Result<(), StorageError> {
-    let is_data = |name: &String| Path::new(name).extension().is_some_and(|kind| kind == "sst" || kind == "log");
+    let is_data = |name: &String| {
+        Path::new(name).extension().is_some_and(|kind| kind == "sst" || kind == "log")
+    };
     if !database.join(CURRENT).exists()
         && let Some(name) = list_dir(database)?.into_iter().find(is_data)
     {
-        return Err(corrupt("a database", format_args!("{} has {name}, but no {CURRENT}", database.display())));
+        return Err(corrupt(
+            "a database",
+            format_args!("{} has {name}, but no {CURRENT}", database.display()),
+        ));
     }
     Ok(())
 }
@@ -183,7 +231,10 @@ pub(in crate::storage) fn reject_leftover_files(database: &Path) -> Result<(), S
 fn current_number(ledger_dir: &Path) -> Result<Option<u64>, StorageError> {
     let Some(bytes) = read_file(&ledger_dir.join(CURRENT))? else { return Ok(None) };
     let text = String::from_utf8_lossy(&bytes);
-    text.trim_end().parse().map(Some).map_err(|error| corrupt("ledger/CURRENT", format_args!("{text:?}: {error}")))
+    text.trim_end()
+        .parse()
+        .map(Some)
+        .map_err(|error| corrupt("ledger/CURRENT", format_args!("{text:?}: {error}")))
 }
 
 fn list_generations(ledger_dir: &Path) -> Result<Vec<u64>, StorageError> {
@@ -196,7 +247,9 @@ fn remove_others(ledger_dir: &Path, kept: u64) -> Result<(), StorageError> {
         remove_dir(&Generation::path(ledger_dir, other))?;
     }
     match std::fs::remove_file(ledger_dir.join(format!("{CURRENT}.tmp"))) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(io("remove a file")(error)),
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+            Err(io("remove a file")(error))
+        }
         Ok(()) | Err(_) => Ok(()),
     }
 }
@@ -209,8 +262,13 @@ pub(super) fn options() -> Options {
 fn options_with_cache(cache_bytes: usize) -> Options {
     // The `rocksdb` crate has no setters for these options.
     let delay_s = limits::LEDGER_BOTTOMMOST_COMPACTION_DELAY.as_secs();
-    let text = format!("{UNCACHE_COMPACTED_TABLES};{ONE_TABLE_PER_FILE};bottommost_file_compaction_delay={delay_s}");
-    let mut options = Options::default().get_options_from_string(text).expect("the linked RocksDB has these options");
+    let text = format!(
+        "{UNCACHE_COMPACTED_TABLES};{ONE_TABLE_PER_FILE};\
+         bottommost_file_compaction_delay={delay_s}"
+    );
+    let mut options = Options::default()
+        .get_options_from_string(text)
+        .expect("the linked RocksDB has these options");
     options.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
     options.set_compression_type(DBCompressionType::None);
     options.set_bytes_per_sync(limits::WRITE_BACK_BYTES);

@@ -34,8 +34,12 @@ impl RocksView {
     /// # Errors
     /// Its record is unreadable or missing.
     pub fn ledger_time_at(&self, index: u64) -> Result<LedgerTime, StorageError> {
-        let record = Records::real(self.state()).range(keys::audit(index), keys::successor(&keys::audit(index)));
-        Ok(record.read_last(|_, value| decode_audit_record(value))?.ok_or_else(|| missing(index))??.ledger_time)
+        let record = Records::real(self.state())
+            .range(keys::audit(index), keys::successor(&keys::audit(index)));
+        Ok(record
+            .read_last(|_, value| decode_audit_record(value))?
+            .ok_or_else(|| missing(index))??
+            .ledger_time)
     }
 
     /// Returns the first index whose ledger time is `time` or later, or else the next index. It is
@@ -49,18 +53,28 @@ impl RocksView {
         let mut high = applied;
         while low < high {
             let middle = low.midpoint(high);
-            (low, high) = if self.ledger_time_at(middle)? < time { (middle + 1, high) } else { (low, middle) };
+            (low, high) = if self.ledger_time_at(middle)? < time {
+                (middle + 1, high)
+            } else {
+                (low, middle)
+            };
         }
         Ok(low)
     }
 
     /// Returns the records at or before index `from`, newest first.
-    pub(crate) fn audit_records_back_from(&self, from: u64) -> impl Iterator<Item = Result<AuditRecord, StorageError>> {
+    pub(crate) fn audit_records_back_from(
+        &self,
+        from: u64,
+    ) -> impl Iterator<Item = Result<AuditRecord, StorageError>> {
         let mut cursor = Records::real(self.state()).scan(Table::Audit.start(), Table::Audit.end());
         (0..self.index().map_or(0, |applied| applied.min(from) + 1)).rev().map(move |index| {
             cursor.seek_before(&keys::audit(index + 1));
             cursor.status().map_err(rocks("read the audit record"))?;
-            let (_, value) = cursor.item().filter(|(key, _)| *key == keys::audit(index)).ok_or_else(|| missing(index))?;
+            let (_, value) = cursor
+                .item()
+                .filter(|(key, _)| *key == keys::audit(index))
+                .ok_or_else(|| missing(index))?;
             decode_audit_record(value)
         })
     }
@@ -70,20 +84,27 @@ impl RocksView {
         if self.index() < Some(index) {
             return Ok(None);
         }
-        let record = Records::real(self.state()).range(keys::audit(index), keys::successor(&keys::audit(index)));
+        let record = Records::real(self.state())
+            .range(keys::audit(index), keys::successor(&keys::audit(index)));
         record.read_last(|_, value| value.to_vec())?.ok_or_else(|| missing(index)).map(Some)
     }
 }
 
 /// Returns one record of a checkpoint, without modifying `dir`.
-pub(super) fn audit_record_in_checkpoint(dir: &Path, index: u64) -> Result<Option<Vec<u8>>, StorageError> {
+pub(super) fn audit_record_in_checkpoint(
+    dir: &Path,
+    index: u64,
+) -> Result<Option<Vec<u8>>, StorageError> {
     let mut options = super::generation::options();
     options.set_max_open_files(limits::SNAPSHOT_OPEN_FILES_MAX);
     let db = DB::open_for_read_only(&options, dir, false).map_err(rocks("open a snapshot"))?;
     db.get(keys::audit(index)).map_err(rocks("read the audit record"))
 }
 
-pub(super) fn audit_page(source: &impl ReadSource, from: u64) -> Result<Vec<Vec<u8>>, StorageError> {
+pub(super) fn audit_page(
+    source: &impl ReadSource,
+    from: u64,
+) -> Result<Vec<Vec<u8>>, StorageError> {
     let mut cursor = Records::real(source).scan(keys::audit(from), Table::Audit.end());
     cursor.seek_to_first();
     let mut page = Vec::new();

@@ -6,11 +6,14 @@ use std::collections::BTreeMap;
 use super::RocksView;
 use crate::domain::payment::Undone;
 use crate::domain::portal::{Endpoint, Quota, QuotaHolder};
-use crate::domain::{AccountId, Correction, Gateway, LedgerView, Order, OrderId, Payment, Place, Refund};
+use crate::domain::{
+    AccountId, Correction, Gateway, LedgerView, Order, OrderId, Payment, Place, Refund,
+};
 use crate::limits;
 use crate::storage::StorageError;
 use crate::storage::codec::{
-    corrupt, decode_correction, decode_endpoint, decode_order, decode_payment, decode_quota, decode_refund,
+    corrupt, decode_correction, decode_endpoint, decode_order, decode_payment, decode_quota,
+    decode_refund,
 };
 use crate::storage::files::rocks;
 use crate::storage::keys::{self, Table};
@@ -57,7 +60,9 @@ impl RocksView {
         cursor.seek_to_first();
         while let Some(id) = cursor.value() {
             if ids.len() == limits::LIST_IDS_SORTED_MAX {
-                return self.orders_page(from, size, |order| order.account == *account && is_wanted(order));
+                return self.orders_page(from, size, |order| {
+                    order.account == *account && is_wanted(order)
+                });
             }
             ids.push(keys::decode_order_value(id)?);
             cursor.next();
@@ -65,7 +70,9 @@ impl RocksView {
         cursor.status().map_err(rocks("list the ledger"))?;
         ids.sort_unstable();
         let mut records = Vec::new();
-        for (examined, id) in ids[ids.partition_point(|id| *keys::order(*id) < *from)..].iter().enumerate() {
+        for (examined, id) in
+            ids[ids.partition_point(|id| *keys::order(*id) < *from)..].iter().enumerate()
+        {
             if records.len() == size || examined == limits::LIST_RECORDS_EXAMINED_MAX {
                 return Ok(Page { records, next: Some(keys::order(*id)) });
             }
@@ -87,7 +94,9 @@ impl RocksView {
         pick: impl Fn(Payment) -> Result<Option<R>, StorageError>,
     ) -> Result<Page<R>, StorageError> {
         let all = || (Table::Payments.start().to_vec(), Table::Payments.end().to_vec());
-        self.page(gateway.map_or_else(all, keys::payments_of), from, size, |_, value| pick(decode_payment(value)?))
+        self.page(gateway.map_or_else(all, keys::payments_of), from, size, |_, value| {
+            pick(decode_payment(value)?)
+        })
     }
 
     /// Like [`Self::payments_page`], for the payments that name one order. It reads no others,
@@ -102,16 +111,18 @@ impl RocksView {
         size: usize,
         pick: impl Fn(Payment) -> Result<Option<R>, StorageError>,
     ) -> Result<Page<R>, StorageError> {
-        let payments = self.oldest_payments(order, self.order(order)?.as_ref(), limits::LIST_RECORDS_EXAMINED_MAX)?;
+        let payments = self.oldest_payments(
+            order,
+            self.order(order)?.as_ref(),
+            limits::LIST_RECORDS_EXAMINED_MAX,
+        )?;
         if payments.len() == limits::LIST_RECORDS_EXAMINED_MAX {
-            return self.payments_page(
-                from,
-                size,
-                None,
-                |payment| if payment.order == order { pick(payment) } else { Ok(None) },
-            );
+            return self.payments_page(from, size, None, |payment| {
+                if payment.order == order { pick(payment) } else { Ok(None) }
+            });
         }
-        let mut by_key: BTreeMap<_, _> = payments.into_iter().map(|payment| (keys::payment(&payment.name), payment)).collect();
+        let mut by_key: BTreeMap<_, _> =
+            payments.into_iter().map(|payment| (keys::payment(&payment.name), payment)).collect();
         let mut records = Vec::new();
         for (key, payment) in by_key.split_off(from) {
             if records.len() == size {
@@ -143,8 +154,10 @@ impl RocksView {
         let mut found = Vec::new();
         let mut from = Table::Payments.start().to_vec();
         while found.len() < limit
-            && let Some(first) =
-                self.records().range(from, Table::Payments.end()).read_first(|_, value| decode_payment(value))?
+            && let Some(first) = self
+                .records()
+                .range(from, Table::Payments.end())
+                .read_first(|_, value| decode_payment(value))?
         {
             let gateway = first?.name.gateway;
             (_, from) = keys::payments_of(&gateway);
@@ -155,7 +168,8 @@ impl RocksView {
 
     /// Returns the first `limit` portals that have unpaid stamps or limits of their own, by name.
     pub(crate) fn portal_quotas(&self, limit: usize) -> Result<Vec<Quota>, StorageError> {
-        let portals = (keys::successor(&keys::quota(&QuotaHolder::Default)), Table::Quotas.end().to_vec());
+        let portals =
+            (keys::successor(&keys::quota(&QuotaHolder::Default)), Table::Quotas.end().to_vec());
         Ok(self.page(portals, &[], limit, |_, value| decode_quota(value).map(Some))?.records)
     }
 
@@ -166,7 +180,11 @@ impl RocksView {
     }
 
     /// Returns up to `limit` accounts whose id starts with `prefix`. Each costs one seek.
-    pub(crate) fn accounts_starting_with(&self, prefix: &AccountId, limit: usize) -> Result<Vec<AccountId>, StorageError> {
+    pub(crate) fn accounts_starting_with(
+        &self,
+        prefix: &AccountId,
+        limit: usize,
+    ) -> Result<Vec<AccountId>, StorageError> {
         let mut from = [&Table::PlacedOrders.start(), prefix.as_str().as_bytes()].concat();
         let end = [&from[..], &[u8::MAX]].concat();
         let mut found = Vec::new();
@@ -176,7 +194,8 @@ impl RocksView {
                 .map_err(|error| corrupt("account index", format_args!("an id {error}")))
         };
         while found.len() < limit
-            && let Some(account) = self.records().range(from, end.clone()).read_first(account_of)?.transpose()?
+            && let Some(account) =
+                self.records().range(from, end.clone()).read_first(account_of)?.transpose()?
         {
             (_, from) = keys::of_account(Table::PlacedOrders, &account);
             found.push(account);
@@ -192,10 +211,16 @@ impl RocksView {
 
     /// Returns the corrections of the payments that existed at `place` and no longer do, oldest
     /// payment first. It reads every correction of an earlier entry.
-    pub(crate) fn payments_removed_since(&self, place: Place) -> Result<Vec<Correction>, StorageError> {
-        let is_later_removal = |it: &Correction| it.place > place && matches!(it.undone, Undone::Payment(_));
+    pub(crate) fn payments_removed_since(
+        &self,
+        place: Place,
+    ) -> Result<Vec<Correction>, StorageError> {
+        let is_later_removal =
+            |it: &Correction| it.place > place && matches!(it.undone, Undone::Payment(_));
         let earlier = (Table::Corrections.start().to_vec(), keys::correction(place));
-        self.every_page(&earlier, |value| Ok(Some(decode_correction(value)?).filter(is_later_removal)))
+        self.every_page(&earlier, |value| {
+            Ok(Some(decode_correction(value)?).filter(is_later_removal))
+        })
     }
 
     fn every_page<R>(
@@ -214,7 +239,11 @@ impl RocksView {
     }
 
     /// Reads an order that an index lists under `account`.
-    pub(super) fn indexed_order(&self, account: &AccountId, id: OrderId) -> Result<Order, StorageError> {
+    pub(super) fn indexed_order(
+        &self,
+        account: &AccountId,
+        id: OrderId,
+    ) -> Result<Order, StorageError> {
         let order = self.order(id)?.filter(|order| order.account == *account);
         order.ok_or_else(|| corrupt("account index", "refers to no order of its account"))
     }

@@ -64,7 +64,10 @@ use super::access::AccessState;
 use super::files::io;
 use super::format::supported_level;
 use super::identity_file::IdentityFile;
-use super::{CommittedEntry, LedgerMeta, LedgerStore, MemoryBudget, StateDigest, StorageError, StoreDiagnostics, StoreStats};
+use super::{
+    CommittedEntry, LedgerMeta, LedgerStore, MemoryBudget, StateDigest, StorageError,
+    StoreDiagnostics, StoreStats,
+};
 use crate::domain::{DrillId, FeatureLevel, LedgerTime, Reply};
 use crate::limits;
 use crate::proto::storage::SnapshotManifest;
@@ -117,7 +120,11 @@ impl RocksLedger {
     ///
     /// # Errors
     /// The ledger or a snapshot is corrupt.
-    pub fn open_with_memory(dir: &Path, snapshots_dir: &Path, memory: MemoryBudget) -> Result<Self, StorageError> {
+    pub fn open_with_memory(
+        dir: &Path,
+        snapshots_dir: &Path,
+        memory: MemoryBudget,
+    ) -> Result<Self, StorageError> {
         let generation = Generation::open_current(dir, memory)?;
         let snapshots = Arc::new(Snapshots::open(snapshots_dir)?);
         let recent = RecentDigests::default();
@@ -125,10 +132,22 @@ impl RocksLedger {
         let published = Arc::clone(&worker.published);
         let (jobs, queue) = sync_channel(limits::LEDGER_QUEUE_JOBS_MAX);
         let thread = std::thread::Builder::new().name("ledger".to_owned());
-        let writer = Arc::new(SharedWorker { worker: Mutex::new(worker), unfinished_jobs: AtomicUsize::new(0) });
+        let writer = Arc::new(SharedWorker {
+            worker: Mutex::new(worker),
+            unfinished_jobs: AtomicUsize::new(0),
+        });
         let on_thread = Arc::clone(&writer);
-        let worker = thread.spawn(move || Worker::run(&on_thread, &queue)).map_err(io("start the ledger thread"))?;
-        let shared = Arc::new(Shared { jobs: Some(jobs), worker: Some(worker), writer, published, recent, snapshots });
+        let worker = thread
+            .spawn(move || Worker::run(&on_thread, &queue))
+            .map_err(io("start the ledger thread"))?;
+        let shared = Arc::new(Shared {
+            jobs: Some(jobs),
+            worker: Some(worker),
+            writer,
+            published,
+            recent,
+            snapshots,
+        });
         Ok(Self { shared, identity: None })
     }
 
@@ -186,7 +205,10 @@ impl RocksLedger {
     ///
     /// # Errors
     /// The manifest is invalid, or the directory cannot be written.
-    pub fn receive_snapshot(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, StorageError> {
+    pub fn receive_snapshot(
+        &self,
+        manifest: SnapshotManifest,
+    ) -> Result<SnapshotReceiver, StorageError> {
         self.shared.snapshots.receive(manifest)
     }
 
@@ -205,7 +227,9 @@ impl RocksLedger {
     }
 }
 
-async fn job_result<T>(result: oneshot::Receiver<Result<T, StorageError>>) -> Result<T, StorageError> {
+async fn job_result<T>(
+    result: oneshot::Receiver<Result<T, StorageError>>,
+) -> Result<T, StorageError> {
     result.await.map_err(|_| io("call the ledger")("its thread has exited"))?
 }
 
@@ -222,20 +246,27 @@ impl LedgerStore for RocksLedger {
     }
 
     fn pledged_level(&self) -> FeatureLevel {
-        self.identity.as_ref().map_or_else(|| self.meta().cluster.level, |identity| identity.pledged_level())
+        self.identity
+            .as_ref()
+            .map_or_else(|| self.meta().cluster.level, |identity| identity.pledged_level())
     }
 
     async fn pledge_level(&self, level: FeatureLevel) -> Result<(), StorageError> {
         let supported = supported_level();
         if level > supported {
             return Err(StorageError::Unusable(format!(
-                "the cluster is at feature level {level}, but this program supports only level {supported}: install a newer one"
+                "the cluster is at feature level {level}, but this program supports only level \
+                 {supported}: install a newer one"
             )));
         }
         let Some(identity) = self.identity.clone() else {
-            return Err(StorageError::Unusable("a ledger outside a data directory cannot pledge a feature level".to_owned()));
+            return Err(StorageError::Unusable(
+                "a ledger outside a data directory cannot pledge a feature level".to_owned(),
+            ));
         };
-        tokio::task::spawn_blocking(move || identity.pledge(level)).await.map_err(io("pledge a feature level"))?
+        tokio::task::spawn_blocking(move || identity.pledge(level))
+            .await
+            .map_err(io("pledge a feature level"))?
     }
 
     async fn apply(&self, entries: Vec<CommittedEntry>) -> Result<Vec<Vec<Reply>>, StorageError> {
@@ -261,7 +292,11 @@ impl LedgerStore for RocksLedger {
         self.shared.recent.lock().iter().copied().collect()
     }
 
-    async fn audit_record(&self, snapshot: Option<&RocksSnapshot>, index: u64) -> Result<Option<Vec<u8>>, StorageError> {
+    async fn audit_record(
+        &self,
+        snapshot: Option<&RocksSnapshot>,
+        index: u64,
+    ) -> Result<Option<Vec<u8>>, StorageError> {
         let snapshot = snapshot.cloned();
         let view = self.view();
         let read = move || match snapshot {
@@ -271,14 +306,17 @@ impl LedgerStore for RocksLedger {
         tokio::task::spawn_blocking(read).await.map_err(io("read the audit record"))?
     }
 
-    fn build_snapshot(&self) -> impl Future<Output = Result<(LedgerMeta, RocksSnapshot), StorageError>> + Send {
+    fn build_snapshot(
+        &self,
+    ) -> impl Future<Output = Result<(LedgerMeta, RocksSnapshot), StorageError>> + Send {
         let building = self.shared.snapshots.building_path();
         let checkpoint = self.enqueue(|reply| Job::Checkpoint(building.clone(), reply));
         let snapshots = Arc::clone(&self.shared.snapshots);
         async move {
             let meta = job_result(checkpoint).await?;
             let finish = move || snapshots.finish_build(&building, meta);
-            let snapshot = tokio::task::spawn_blocking(finish).await.map_err(io("build a snapshot"))??;
+            let snapshot =
+                tokio::task::spawn_blocking(finish).await.map_err(io("build a snapshot"))??;
             Ok((snapshot.meta().clone(), snapshot))
         }
     }

@@ -32,8 +32,8 @@ pub(super) fn on_restart(db: &DB) -> Result<(), StorageError> {
     }
     let mut batch = WriteBatch::default();
     for drill in all_ledgers(db)? {
-        let [start, end] =
-            [keys::Table::Payments.start(), keys::Table::Payments.end()].map(|key| keys::in_ledger(drill, key.to_vec()));
+        let [start, end] = [keys::Table::Payments.start(), keys::Table::Payments.end()]
+            .map(|key| keys::in_ledger(drill, key.to_vec()));
         batch.delete_range(start, end);
     }
     db.write(batch).map_err(rocks("write the ledger"))

@@ -18,9 +18,13 @@ fn quota_of(account: AccountId) -> Vec<u8> {
 }
 
 /// Starts the store's read cache, with the keys of the entries' commands.
-pub(super) fn prefetch(store: &WriteBehind, entries: &[CommittedEntry]) -> Result<(), StorageError> {
-    let batches =
-        entries.iter().filter_map(|entry| if let EntryBody::Commands(batch) = &entry.body { Some(batch) } else { None });
+pub(super) fn prefetch(
+    store: &WriteBehind,
+    entries: &[CommittedEntry],
+) -> Result<(), StorageError> {
+    let batches = entries.iter().filter_map(|entry| {
+        if let EntryBody::Commands(batch) = &entry.body { Some(batch) } else { None }
+    });
     let commands: Vec<(Option<DrillId>, &Command)> =
         batches.flat_map(|batch| &batch.commands).map(Command::in_ledger).collect();
     store.start_cache();
@@ -36,13 +40,23 @@ pub(super) fn prefetch(store: &WriteBehind, entries: &[CommittedEntry]) -> Resul
                 want(keys::order(*order));
                 want(quota_of(account.clone()));
             }
-            (Command::RecordPayment { payment, order, .. } | Command::RecordDetailedPayment { payment, order, .. }, _) => {
-                [keys::payment(payment), keys::alias(payment), keys::order(*order)].into_iter().for_each(want);
+            (
+                Command::RecordPayment { payment, order, .. }
+                | Command::RecordDetailedPayment { payment, order, .. },
+                _,
+            ) => {
+                [keys::payment(payment), keys::alias(payment), keys::order(*order)]
+                    .into_iter()
+                    .for_each(want);
                 paid.push((drill, *order));
             }
             (_, Some((StampSource::Account(account), document, reference))) => {
                 want(keys::unused_order(&account, None));
-                want(keys::account_stamping(&account, reference.map_or(document, DocumentRef::index_key), None));
+                want(keys::account_stamping(
+                    &account,
+                    reference.map_or(document, DocumentRef::index_key),
+                    None,
+                ));
             }
             _ => {}
         }
@@ -52,7 +66,8 @@ pub(super) fn prefetch(store: &WriteBehind, entries: &[CommittedEntry]) -> Resul
     for (drill, order) in paid {
         if let Some(order) = view::order(&Records { source: store, drill }, order)? {
             wanted.extend(
-                [keys::unused_order(&order.account, None), quota_of(order.account)].map(|key| keys::in_ledger(drill, key)),
+                [keys::unused_order(&order.account, None), quota_of(order.account)]
+                    .map(|key| keys::in_ledger(drill, key)),
             );
         }
     }

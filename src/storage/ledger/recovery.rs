@@ -23,7 +23,11 @@ use crate::storage::{StorageError, wal};
 
 /// Cuts the WAL of the closed database in `dir` back to an unbroken sequence of applies. After a
 /// crash, the next call finishes the work. `without_wal` is any directory that has no WAL files.
-pub(super) fn cut_wal_at_first_gap(dir: &Path, without_wal: &Path, options: Options) -> Result<(), StorageError> {
+pub(super) fn cut_wal_at_first_gap(
+    dir: &Path,
+    without_wal: &Path,
+    options: Options,
+) -> Result<(), StorageError> {
     let files = wal::files(dir)?;
     if files.iter().all(|file| file.metadata().is_ok_and(|file| file.len() == 0)) {
         return Ok(());
@@ -58,11 +62,19 @@ pub(super) fn cut_wal_at_first_gap(dir: &Path, without_wal: &Path, options: Opti
 }
 
 /// Returns the index of the first entry that the tables lack.
-fn first_unflushed_index(dir: &Path, without_wal: &Path, mut options: Options) -> Result<u64, StorageError> {
+fn first_unflushed_index(
+    dir: &Path,
+    without_wal: &Path,
+    mut options: Options,
+) -> Result<u64, StorageError> {
     options.set_wal_dir(without_wal);
     options.set_max_open_files(limits::SNAPSHOT_OPEN_FILES_MAX);
     let tables = DB::open_for_read_only(&options, dir, false).map_err(rocks("open the ledger"))?;
-    let meta = tables.get(keys::META).map_err(rocks("read the ledger"))?.map(|bytes| decode_meta(&bytes)).transpose()?;
+    let meta = tables
+        .get(keys::META)
+        .map_err(rocks("read the ledger"))?
+        .map(|bytes| decode_meta(&bytes))
+        .transpose()?;
     Ok(meta.and_then(|meta| meta.applied).map_or(0, |applied| applied.index + 1))
 }
 

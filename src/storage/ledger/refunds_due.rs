@@ -24,7 +24,10 @@ pub struct DueTotal {
 
 impl RefundsDue {
     /// Computes the totals by reading every refund that is due.
-    pub(super) fn count(source: &Records<'_, impl ReadSource>, passed: &Watermarks) -> Result<Self, StorageError> {
+    pub(super) fn count(
+        source: &Records<'_, impl ReadSource>,
+        passed: &Watermarks,
+    ) -> Result<Self, StorageError> {
         let mut counted = Self::default();
         let mut after = None;
         loop {

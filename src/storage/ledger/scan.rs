@@ -11,8 +11,8 @@ use super::source::{ReadSource, Records};
 use crate::domain::{Change, DrillId, LedgerView, Payment, PaymentName, Totals};
 use crate::storage::audit::{AuditHash, Chain};
 use crate::storage::codec::{
-    corrupt, decode_approval, decode_correction, decode_endpoint, decode_order, decode_payment, decode_policy, decode_quota,
-    decode_refund, decode_seals, decode_series, decode_stamping,
+    corrupt, decode_approval, decode_correction, decode_endpoint, decode_order, decode_payment,
+    decode_policy, decode_quota, decode_refund, decode_seals, decode_series, decode_stamping,
 };
 use crate::storage::files::rocks;
 use crate::storage::keys::{self, Table};
@@ -99,20 +99,33 @@ impl LedgerScan {
     ///
     /// # Errors
     /// A record could not be read.
-    pub fn visit(&self, mut visit: impl FnMut(Change) -> ControlFlow<()>) -> Result<(), StorageError> {
+    pub fn visit(
+        &self,
+        mut visit: impl FnMut(Change) -> ControlFlow<()>,
+    ) -> Result<(), StorageError> {
         for_each_digested(&self.view.records(), Table::Series, |key, value| {
             let record = match key.first() {
                 Some(&tag) if tag == Table::Series as u8 => Change::Series(decode_series(value)?),
                 Some(&tag) if tag == Table::Orders as u8 => Change::Order(decode_order(value)?),
-                Some(&tag) if tag == Table::Payments as u8 => Change::Payment(decode_payment(value)?),
+                Some(&tag) if tag == Table::Payments as u8 => {
+                    Change::Payment(decode_payment(value)?)
+                }
                 Some(&tag) if tag == Table::Refunds as u8 => Change::Refund(decode_refund(value)?),
-                Some(&tag) if tag == Table::Stampings as u8 => Change::Stamping(decode_stamping(value)?),
+                Some(&tag) if tag == Table::Stampings as u8 => {
+                    Change::Stamping(decode_stamping(value)?)
+                }
                 Some(&tag) if tag == Table::Policies as u8 => Change::Policy(decode_policy(value)?),
-                Some(&tag) if tag == Table::Corrections as u8 => Change::Correction(Box::new(decode_correction(value)?)),
-                Some(&tag) if tag == Table::Approvals as u8 => Change::Approval(Box::new(decode_approval(value)?)),
+                Some(&tag) if tag == Table::Corrections as u8 => {
+                    Change::Correction(Box::new(decode_correction(value)?))
+                }
+                Some(&tag) if tag == Table::Approvals as u8 => {
+                    Change::Approval(Box::new(decode_approval(value)?))
+                }
                 Some(&tag) if tag == Table::Seals as u8 => Change::Seals(decode_seals(value)?),
                 Some(&tag) if tag == Table::Quotas as u8 => Change::Quota(decode_quota(value)?),
-                Some(&tag) if tag == Table::Endpoints as u8 => Change::Endpoint(Box::new(decode_endpoint(value)?)),
+                Some(&tag) if tag == Table::Endpoints as u8 => {
+                    Change::Endpoint(Box::new(decode_endpoint(value)?))
+                }
                 _ => return Err(corrupt("ledger", "a key belongs to no table")),
             };
             Ok(visit(record))
@@ -145,7 +158,10 @@ fn digest_of(source: &impl ReadSource) -> Result<StateDigest, StorageError> {
     Ok(digest)
 }
 
-fn add_ledger(digest: &mut StateDigest, records: &Records<'_, impl ReadSource>) -> Result<(), StorageError> {
+fn add_ledger(
+    digest: &mut StateDigest,
+    records: &Records<'_, impl ReadSource>,
+) -> Result<(), StorageError> {
     for_each_digested(records, Table::Totals, |key, value| {
         digest.add(&keys::in_ledger(records.drill, key.to_vec()), value);
         Ok(ControlFlow::Continue(()))
@@ -160,7 +176,9 @@ pub(super) fn all_drills(source: &impl ReadSource) -> Result<Vec<DrillId>, Stora
         let mut cursor = Records::real(source).scan(from, Table::Drills.end());
         cursor.seek_to_first();
         cursor.status().map_err(rocks("scan the ledger"))?;
-        let Some(drill) = cursor.key().map(keys::decode_drill).transpose()? else { return Ok(drills) };
+        let Some(drill) = cursor.key().map(keys::decode_drill).transpose()? else {
+            return Ok(drills);
+        };
         drills.push(drill);
         from = keys::in_ledger(Some(drill), vec![u8::MAX]);
     }
@@ -172,7 +190,10 @@ fn audit_head_of(source: &Records<'_, impl ReadSource>) -> Result<AuditHash, Sto
     let _ended = for_each_record(source, Table::Audit, Table::Audit, |key, value| {
         let LogPosition { index, .. } = chain.follow_unread(value)?;
         if key != keys::audit(index) {
-            return Err(corrupt("audit record", format_args!("record {index} is stored under another index")));
+            return Err(corrupt(
+                "audit record",
+                format_args!("record {index} is stored under another index"),
+            ));
         }
         Ok(ControlFlow::Continue(()))
     })?;
@@ -185,9 +206,11 @@ fn for_each_digested(
     from: Table,
     mut visit: impl FnMut(&[u8], &[u8]) -> Result<ControlFlow<()>, StorageError>,
 ) -> Result<(), StorageError> {
-    for (from, through) in
-        [(from, Table::Policies), (Table::Corrections, Table::Corrections), (Table::Approvals, Table::Endpoints)]
-    {
+    for (from, through) in [
+        (from, Table::Policies),
+        (Table::Corrections, Table::Corrections),
+        (Table::Approvals, Table::Endpoints),
+    ] {
         if for_each_record(source, from, through, &mut visit)?.is_break() {
             break;
         }

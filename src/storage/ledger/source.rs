@@ -18,13 +18,21 @@ pub(super) trait ReadSource {
     }
 
     /// Looks in the database alone.
-    fn find_flushed<T>(&self, key: &[u8], read: impl FnOnce(&[u8]) -> T) -> Result<Option<T>, StorageError>;
+    fn find_flushed<T>(
+        &self,
+        key: &[u8],
+        read: impl FnOnce(&[u8]) -> T,
+    ) -> Result<Option<T>, StorageError>;
 
     /// Returns a cursor over the database alone.
     fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_>;
 
     /// Passes the value at `key` to `read`, which must not use the source.
-    fn find<T>(&self, key: &[u8], mut read: impl FnMut(&[u8]) -> T) -> Result<Option<T>, StorageError> {
+    fn find<T>(
+        &self,
+        key: &[u8],
+        mut read: impl FnMut(&[u8]) -> T,
+    ) -> Result<Option<T>, StorageError> {
         match self.buffers().iter().find_map(|buffer| buffer.find(key, &mut read)) {
             Some(buffered) => Ok(buffered),
             None => self.find_flushed(key, read),
@@ -33,8 +41,16 @@ pub(super) trait ReadSource {
 }
 
 impl ReadSource for DB {
-    fn find_flushed<T>(&self, key: &[u8], read: impl FnOnce(&[u8]) -> T) -> Result<Option<T>, StorageError> {
-        Ok(self.get_pinned_opt(key, &read_options()).map_err(rocks("read the ledger"))?.as_deref().map(read))
+    fn find_flushed<T>(
+        &self,
+        key: &[u8],
+        read: impl FnOnce(&[u8]) -> T,
+    ) -> Result<Option<T>, StorageError> {
+        Ok(self
+            .get_pinned_opt(key, &read_options())
+            .map_err(rocks("read the ledger"))?
+            .as_deref()
+            .map(read))
     }
 
     fn cursor(&self, options: ReadOptions) -> DBRawIterator<'_> {
@@ -59,12 +75,16 @@ pub(super) struct Layers {
 
 impl Layers {
     pub(super) fn new(buffer: BufferView, generation: &Arc<Generation>) -> Self {
-        let flushed = PinnedSnapshot::new(Arc::clone(generation), |generation| generation.snapshot());
+        let flushed =
+            PinnedSnapshot::new(Arc::clone(generation), |generation| generation.snapshot());
         Self { buffers: vec![buffer], flushed: Arc::new(flushed) }
     }
 
     pub(super) fn pinned(&self) -> Self {
-        Self { buffers: self.buffers.iter().map(BufferView::pinned).collect(), flushed: Arc::clone(&self.flushed) }
+        Self {
+            buffers: self.buffers.iter().map(BufferView::pinned).collect(),
+            flushed: Arc::clone(&self.flushed),
+        }
     }
 
     pub(super) fn generation(&self) -> &Arc<Generation> {
@@ -72,7 +92,10 @@ impl Layers {
     }
 
     /// Returns the value of each key in the database alone.
-    pub(super) fn find_all_flushed(&self, keys: &[Vec<u8>]) -> Result<Vec<Option<Vec<u8>>>, StorageError> {
+    pub(super) fn find_all_flushed(
+        &self,
+        keys: &[Vec<u8>],
+    ) -> Result<Vec<Option<Vec<u8>>>, StorageError> {
         let values = self.flushed.borrow_dependent().multi_get_opt(keys, read_options());
         values.into_iter().collect::<Result<_, _>>().map_err(rocks("read the ledger"))
     }
@@ -83,7 +106,11 @@ impl ReadSource for Layers {
         &self.buffers
     }
 
-    fn find_flushed<T>(&self, key: &[u8], read: impl FnOnce(&[u8]) -> T) -> Result<Option<T>, StorageError> {
+    fn find_flushed<T>(
+        &self,
+        key: &[u8],
+        read: impl FnOnce(&[u8]) -> T,
+    ) -> Result<Option<T>, StorageError> {
         let found = self.flushed.borrow_dependent().get_pinned_opt(key, read_options());
         Ok(found.map_err(rocks("read the ledger"))?.as_deref().map(read))
     }
@@ -149,18 +176,28 @@ pub(super) struct Cursor<'a> {
 impl Cursor<'_> {
     pub(super) fn seek_to_first(&mut self) {
         self.raw.seek_to_first();
-        self.heads = self.buffers.iter().map(|buffer| buffer.first_in(&self.start[..]..&self.end[..])).collect();
+        self.heads = self
+            .buffers
+            .iter()
+            .map(|buffer| buffer.first_in(&self.start[..]..&self.end[..]))
+            .collect();
         self.choose();
     }
 
-    pub(super) fn read_first<T>(mut self, read: impl FnOnce(&[u8], &[u8]) -> T) -> Result<Option<T>, StorageError> {
+    pub(super) fn read_first<T>(
+        mut self,
+        read: impl FnOnce(&[u8], &[u8]) -> T,
+    ) -> Result<Option<T>, StorageError> {
         self.seek_to_first();
         self.status().map_err(rocks("read the ledger"))?;
         Ok(self.item().map(|(key, value)| read(key, value)))
     }
 
     /// Reads the last item of a range within one table whose keys are never deleted.
-    pub(super) fn read_last<T>(mut self, read: impl FnOnce(&[u8], &[u8]) -> T) -> Result<Option<T>, StorageError> {
+    pub(super) fn read_last<T>(
+        mut self,
+        read: impl FnOnce(&[u8], &[u8]) -> T,
+    ) -> Result<Option<T>, StorageError> {
         self.raw.seek_to_last();
         self.status().map_err(rocks("read the ledger"))?;
         self.buffered = self.last_buffered(&self.end);
@@ -181,7 +218,8 @@ impl Cursor<'_> {
     /// Returns the buffers' last item before `end`, unless `raw` is at a later one.
     fn last_buffered(&self, end: &[u8]) -> Option<(Vec<u8>, Vec<u8>)> {
         // Of equal keys the newest layer's counts, and `max_by` returns the last.
-        let last = self.buffers.iter().rev().filter_map(|buffer| buffer.last_in(&self.start[..]..end));
+        let last =
+            self.buffers.iter().rev().filter_map(|buffer| buffer.last_in(&self.start[..]..end));
         let (key, value) = last.max_by(|(one, _), (other, _)| one.cmp(other))?;
         value.filter(|_| Some(&key[..]) >= self.raw.key()).map(|value| (key, value))
     }
@@ -262,7 +300,9 @@ mod tests {
         let digit = |key: u8, layer: u8| key / 3_u8.pow(layer.into()) % 3;
         let [newer, older, flushed] = [0, 1, 2].map(|layer| {
             let buffer = WriteBuffer::default();
-            (0..27).filter(|key| digit(*key, layer) == 1).for_each(|key| buffer.put(&[3, key], &[layer]));
+            (0..27)
+                .filter(|key| digit(*key, layer) == 1)
+                .for_each(|key| buffer.put(&[3, key], &[layer]));
             (0..27).filter(|key| digit(*key, layer) == 2).for_each(|key| buffer.delete(&[3, key]));
             BufferView::live(buffer)
         });
@@ -272,14 +312,18 @@ mod tests {
         let mut cursor = Records::real(&layers).range([3], [4]);
         cursor.seek_to_first();
         for key in 0..27 {
-            let expected = (0..3).find(|layer| digit(key, *layer) != 0).filter(|layer| digit(key, *layer) == 1);
+            let expected = (0..3)
+                .find(|layer| digit(key, *layer) != 0)
+                .filter(|layer| digit(key, *layer) == 1);
             assert_eq!(layers.find(&[3, key], |value| value[0]).unwrap(), expected);
             if let Some(layer) = expected {
                 assert_eq!(cursor.item(), Some((&[3, key][..], &[layer][..])));
                 cursor.next();
             }
             if (0..3).all(|layer| digit(key, layer) < 2) {
-                let last = Records::real(&layers).range([3, key], [3, key + 1]).read_last(|_, value| value[0]);
+                let last = Records::real(&layers)
+                    .range([3, key], [3, key + 1])
+                    .read_last(|_, value| value[0]);
                 assert_eq!(last.unwrap(), expected);
             }
         }

@@ -13,13 +13,15 @@ use crate::domain::payment::approval::Approval;
 use crate::domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
 use crate::domain::stamping::Seals;
 use crate::domain::{
-    AccountId, Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName,
-    Place, Policy, Refund, Series, SeriesCode, StampNumber, Stamping, Totals,
+    AccountId, Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId,
+    Payment, PaymentId, PaymentName, Place, Policy, Refund, Series, SeriesCode, StampNumber,
+    Stamping, Totals,
 };
 use crate::planted::Bug;
 use crate::storage::codec::{
-    corrupt, decode_approval, decode_correction, decode_endpoint, decode_meta, decode_order, decode_payment, decode_policy,
-    decode_quota, decode_refund, decode_seals, decode_series, decode_stamping, decode_totals,
+    corrupt, decode_approval, decode_correction, decode_endpoint, decode_meta, decode_order,
+    decode_payment, decode_policy, decode_quota, decode_refund, decode_seals, decode_series,
+    decode_stamping, decode_totals,
 };
 use crate::storage::files::rocks;
 use crate::storage::keys::{self, Table};
@@ -120,7 +122,11 @@ impl RocksView {
 
     /// Runs `look_up` with the watermarks of its ledger. A drill is too short to need any.
     fn with_watermarks<T>(&self, look_up: impl FnOnce(&Watermarks) -> T) -> T {
-        if self.drill.is_some() { look_up(&Watermarks::default()) } else { look_up(&self.published.watermarks) }
+        if self.drill.is_some() {
+            look_up(&Watermarks::default())
+        } else {
+            look_up(&self.published.watermarks)
+        }
     }
 
     #[must_use]
@@ -193,7 +199,11 @@ impl LedgerView for RocksView {
         refund(&self.records(), payment)
     }
 
-    fn stamping(&self, order: OrderId, document: DocumentDigest) -> Result<Option<Stamping>, StorageError> {
+    fn stamping(
+        &self,
+        order: OrderId,
+        document: DocumentDigest,
+    ) -> Result<Option<Stamping>, StorageError> {
         stamping(&self.records(), order, document)
     }
 
@@ -202,18 +212,32 @@ impl LedgerView for RocksView {
     }
 
     fn totals(&self) -> Result<Totals, StorageError> {
-        if self.drill.is_some() { totals(&self.records()) } else { Ok(self.published.totals.clone()) }
+        if self.drill.is_some() {
+            totals(&self.records())
+        } else {
+            Ok(self.published.totals.clone())
+        }
     }
 
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, StorageError> {
-        self.with_watermarks(|passed| expiring(&self.records(), until, limit, passed, self.published.totals.ledger_time))
+        self.with_watermarks(|passed| {
+            expiring(&self.records(), until, limit, passed, self.published.totals.ledger_time)
+        })
     }
 
-    fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, StorageError> {
+    fn holder(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<OrderId>, StorageError> {
         holder(&self.records(), series, number)
     }
 
-    fn document(&self, series: SeriesCode, number: StampNumber) -> Result<Option<DocumentDigest>, StorageError> {
+    fn document(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<DocumentDigest>, StorageError> {
         document(&self.records(), series, number)
     }
 
@@ -233,7 +257,11 @@ impl LedgerView for RocksView {
         correction(&self.records(), entry)
     }
 
-    fn seals(&self, series: SeriesCode, number: StampNumber) -> Result<Option<Seals>, StorageError> {
+    fn seals(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<Seals>, StorageError> {
         seals(&self.records(), series, number)
     }
 
@@ -249,11 +277,19 @@ impl LedgerView for RocksView {
         approval(&self.records(), payment)
     }
 
-    fn next_unused(&self, account: &AccountId, after: Option<Place>) -> Result<Option<Order>, StorageError> {
+    fn next_unused(
+        &self,
+        account: &AccountId,
+        after: Option<Place>,
+    ) -> Result<Option<Order>, StorageError> {
         indexes::next_unused(&self.records(), account, after)
     }
 
-    fn account_stamping(&self, account: &AccountId, document: DocumentDigest) -> Result<Option<Stamping>, StorageError> {
+    fn account_stamping(
+        &self,
+        account: &AccountId,
+        document: DocumentDigest,
+    ) -> Result<Option<Stamping>, StorageError> {
         indexes::account_stamping(&self.records(), account, document)
     }
 
@@ -267,39 +303,66 @@ pub(super) fn stored_meta(db: &DB) -> Result<LedgerMeta, StorageError> {
     Ok(Records::real(db).read(keys::META.to_vec(), decode_meta)?.unwrap_or_default())
 }
 
-pub(super) fn series(source: &Records<'_, impl ReadSource>, code: SeriesCode) -> Result<Option<Series>, StorageError> {
+pub(super) fn series(
+    source: &Records<'_, impl ReadSource>,
+    code: SeriesCode,
+) -> Result<Option<Series>, StorageError> {
     source.read(keys::series(code), decode_series)
 }
 
-pub(super) fn order(source: &Records<'_, impl ReadSource>, id: OrderId) -> Result<Option<Order>, StorageError> {
+pub(super) fn order(
+    source: &Records<'_, impl ReadSource>,
+    id: OrderId,
+) -> Result<Option<Order>, StorageError> {
     source.read(keys::order(id), decode_order)
 }
 
-pub(super) fn payment(source: &Records<'_, impl ReadSource>, name: &PaymentName) -> Result<Option<Payment>, StorageError> {
+pub(super) fn payment(
+    source: &Records<'_, impl ReadSource>,
+    name: &PaymentName,
+) -> Result<Option<Payment>, StorageError> {
     source.read(keys::payment(name), decode_payment)
 }
 
-pub(super) fn refund(source: &Records<'_, impl ReadSource>, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
+pub(super) fn refund(
+    source: &Records<'_, impl ReadSource>,
+    payment: &PaymentName,
+) -> Result<Option<Refund>, StorageError> {
     source.read(keys::refund(payment), decode_refund)
 }
 
-pub(super) fn alias(source: &Records<'_, impl ReadSource>, alias: &PaymentName) -> Result<Option<PaymentId>, StorageError> {
+pub(super) fn alias(
+    source: &Records<'_, impl ReadSource>,
+    alias: &PaymentName,
+) -> Result<Option<PaymentId>, StorageError> {
     source.read(keys::alias(alias), keys::decode_alias_value)
 }
 
-pub(super) fn correction(source: &Records<'_, impl ReadSource>, entry: Place) -> Result<Option<Correction>, StorageError> {
+pub(super) fn correction(
+    source: &Records<'_, impl ReadSource>,
+    entry: Place,
+) -> Result<Option<Correction>, StorageError> {
     source.read(keys::correction(entry), decode_correction)
 }
 
-pub(super) fn approval(source: &Records<'_, impl ReadSource>, payment: &PaymentName) -> Result<Option<Approval>, StorageError> {
+pub(super) fn approval(
+    source: &Records<'_, impl ReadSource>,
+    payment: &PaymentName,
+) -> Result<Option<Approval>, StorageError> {
     source.read(keys::approval(payment), decode_approval)
 }
 
-pub(super) fn endpoint(source: &Records<'_, impl ReadSource>, portal: PortalName) -> Result<Option<Endpoint>, StorageError> {
+pub(super) fn endpoint(
+    source: &Records<'_, impl ReadSource>,
+    portal: PortalName,
+) -> Result<Option<Endpoint>, StorageError> {
     source.read(keys::endpoint(portal), decode_endpoint)
 }
 
-pub(super) fn quota(source: &Records<'_, impl ReadSource>, holder: &QuotaHolder) -> Result<Option<Quota>, StorageError> {
+pub(super) fn quota(
+    source: &Records<'_, impl ReadSource>,
+    holder: &QuotaHolder,
+) -> Result<Option<Quota>, StorageError> {
     source.read(keys::quota(holder), decode_quota)
 }
 
@@ -319,7 +382,10 @@ pub(super) fn stamping(
     source.read(keys::stamping(order, document), decode_stamping)
 }
 
-pub(super) fn policy(source: &Records<'_, impl ReadSource>, version: u32) -> Result<Option<Policy>, StorageError> {
+pub(super) fn policy(
+    source: &Records<'_, impl ReadSource>,
+    version: u32,
+) -> Result<Option<Policy>, StorageError> {
     source.read(keys::policy(version), decode_policy)
 }
 
@@ -350,8 +416,11 @@ pub(super) fn refunds_due(
         let record = source.read(key.to_vec(), decode_refund)?;
         // Planted bug 3 makes a forgotten payment fall due twice. The node must not detect that
         // before the drill does.
-        let due = record.filter(|refund| refund.settled.is_none() || Bug::ForgetPaymentsOnRestart.is_active());
-        found.push(due.ok_or_else(|| corrupt("index of refunds due", "refers to a refund that is not due"))?);
+        let due = record
+            .filter(|refund| refund.settled.is_none() || Bug::ForgetPaymentsOnRestart.is_active());
+        found.push(due.ok_or_else(|| {
+            corrupt("index of refunds due", "refers to a refund that is not due")
+        })?);
         cursor.next();
     }
     cursor.status().map_err(rocks("read the ledger"))?;
@@ -368,11 +437,16 @@ pub(super) fn totals(source: &Records<'_, impl ReadSource>) -> Result<Totals, St
     Ok(source.read(keys::TOTALS.to_vec(), decode_totals)?.unwrap_or_default())
 }
 
-pub(super) fn all_series(source: &Records<'_, impl ReadSource>) -> Result<Vec<Series>, StorageError> {
+pub(super) fn all_series(
+    source: &Records<'_, impl ReadSource>,
+) -> Result<Vec<Series>, StorageError> {
     first_series(source, usize::MAX)
 }
 
-pub(super) fn first_series(source: &Records<'_, impl ReadSource>, limit: usize) -> Result<Vec<Series>, StorageError> {
+pub(super) fn first_series(
+    source: &Records<'_, impl ReadSource>,
+    limit: usize,
+) -> Result<Vec<Series>, StorageError> {
     let mut cursor = source.range(Table::Series.start(), Table::Series.end());
     cursor.seek_to_first();
     let mut found = Vec::new();
@@ -398,7 +472,10 @@ pub(super) fn expiring(
     // Bound the iterator at `until` rather than stop at the first later order: each paid order
     // leaves a tombstone at its expiry, and RocksDB would step over all of them to find that order.
     // An order may expire exactly at its expiry, so `until` is included.
-    let end = until.0.checked_add(1).map_or(Table::Expiry.end().to_vec(), |end| keys::expiry(LedgerTime(end), no_id));
+    let end = until
+        .0
+        .checked_add(1)
+        .map_or(Table::Expiry.end().to_vec(), |end| keys::expiry(LedgerTime(end), no_id));
     let mut cursor = source.range(start, end);
     cursor.seek_to_first();
     let mut found = Vec::new();
@@ -407,7 +484,9 @@ pub(super) fn expiring(
     {
         let (_, id) = keys::decode_expiry(key)?;
         let indexed = order(source, id)?.filter(Order::is_awaiting_payment);
-        found.push(indexed.ok_or_else(|| corrupt("expiry index", format_args!("order {id} is not awaiting payment")))?);
+        found.push(indexed.ok_or_else(|| {
+            corrupt("expiry index", format_args!("order {id} is not awaiting payment"))
+        })?);
         cursor.next();
     }
     cursor.status().map_err(rocks("read the ledger"))?;
@@ -423,13 +502,16 @@ pub(super) fn holder(
     series: SeriesCode,
     number: StampNumber,
 ) -> Result<Option<OrderId>, StorageError> {
-    let first_of_series = keys::holder(series, StampNumber::new(0).expect("0 is a valid stamp number"));
+    let first_of_series =
+        keys::holder(series, StampNumber::new(0).expect("0 is a valid stamp number"));
     // Ranges do not overlap, so only the last one that starts at or before the number can contain
     // it.
-    let found = source.range(first_of_series, keys::successor(&keys::holder(series, number))).read_last(|key, value| {
-        let first = keys::decode_holder_first(key)?;
-        let (id, quantity) = keys::decode_holder_value(value)?;
-        Ok((number.get() - first < u64::from(quantity)).then_some(id))
-    });
+    let found = source
+        .range(first_of_series, keys::successor(&keys::holder(series, number)))
+        .read_last(|key, value| {
+            let first = keys::decode_holder_first(key)?;
+            let (id, quantity) = keys::decode_holder_value(value)?;
+            Ok((number.get() - first < u64::from(quantity)).then_some(id))
+        });
     found?.unwrap_or(Ok(None))
 }

@@ -33,7 +33,9 @@ use crate::storage::apply::decide_entry;
 use crate::storage::files::{remove_dir, rocks};
 use crate::storage::keys::Table;
 use crate::storage::ledger::snapshot::{RocksSnapshot, Snapshots};
-use crate::storage::{CommittedEntry, EntryBody, LedgerMeta, StateDigest, StorageError, crash_point, keys};
+use crate::storage::{
+    CommittedEntry, EntryBody, LedgerMeta, StateDigest, StorageError, crash_point, keys,
+};
 
 type ResultSender<T> = oneshot::Sender<Result<T, StorageError>>;
 
@@ -58,21 +60,34 @@ pub(super) struct SharedWorker {
 impl SharedWorker {
     /// Applies a few orders and payments on the caller's thread, which costs less than waking
     /// another. Returns `None`, with nothing changed, if that could block or overtake a job.
-    pub(super) fn try_apply(&self, entries: &[CommittedEntry]) -> Option<Result<Vec<Reply>, StorageError>> {
-        let [entry @ CommittedEntry { body: EntryBody::Commands(batch), .. }] = entries else { return None };
+    pub(super) fn try_apply(
+        &self,
+        entries: &[CommittedEntry],
+    ) -> Option<Result<Vec<Reply>, StorageError>> {
+        let [entry @ CommittedEntry { body: EntryBody::Commands(batch), .. }] = entries else {
+            return None;
+        };
         // These commands read no ranges, and change nothing that must be flushed.
         let is_sale = |command: &Command| {
             matches!(
                 command.in_ledger().1,
-                Command::PlaceOrder { .. } | Command::RecordPayment { .. } | Command::RecordDetailedPayment { .. }
+                Command::PlaceOrder { .. }
+                    | Command::RecordPayment { .. }
+                    | Command::RecordDetailedPayment { .. }
             )
         };
-        let is_short =
-            (1..=limits::INLINE_APPLY_COMMANDS_MAX).contains(&batch.commands.len()) && batch.commands.iter().all(is_sale);
-        if !is_short || self.unfinished_jobs.load(Ordering::SeqCst) > 0 || Bug::AppliedIndexWrittenSeparately.is_active() {
+        let is_short = (1..=limits::INLINE_APPLY_COMMANDS_MAX).contains(&batch.commands.len())
+            && batch.commands.iter().all(is_sale);
+        if !is_short
+            || self.unfinished_jobs.load(Ordering::SeqCst) > 0
+            || Bug::AppliedIndexWrittenSeparately.is_active()
+        {
             return None;
         }
-        self.worker.try_lock().filter(|worker| worker.failed.is_none() && !worker.store.is_full())?.apply_in_memory(entry)
+        self.worker
+            .try_lock()
+            .filter(|worker| worker.failed.is_none() && !worker.store.is_full())?
+            .apply_in_memory(entry)
     }
 }
 
@@ -146,14 +161,20 @@ impl Worker {
                 }
                 Err(RecvTimeoutError::Timeout) => {}
                 // If this fails, the next start replays more of the log.
-                Err(RecvTimeoutError::Disconnected) => return drop(worker.unless_failed(Self::flush)),
+                Err(RecvTimeoutError::Disconnected) => {
+                    return drop(worker.unless_failed(Self::flush));
+                }
             }
         }
     }
 
     fn tick(&mut self) -> Result<(), StorageError> {
         self.store.generation().check_compactions()?;
-        if self.store.is_overdue() { self.store.start_flush(&self.meta, |_, flushed| flushed) } else { Ok(()) }
+        if self.store.is_overdue() {
+            self.store.start_flush(&self.meta, |_, flushed| flushed)
+        } else {
+            Ok(())
+        }
     }
 
     /// A job runs even if its caller has stopped waiting, so a failed send is not an error.
@@ -167,7 +188,9 @@ impl Worker {
                 }
                 let _ = reply.send(replies);
             }
-            Job::HasExpired(now, reply) => drop(reply.send(self.unless_failed(|worker| worker.has_expired(now)))),
+            Job::HasExpired(now, reply) => {
+                drop(reply.send(self.unless_failed(|worker| worker.has_expired(now))))
+            }
             Job::DrillsWithExpired(now, reply) => {
                 drop(reply.send(self.unless_failed(|worker| worker.drills_with_expired(now))))
             }
@@ -180,7 +203,10 @@ impl Worker {
         }
     }
 
-    fn unless_failed<T>(&mut self, job: impl FnOnce(&mut Self) -> Result<T, StorageError>) -> Result<T, StorageError> {
+    fn unless_failed<T>(
+        &mut self,
+        job: impl FnOnce(&mut Self) -> Result<T, StorageError>,
+    ) -> Result<T, StorageError> {
         if let Some(error) = &self.failed {
             return Err(error.clone());
         }
@@ -196,7 +222,8 @@ impl Worker {
     fn drills_with_expired(&self, now: LedgerTime) -> Result<Vec<DrillId>, StorageError> {
         let view = RocksView::new(self.published.load_full());
         let mut found = Vec::new();
-        let mut cursor = view.records().range(Table::UnpaidDrills.start(), Table::UnpaidDrills.end());
+        let mut cursor =
+            view.records().range(Table::UnpaidDrills.start(), Table::UnpaidDrills.end());
         cursor.seek_to_first();
         while let Some(key) = cursor.key() {
             let drill = keys::decode_drill(key)?;
@@ -219,13 +246,20 @@ impl Worker {
             let base = WriterView { records: Records::real(&self.store), passed: Some(&passed) };
             let mut overlay = Overlay::new(&base);
             let decided = decide_entry(&mut overlay, &mut self.meta, entry)?;
-            write_entry(&self.store, overlay, &decided.audit, &mut self.meta.digest, &mut self.refunds_due)?;
+            write_entry(
+                &self.store,
+                overlay,
+                &decided.audit,
+                &mut self.meta.digest,
+                &mut self.refunds_due,
+            )?;
             digests.push((entry.position.index, self.meta.digest));
             replies.push(decided.replies);
         }
         self.store.drop_cache();
         // A starting node reads these before it replays its log, so they must be on disk.
-        let must_be_on_disk = self.meta.membership != before.meta.membership || self.meta.cluster != before.meta.cluster;
+        let must_be_on_disk = self.meta.membership != before.meta.membership
+            || self.meta.cluster != before.meta.cluster;
         if must_be_on_disk || self.store.is_full() {
             self.store.start_flush(&self.meta, |_, flushed| flushed)?;
         } else if Bug::AppliedIndexWrittenSeparately.is_active() && !self.store.is_flushing() {
@@ -241,22 +275,32 @@ impl Worker {
     }
 
     /// Returns `None`, with nothing changed, if the entry needs a record from the database.
-    fn apply_in_memory(&mut self, entry: &CommittedEntry) -> Option<Result<Vec<Reply>, StorageError>> {
+    fn apply_in_memory(
+        &mut self,
+        entry: &CommittedEntry,
+    ) -> Option<Result<Vec<Reply>, StorageError>> {
         check_contiguous(&self.meta, entry).ok()?;
         let mut meta = self.meta.clone();
         self.store.is_memory_only.set(true);
         let base = WriterView { records: Records::real(&self.store), passed: None };
         let mut overlay = Overlay::new(&base);
         let decided = decide_entry(&mut overlay, &mut meta, entry);
-        let indexes =
-            overlay.for_each_changed_order(|drill, order| read_for_sale(&Records { source: &self.store, drill }, order));
+        let indexes = overlay.for_each_changed_order(|drill, order| {
+            read_for_sale(&Records { source: &self.store, drill }, order)
+        });
         self.store.is_memory_only.set(false);
         // The ledger thread meets any real error again, and reports it.
         let decided = indexes.and(decided).ok()?;
         // A panic must not leave half an entry for a later flush.
         self.failed = Some(StorageError::Unusable("an apply did not finish".to_owned()));
         self.meta = meta;
-        let written = write_entry(&self.store, overlay, &decided.audit, &mut self.meta.digest, &mut self.refunds_due);
+        let written = write_entry(
+            &self.store,
+            overlay,
+            &decided.audit,
+            &mut self.meta.digest,
+            &mut self.refunds_due,
+        );
         self.failed = written.and_then(|()| self.publish(self.published.load().watermarks())).err();
         if let Some(error) = &self.failed {
             return Some(Err(error.clone()));
@@ -267,7 +311,12 @@ impl Worker {
     }
 
     fn publish(&self, passed: Watermarks) -> Result<(), StorageError> {
-        self.published.store(Arc::new(PublishedState::new(self.store.pinned(), self.meta.clone(), self.refunds_due, passed)?));
+        self.published.store(Arc::new(PublishedState::new(
+            self.store.pinned(),
+            self.meta.clone(),
+            self.refunds_due,
+            passed,
+        )?));
         Ok(())
     }
 
@@ -284,13 +333,20 @@ impl Worker {
 
     /// Flushes, and hard-links the database's files into `dir`, while applies go on. The ledger is
     /// then on disk up to this point. Purging the Raft log depends on that.
-    fn start_checkpoint(&mut self, dir: PathBuf, reply: ResultSender<LedgerMeta>) -> Result<(), StorageError> {
+    fn start_checkpoint(
+        &mut self,
+        dir: PathBuf,
+        reply: ResultSender<LedgerMeta>,
+    ) -> Result<(), StorageError> {
         let meta = self.meta.clone();
         #[cfg(feature = "planted-bugs")]
         rebuild::mark_complete(self.store.buffer(), &meta);
         self.store.start_flush(&self.meta, move |db, flushed| {
-            let link =
-                |()| Checkpoint::new(db).and_then(|it| it.create_checkpoint(dir)).map_err(rocks("checkpoint the ledger"));
+            let link = |()| {
+                Checkpoint::new(db)
+                    .and_then(|it| it.create_checkpoint(dir))
+                    .map_err(rocks("checkpoint the ledger"))
+            };
             let linked = flushed.and_then(link);
             let _ = reply.send(linked.clone().map(|()| meta));
             linked
@@ -302,13 +358,17 @@ impl Worker {
     fn install(&mut self, snapshot: &RocksSnapshot) -> Result<LedgerMeta, StorageError> {
         self.unless_failed(Self::finish_flush)?;
         let number = self.store.generation().number + 1;
-        let (store, next) = self.build_generation(number, snapshot).and_then(load).inspect_err(|_| {
-            let _left_for_the_next_start = remove_dir(&Generation::path(&self.ledger_dir, number));
-        })?;
+        let (store, next) =
+            self.build_generation(number, snapshot).and_then(load).inspect_err(|_| {
+                let _left_for_the_next_start =
+                    remove_dir(&Generation::path(&self.ledger_dir, number));
+            })?;
         crash_point::reach("snapshot.install.after_verify");
         let before_rename = || crash_point::reach("snapshot.install.before_switch");
         // After a failure it is unknown which generation the next start will use.
-        self.unless_failed(|worker| store.generation().make_current(&worker.ledger_dir, before_rename))?;
+        self.unless_failed(|worker| {
+            store.generation().make_current(&worker.ledger_dir, before_rename)
+        })?;
         crash_point::reach("snapshot.install.after_switch");
         std::mem::replace(&mut self.store, store).generation().retire();
         self.meta = next.meta.clone();
@@ -321,13 +381,18 @@ impl Worker {
     }
 
     /// Builds a generation from the snapshot, which verifies its files and its digest.
-    fn build_generation(&self, number: u64, snapshot: &RocksSnapshot) -> Result<Generation, StorageError> {
+    fn build_generation(
+        &self,
+        number: u64,
+        snapshot: &RocksSnapshot,
+    ) -> Result<Generation, StorageError> {
         // Remove the leftovers of a failed attempt. Other generations stay, because a replaced one
         // may still have readers.
         let dir = Generation::path(&self.ledger_dir, number);
         remove_dir(&dir)?;
         snapshot.copy_to(&dir)?;
-        let generation = Generation::open(&self.ledger_dir, number, self.store.generation().memory)?;
+        let generation =
+            Generation::open(&self.ledger_dir, number, self.store.generation().memory)?;
         let stored = view::stored_meta(&generation)?;
         let promised = snapshot.meta();
         if stored != *promised {
@@ -335,7 +400,10 @@ impl Worker {
                 "the manifest has digest {}, but the ledger stores other metadata, with {}",
                 promised.digest, stored.digest
             );
-            return Err(StorageError::Corrupt { what: format!("snapshot {}", snapshot.name()), cause });
+            return Err(StorageError::Corrupt {
+                what: format!("snapshot {}", snapshot.name()),
+                cause,
+            });
         }
         #[cfg(feature = "planted-bugs")]
         planted_losses::on_install(&generation)?;
@@ -348,7 +416,10 @@ fn check_contiguous(meta: &LedgerMeta, entry: &CommittedEntry) -> Result<(), Sto
     if entry.position.index == expected {
         return Ok(());
     }
-    Err(StorageError::Unusable(format!("the ledger expected entry {expected}, got {}", entry.position.index)))
+    Err(StorageError::Unusable(format!(
+        "the ledger expected entry {expected}, got {}",
+        entry.position.index
+    )))
 }
 
 /// Resets the recent digests after an open or an install, when earlier digests are unknown.

@@ -45,8 +45,14 @@ fn new_buffer(generation: &Generation) -> BufferView {
     BufferView::live(WriteBuffer::with_capacity(generation.memory.ledger_buffer_bytes()))
 }
 
-fn spawn<T: Send + 'static>(name: &str, work: impl FnOnce() -> T + Send + 'static) -> Result<JoinHandle<T>, StorageError> {
-    std::thread::Builder::new().name(name.to_owned()).spawn(work).map_err(io("start a thread of the ledger"))
+fn spawn<T: Send + 'static>(
+    name: &str,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<JoinHandle<T>, StorageError> {
+    std::thread::Builder::new()
+        .name(name.to_owned())
+        .spawn(work)
+        .map_err(io("start a thread of the ledger"))
 }
 
 impl WriteBehind {
@@ -77,7 +83,8 @@ impl WriteBehind {
     }
 
     pub(super) fn is_overdue(&self) -> bool {
-        self.buffer().size_bytes() > 0 && self.buffer_created_at.elapsed() >= limits::LEDGER_FLUSH_INTERVAL_MAX
+        self.buffer().size_bytes() > 0
+            && self.buffer_created_at.elapsed() >= limits::LEDGER_FLUSH_INTERVAL_MAX
     }
 
     /// Call it at the start of an apply.
@@ -94,7 +101,10 @@ impl WriteBehind {
     pub(super) fn read_into_cache(&self, mut keys: Vec<Vec<u8>>) -> Result<(), StorageError> {
         let mut empty = self.empty.borrow_mut();
         let mut cache = self.cache.borrow_mut();
-        keys.retain(|key| !empty.contains(key) && self.buffers().iter().all(|buffer| buffer.find(key, |_| ()).is_none()));
+        keys.retain(|key| {
+            !empty.contains(key)
+                && self.buffers().iter().all(|buffer| buffer.find(key, |_| ()).is_none())
+        });
         let values = self.layers.find_all_flushed(&keys)?;
         let cache = cache.as_mut().expect("an apply has started the cache");
         cache.reserve(keys.len());
@@ -117,7 +127,9 @@ impl WriteBehind {
     pub(super) fn start_flush(
         &mut self,
         meta: &LedgerMeta,
-        then: impl FnOnce(&Generation, Result<(), StorageError>) -> Result<(), StorageError> + Send + 'static,
+        then: impl FnOnce(&Generation, Result<(), StorageError>) -> Result<(), StorageError>
+        + Send
+        + 'static,
     ) -> Result<(), StorageError> {
         self.finish_flush()?;
         let generation = Arc::clone(self.generation());
@@ -127,9 +139,12 @@ impl WriteBehind {
             rebuild::mark_complete(&full, meta);
         }
         let spare = self.spare.take().and_then(Arc::into_inner).map(WriteBuffer::recycled);
-        self.layers.buffers.insert(0, spare.map_or_else(|| new_buffer(&generation), BufferView::live));
+        self.layers
+            .buffers
+            .insert(0, spare.map_or_else(|| new_buffer(&generation), BufferView::live));
         self.buffer_created_at = Instant::now();
-        self.flushing = Some(spawn("ledger-flush", move || then(&generation, flush(&generation, &full)))?);
+        self.flushing =
+            Some(spawn("ledger-flush", move || then(&generation, flush(&generation, &full)))?);
         Ok(())
     }
 
@@ -152,11 +167,18 @@ impl WriteBehind {
         self.empty.take();
         self.drop_cache();
         // Under load, buffers fill up, and merging can wait.
-        let is_busy =
-            self.spare.as_ref().is_some_and(|flushed| flushed.size_bytes() >= generation.memory.ledger_buffer_bytes());
-        let files_max = if is_busy { limits::LEDGER_UNMERGED_FILES_MAX } else { limits::LEDGER_QUIET_UNMERGED_FILES_MAX };
+        let is_busy = self
+            .spare
+            .as_ref()
+            .is_some_and(|flushed| flushed.size_bytes() >= generation.memory.ledger_buffer_bytes());
+        let files_max = if is_busy {
+            limits::LEDGER_UNMERGED_FILES_MAX
+        } else {
+            limits::LEDGER_QUIET_UNMERGED_FILES_MAX
+        };
         if self.merging.as_ref().is_none_or(JoinHandle::is_finished) {
-            self.merging = Some(spawn("ledger-merge", move || merge_small_files(&generation, files_max))?);
+            self.merging =
+                Some(spawn("ledger-merge", move || merge_small_files(&generation, files_max))?);
         }
         Ok(())
     }
@@ -176,7 +198,11 @@ impl ReadSource for WriteBehind {
         self.layers.buffers()
     }
 
-    fn find_flushed<T>(&self, key: &[u8], read: impl FnOnce(&[u8]) -> T) -> Result<Option<T>, StorageError> {
+    fn find_flushed<T>(
+        &self,
+        key: &[u8],
+        read: impl FnOnce(&[u8]) -> T,
+    ) -> Result<Option<T>, StorageError> {
         let mut empty = self.empty.borrow_mut();
         let mut cache = self.cache.borrow_mut();
         if let Some(cached) = cache.as_ref().and_then(|cache| cache.get(key)) {

@@ -9,8 +9,9 @@ use crate::domain::payment::approval::Approval;
 use crate::domain::portal::{Endpoint, PortalName, Quota, QuotaHolder};
 use crate::domain::stamping::Seals;
 use crate::domain::{
-    AccountId, Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName,
-    Place, Policy, Refund, Series, SeriesCode, StampNumber, Stamping, Totals,
+    AccountId, Correction, DocumentDigest, DrillId, LedgerTime, LedgerView, Order, OrderId,
+    Payment, PaymentId, PaymentName, Place, Policy, Refund, Series, SeriesCode, StampNumber,
+    Stamping, Totals,
 };
 use crate::planted::{Bug, RepeatBug};
 use crate::storage::{StorageError, keys};
@@ -24,7 +25,9 @@ pub(super) struct WriterView<'a> {
 impl WriterView<'_> {
     /// For the planted bugs that forget what has left the write buffer.
     fn is_flushed(&self, key: Vec<u8>) -> bool {
-        self.records.source.buffers()[0].find(&keys::in_ledger(self.records.drill, key), |_| ()).is_none()
+        self.records.source.buffers()[0]
+            .find(&keys::in_ledger(self.records.drill, key), |_| ())
+            .is_none()
     }
 }
 
@@ -55,14 +58,24 @@ impl LedgerView for WriterView<'_> {
     }
 
     fn refund(&self, payment: &PaymentName) -> Result<Option<Refund>, StorageError> {
-        if RepeatBug::ForgetUncachedSettlements.is_active() && self.is_flushed(keys::refund(payment)) {
-            return Ok(view::refund(&self.records, payment)?.filter(|refund| refund.settled.is_none()));
+        if RepeatBug::ForgetUncachedSettlements.is_active()
+            && self.is_flushed(keys::refund(payment))
+        {
+            return Ok(
+                view::refund(&self.records, payment)?.filter(|refund| refund.settled.is_none())
+            );
         }
         view::refund(&self.records, payment)
     }
 
-    fn stamping(&self, order: OrderId, document: DocumentDigest) -> Result<Option<Stamping>, StorageError> {
-        if RepeatBug::ForgetUncachedStampings.is_active() && self.is_flushed(keys::stamping(order, document)) {
+    fn stamping(
+        &self,
+        order: OrderId,
+        document: DocumentDigest,
+    ) -> Result<Option<Stamping>, StorageError> {
+        if RepeatBug::ForgetUncachedStampings.is_active()
+            && self.is_flushed(keys::stamping(order, document))
+        {
             return Ok(None);
         }
         view::stamping(&self.records, order, document)
@@ -77,19 +90,38 @@ impl LedgerView for WriterView<'_> {
     }
 
     fn expiring(&self, until: LedgerTime, limit: usize) -> Result<Vec<Order>, StorageError> {
-        view::expiring(&self.records, until, limit, self.passed.unwrap_or(&Watermarks::default()), self.totals()?.ledger_time)
+        view::expiring(
+            &self.records,
+            until,
+            limit,
+            self.passed.unwrap_or(&Watermarks::default()),
+            self.totals()?.ledger_time,
+        )
     }
 
-    fn holder(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, StorageError> {
+    fn holder(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<OrderId>, StorageError> {
         view::holder(&self.records, series, number)
     }
 
-    fn document(&self, series: SeriesCode, number: StampNumber) -> Result<Option<DocumentDigest>, StorageError> {
+    fn document(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<DocumentDigest>, StorageError> {
         view::document(&self.records, series, number)
     }
 
     fn refunds_due(&self, after: Option<Place>, limit: usize) -> Result<Vec<Refund>, StorageError> {
-        view::refunds_due(&self.records, after, limit, self.passed.unwrap_or(&Watermarks::default()))
+        view::refunds_due(
+            &self.records,
+            after,
+            limit,
+            self.passed.unwrap_or(&Watermarks::default()),
+        )
     }
 
     fn alias(&self, alias: &PaymentName) -> Result<Option<PaymentId>, StorageError> {
@@ -100,7 +132,11 @@ impl LedgerView for WriterView<'_> {
         view::correction(&self.records, entry)
     }
 
-    fn seals(&self, series: SeriesCode, number: StampNumber) -> Result<Option<Seals>, StorageError> {
+    fn seals(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<Seals>, StorageError> {
         view::seals(&self.records, series, number)
     }
 
@@ -116,11 +152,19 @@ impl LedgerView for WriterView<'_> {
         view::approval(&self.records, payment)
     }
 
-    fn next_unused(&self, account: &AccountId, after: Option<Place>) -> Result<Option<Order>, StorageError> {
+    fn next_unused(
+        &self,
+        account: &AccountId,
+        after: Option<Place>,
+    ) -> Result<Option<Order>, StorageError> {
         indexes::next_unused(&self.records, account, after)
     }
 
-    fn account_stamping(&self, account: &AccountId, document: DocumentDigest) -> Result<Option<Stamping>, StorageError> {
+    fn account_stamping(
+        &self,
+        account: &AccountId,
+        document: DocumentDigest,
+    ) -> Result<Option<Stamping>, StorageError> {
         indexes::account_stamping(&self.records, account, document)
     }
 

@@ -39,7 +39,11 @@ mod tests {
         for at in 0..bytes.len() {
             let mut flipped = bytes.clone();
             flipped[at] ^= 1;
-            assert_eq!((decode::<LogMark>(&flipped), decode::<LogMark>(&bytes[..at])), (None, None), "{at}");
+            assert_eq!(
+                (decode::<LogMark>(&flipped), decode::<LogMark>(&bytes[..at])),
+                (None, None),
+                "{at}"
+            );
         }
     }
 }

@@ -45,15 +45,32 @@ pub(crate) enum NoRepair {
 impl RepairPolicy {
     /// Checks that node `node_id`, whose directory is of `level`, may carry out the last repair in
     /// `record`.
-    pub(crate) fn check(&self, record: &Integrity, node_id: u64, level: FeatureLevel) -> Result<(), NoRepair> {
-        let Some(repair) = record.unfinished().filter(|repair| !repair.confirmed) else { return Ok(()) };
+    pub(crate) fn check(
+        &self,
+        record: &Integrity,
+        node_id: u64,
+        level: FeatureLevel,
+    ) -> Result<(), NoRepair> {
+        let Some(repair) = record.unfinished().filter(|repair| !repair.confirmed) else {
+            return Ok(());
+        };
         let is_fault = |repair: &Repair| repair.cause() != RepairCause::TornWrite;
-        let is_recent = |other: &&Repair| repair.started_at_ms.abs_diff(other.started_at_ms) < limits::REPAIR_PERIOD_MS;
-        let faults = record.repairs.iter().filter(is_recent).filter(|other| is_fault(other)).count() as u64;
-        let voter_sets = record.membership.iter().flat_map(|applied| &applied.membership).flat_map(|it| &it.voter_sets);
-        let others_in = |set: &VoterSet| set.node_ids.iter().filter(|voter| **voter != node_id).count();
-        let others_are_a_majority = voter_sets.clone().all(|set| 2 * others_in(set) > set.node_ids.len());
-        let has_other_voters = voter_sets.flat_map(|set| &set.node_ids).any(|voter| *voter != node_id);
+        let is_recent = |other: &&Repair| {
+            repair.started_at_ms.abs_diff(other.started_at_ms) < limits::REPAIR_PERIOD_MS
+        };
+        let faults =
+            record.repairs.iter().filter(is_recent).filter(|other| is_fault(other)).count() as u64;
+        let voter_sets = record
+            .membership
+            .iter()
+            .flat_map(|applied| &applied.membership)
+            .flat_map(|it| &it.voter_sets);
+        let others_in =
+            |set: &VoterSet| set.node_ids.iter().filter(|voter| **voter != node_id).count();
+        let others_are_a_majority =
+            voter_sets.clone().all(|set| 2 * others_in(set) > set.node_ids.len());
+        let has_other_voters =
+            voter_sets.flat_map(|set| &set.node_ids).any(|voter| *voter != node_id);
         let obstacles = [
             (record.fork.is_some(), NoRepair::Forked),
             (level < FeatureLevel::TWO, NoRepair::LevelTooLow),
@@ -62,7 +79,10 @@ impl RepairPolicy {
             (repair.must_set_aside && !others_are_a_majority, NoRepair::NoOtherMajority),
             (is_fault(repair) && faults > self.max_per_day, NoRepair::TooOften),
         ];
-        obstacles.into_iter().find(|(applies, _)| *applies).map_or(Ok(()), |(_, obstacle)| Err(obstacle))
+        obstacles
+            .into_iter()
+            .find(|(applies, _)| *applies)
+            .map_or(Ok(()), |(_, obstacle)| Err(obstacle))
     }
 }
 
@@ -124,7 +144,9 @@ impl Integrity {
     /// Adds a repair. It takes over what is left of an unfinished one.
     pub(crate) fn begin(&mut self, mut repair: Repair) {
         repair.number = self.repairs.last().map_or(1, |last| last.number + 1);
-        if let Some(earlier) = self.repairs.last_mut().filter(|earlier| earlier.finished_at_ms.is_none()) {
+        if let Some(earlier) =
+            self.repairs.last_mut().filter(|earlier| earlier.finished_at_ms.is_none())
+        {
             earlier.finished_at_ms = Some(repair.started_at_ms);
             repair.had_synced(earlier.term, earlier.synced);
             repair.must_set_aside |= earlier.must_set_aside;
@@ -141,7 +163,8 @@ impl Integrity {
 pub(crate) fn read(dir: &Path) -> Result<Integrity, StorageError> {
     let path = dir.join(INTEGRITY);
     let Some(bytes) = read_file(&path)? else { return Ok(Integrity::default()) };
-    framing::decode(&bytes).ok_or_else(|| corrupt(&path.display().to_string(), "its checksum is wrong"))
+    framing::decode(&bytes)
+        .ok_or_else(|| corrupt(&path.display().to_string(), "its checksum is wrong"))
 }
 
 #[derive(Debug)]
@@ -163,7 +186,10 @@ impl IntegrityFile {
     }
 
     /// Durably applies `change`. Blocks.
-    pub(in crate::storage) fn update(&self, change: impl FnOnce(&mut Integrity)) -> Result<(), StorageError> {
+    pub(in crate::storage) fn update(
+        &self,
+        change: impl FnOnce(&mut Integrity),
+    ) -> Result<(), StorageError> {
         let _one_at_a_time = self.writing.lock();
         let mut new = self.get();
         change(&mut new);
@@ -178,34 +204,64 @@ mod tests {
     use super::*;
     use crate::proto::storage::{AppliedMembership, Membership};
 
-    const POLICY: RepairPolicy = RepairPolicy { automatic: true, max_per_day: 2, distrust_restarts: false };
+    const POLICY: RepairPolicy =
+        RepairPolicy { automatic: true, max_per_day: 2, distrust_restarts: false };
 
     fn after(voters: &[u64], repairs: &[(RepairCause, u64)]) -> Integrity {
-        let membership = Membership { voter_sets: vec![VoterSet { node_ids: voters.to_vec() }], nodes: Vec::new() };
+        let membership = Membership {
+            voter_sets: vec![VoterSet { node_ids: voters.to_vec() }],
+            nodes: Vec::new(),
+        };
         let membership = Some(AppliedMembership { position: None, membership: Some(membership) });
         let mut record = Integrity { membership, ..Integrity::default() };
-        repairs.iter().for_each(|(cause, hour)| record.begin(Repair::new(*cause, String::new(), hour * 3_600_000)));
+        repairs.iter().for_each(|(cause, hour)| {
+            record.begin(Repair::new(*cause, String::new(), hour * 3_600_000))
+        });
         record
     }
 
     #[test]
     fn only_recent_faults_count_towards_the_limit() {
         use RepairCause::{Corruption, LostWrites, OldCopy, TornWrite};
-        let check = |voters: &[u64], repairs: &[_]| POLICY.check(&after(voters, repairs), 1, FeatureLevel::TWO);
-        assert_eq!(check(&[1, 2, 3], &[(LostWrites, 1), (OldCopy, 2), (Corruption, 24)]), Err(NoRepair::TooOften));
+        let check = |voters: &[u64], repairs: &[_]| {
+            POLICY.check(&after(voters, repairs), 1, FeatureLevel::TWO)
+        };
+        assert_eq!(
+            check(&[1, 2, 3], &[(LostWrites, 1), (OldCopy, 2), (Corruption, 24)]),
+            Err(NoRepair::TooOften)
+        );
         assert_eq!(check(&[1, 2, 3], &[(LostWrites, 1), (OldCopy, 2), (Corruption, 25)]), Ok(()));
-        assert_eq!(check(&[1, 2, 3], &[(TornWrite, 1), (TornWrite, 1), (OldCopy, 2), (Corruption, 3), (TornWrite, 4)]), Ok(()));
-        assert_eq!([LostWrites, TornWrite].map(|cause| check(&[1], &[(cause, 1)])), [Err(NoRepair::OnlyVoter), Ok(())]);
-        assert_eq!([Corruption, OldCopy].map(|cause| check(&[1, 2], &[(cause, 1)])), [Err(NoRepair::NoOtherMajority), Ok(())]);
+        assert_eq!(
+            check(
+                &[1, 2, 3],
+                &[(TornWrite, 1), (TornWrite, 1), (OldCopy, 2), (Corruption, 3), (TornWrite, 4)]
+            ),
+            Ok(())
+        );
+        assert_eq!(
+            [LostWrites, TornWrite].map(|cause| check(&[1], &[(cause, 1)])),
+            [Err(NoRepair::OnlyVoter), Ok(())]
+        );
+        assert_eq!(
+            [Corruption, OldCopy].map(|cause| check(&[1, 2], &[(cause, 1)])),
+            [Err(NoRepair::NoOtherMajority), Ok(())]
+        );
     }
 
     #[test]
     fn repair_takes_over_the_evidence_of_an_unfinished_one() {
         let synced = Some(LogPosition { term: 3, index: 9 });
         let mut record = Integrity::default();
-        record.begin(Repair { term: 4, synced, ..Repair::new(RepairCause::Corruption, String::new(), 1) });
+        record.begin(Repair {
+            term: 4,
+            synced,
+            ..Repair::new(RepairCause::Corruption, String::new(), 1)
+        });
         record.begin(Repair::new(RepairCause::TornWrite, String::new(), 2));
         let last = record.unfinished().unwrap();
-        assert_eq!((last.number, last.term, last.synced, last.must_set_aside), (2, 4, synced, true));
+        assert_eq!(
+            (last.number, last.term, last.synced, last.must_set_aside),
+            (2, 4, synced, true)
+        );
     }
 }

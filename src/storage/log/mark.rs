@@ -53,10 +53,16 @@ impl LogMark {
         let term = log.vote.map_or(0, |vote| vote.term);
         match self.synced {
             Some(synced) if log.last.map(LogPosition::rank) < Some(synced.rank()) => {
-                let end = log.last.map_or_else(|| "is empty".to_owned(), |last| format!("ends at {}", show(last)));
+                let end = log.last.map_or_else(
+                    || "is empty".to_owned(),
+                    |last| format!("ends at {}", show(last)),
+                );
                 Some(format!("the log had synced {}, but now {end}", show(synced)))
             }
-            _ if term < self.term => Some(format!("the log had synced a vote of term {}, but now has term {term}", self.term)),
+            _ if term < self.term => Some(format!(
+                "the log had synced a vote of term {}, but now has term {term}",
+                self.term
+            )),
             _ => None,
         }
     }
@@ -94,8 +100,12 @@ impl Mark {
     /// Replaces the file in the data directory `dir`, and keeps it open.
     pub(super) fn create(dir: &Path, value: LogMark) -> Result<Self, StorageError> {
         replace(dir, &value)?;
-        let file = OpenOptions::new().write(true).open(dir.join(MARK)).map_err(io("open the log's mark"))?;
-        let file = MarkFile { file, written: Mutex::new((value.clone(), true)), failure: OnceLock::new() };
+        let file = OpenOptions::new()
+            .write(true)
+            .open(dir.join(MARK))
+            .map_err(io("open the log's mark"))?;
+        let file =
+            MarkFile { file, written: Mutex::new((value.clone(), true)), failure: OnceLock::new() };
         Ok(Self { value: Mutex::new(value), file: Some(file) })
     }
 
@@ -119,7 +129,9 @@ impl Mark {
     /// Makes the value durable, even if another thread's sync of it is still in flight.
     pub(super) fn sync(&self) -> Result<(), StorageError> {
         self.write()?;
-        self.file.as_ref().map_or(Ok(()), |mark| mark.file.sync_data().map_err(io("sync the log's mark")))
+        self.file
+            .as_ref()
+            .map_or(Ok(()), |mark| mark.file.sync_data().map_err(io("sync the log's mark")))
     }
 }
 
@@ -137,9 +149,12 @@ impl Syncer {
             let mut synced_at = Instant::now();
             let mut is_running = true;
             while is_running {
-                is_running = stopped.recv_timeout(limits::MARK_WRITE_INTERVAL) == Err(RecvTimeoutError::Timeout);
+                is_running = stopped.recv_timeout(limits::MARK_WRITE_INTERVAL)
+                    == Err(RecvTimeoutError::Timeout);
                 let mut result = mark.write();
-                let is_due = !is_running || synced_at.elapsed() + limits::MARK_WRITE_INTERVAL >= limits::MARK_SYNC_INTERVAL;
+                let is_due = !is_running
+                    || synced_at.elapsed() + limits::MARK_WRITE_INTERVAL
+                        >= limits::MARK_SYNC_INTERVAL;
                 if result.is_ok() && is_due && !std::mem::replace(&mut written.lock().1, true) {
                     synced_at = Instant::now();
                     result = mark.sync();
@@ -150,7 +165,10 @@ impl Syncer {
             }
         };
         let thread = std::thread::Builder::new().name("log-mark".to_owned()).spawn(run);
-        Ok(Self { stop: Some(stop), thread: Some(thread.map_err(io("start the thread of the log's mark"))?) })
+        Ok(Self {
+            stop: Some(stop),
+            thread: Some(thread.map_err(io("start the thread of the log's mark"))?),
+        })
     }
 }
 

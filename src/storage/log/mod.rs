@@ -27,7 +27,8 @@ use rocksdb::{DB, Options};
 
 use super::files::{io, rocks};
 use super::{
-    LogRecord, LogState, LogStore, LogWrite, MemoryBudget, OpenError, StorageError, StoreDiagnostics, StoreStats, WriteCallback,
+    LogRecord, LogState, LogStore, LogWrite, MemoryBudget, OpenError, StorageError,
+    StoreDiagnostics, StoreStats, WriteCallback,
 };
 use crate::counters::Histogram;
 use crate::limits;
@@ -97,16 +98,32 @@ impl OpenedLog {
         self.start_writer(mark, None)
     }
 
-    fn start_writer(self, mark: Mark, integrity: Option<(Arc<IntegrityFile>, RepairPolicy)>) -> Result<RocksLog, StorageError> {
+    fn start_writer(
+        self,
+        mark: Mark,
+        integrity: Option<(Arc<IntegrityFile>, RepairPolicy)>,
+    ) -> Result<RocksLog, StorageError> {
         let db = Arc::new(self.db);
         let mark = Arc::new(mark);
         let times = Arc::<LogLatencies>::default();
         let (queue, jobs) = sync_channel(limits::LOG_QUEUE_WRITES_MAX);
         let _syncer = Syncer::start(Arc::clone(&mark))?;
-        let writer = Writer::new(Arc::clone(&db), &self.state, Arc::clone(&mark), Arc::clone(&times))?;
+        let writer =
+            Writer::new(Arc::clone(&db), &self.state, Arc::clone(&mark), Arc::clone(&times))?;
         let thread = std::thread::Builder::new().name("log-writer".to_owned());
-        let writer = Some(thread.spawn(move || writer.run(&jobs)).map_err(io("start the log writer"))?);
-        Ok(RocksLog { shared: Arc::new(Shared { db, times, queue: Some(queue), writer, mark, _syncer, integrity }) })
+        let writer =
+            Some(thread.spawn(move || writer.run(&jobs)).map_err(io("start the log writer"))?);
+        Ok(RocksLog {
+            shared: Arc::new(Shared {
+                db,
+                times,
+                queue: Some(queue),
+                writer,
+                mark,
+                _syncer,
+                integrity,
+            }),
+        })
     }
 }
 
@@ -138,7 +155,8 @@ impl RocksLog {
     }
 
     fn open_with(options: &Options, dir: &Path) -> Result<Self, StorageError> {
-        recovery::check_droppable(recovery::find_bad_tail(dir)?.as_ref()).map_err(OpenError::into_storage_error)?;
+        recovery::check_droppable(recovery::find_bad_tail(dir)?.as_ref())
+            .map_err(OpenError::into_storage_error)?;
         OpenedLog::open_with(options, dir)?.start_offline(LogMark::default())
     }
 
@@ -222,9 +240,14 @@ impl LogStore for RocksLog {
         self.shared.integrity.as_ref().map(|(file, _)| file.get()).unwrap_or_default()
     }
 
-    async fn update_integrity(&self, change: impl FnOnce(&mut Integrity) + Send + 'static) -> Result<(), StorageError> {
+    async fn update_integrity(
+        &self,
+        change: impl FnOnce(&mut Integrity) + Send + 'static,
+    ) -> Result<(), StorageError> {
         let Some((file, _)) = self.shared.integrity.clone() else { return Ok(()) };
-        tokio::task::spawn_blocking(move || file.update(change)).await.map_err(io("write a file"))?
+        tokio::task::spawn_blocking(move || file.update(change))
+            .await
+            .map_err(io("write a file"))?
     }
 
     fn member_marks(&self) -> Vec<MemberMark> {
@@ -240,7 +263,9 @@ impl Drop for Shared {
     fn drop(&mut self) {
         drop(self.queue.take());
         // A callback may drop the last clone, and the writer cannot join itself.
-        if let Some(writer) = self.writer.take().filter(|writer| writer.thread().id() != std::thread::current().id()) {
+        if let Some(writer) =
+            self.writer.take().filter(|writer| writer.thread().id() != std::thread::current().id())
+        {
             // A panic was already reported on the writer's own thread.
             let _ = writer.join();
         }

@@ -11,8 +11,14 @@ use crate::storage::codec::corrupt;
 use crate::storage::files::rocks;
 use crate::storage::{LogPosition, LogRecord, LogState, StorageError, Vote, keys};
 
-fn message<M: Message + Default>(db: &impl Get, key: &[u8], what: &str) -> Result<Option<M>, StorageError> {
-    db.get(key)?.map(|bytes| M::decode(bytes.as_slice()).map_err(|error| corrupt(what, error))).transpose()
+fn message<M: Message + Default>(
+    db: &impl Get,
+    key: &[u8],
+    what: &str,
+) -> Result<Option<M>, StorageError> {
+    db.get(key)?
+        .map(|bytes| M::decode(bytes.as_slice()).map_err(|error| corrupt(what, error)))
+        .transpose()
 }
 
 /// Point reads from the live database or from a RocksDB snapshot.
@@ -82,7 +88,10 @@ pub(super) fn read_records(db: &DB, range: &Range<u64>) -> Result<Vec<LogRecord>
     while let Some((key, value)) = iterator.item() {
         let (record, _) = decode_record(key, value)?;
         if record.index != expected {
-            return Err(corrupt("log", format_args!("record {expected} is missing, the next one is {}", record.index)));
+            return Err(corrupt(
+                "log",
+                format_args!("record {expected} is missing, the next one is {}", record.index),
+            ));
         }
         expected += 1;
         records.push(record);
@@ -96,7 +105,9 @@ pub(super) fn read_records(db: &DB, range: &Range<u64>) -> Result<Vec<LogRecord>
 fn decode_record(key: &[u8], value: &[u8]) -> Result<(LogRecord, LogPosition), StorageError> {
     let index = match key.get(1..).map(<[u8; 8]>::try_from) {
         Some(Ok(index)) => u64::from_be_bytes(index),
-        _ => return Err(corrupt("log", format_args!("a key has {} bytes, must have 9", key.len()))),
+        _ => {
+            return Err(corrupt("log", format_args!("a key has {} bytes, must have 9", key.len())));
+        }
     };
     let what = || format!("log record {index}");
     let bytes = Bytes::copy_from_slice(value);
@@ -104,7 +115,9 @@ fn decode_record(key: &[u8], value: &[u8]) -> Result<(LogRecord, LogPosition), S
     let entry = LogEntry::decode(bytes.clone()).map_err(|error| corrupt(&what(), error))?;
     match entry.position {
         Some(position) if position.index == index => Ok((LogRecord { index, bytes }, position)),
-        Some(position) => Err(corrupt(&what(), format_args!("it contains index {}", position.index))),
+        Some(position) => {
+            Err(corrupt(&what(), format_args!("it contains index {}", position.index)))
+        }
         None => Err(corrupt(&what(), "position is missing")),
     }
 }

@@ -38,7 +38,11 @@ pub(in crate::storage) struct BadTail {
 impl BadTail {
     /// Fails if more than the last write is damaged.
     pub(in crate::storage) fn check_is_last_write(&self) -> Result<(), StorageError> {
-        if self.kind == Tail::DamagedEarlier { Err(damage_before_last_write(&self.file, self.offset)) } else { Ok(()) }
+        if self.kind == Tail::DamagedEarlier {
+            Err(damage_before_last_write(&self.file, self.offset))
+        } else {
+            Ok(())
+        }
     }
 
     /// Fails unless the tail is most likely a write whose sync never finished.
@@ -49,8 +53,8 @@ impl BadTail {
         }
         let data_dir = self.file.ancestors().nth(2).unwrap_or(&self.file).display();
         let cause = format!(
-            "{self} are damaged, either by a power cut before they were acknowledged or by the disk afterwards; `stampede \
-             repair log --data-dir {data_dir}` shows what can be cut"
+            "{self} are damaged, either by a power cut before they were acknowledged or by the \
+             disk afterwards; `stampede repair log --data-dir {data_dir}` shows what can be cut"
         );
         Err(OpenError::TornWrite { cause })
     }
@@ -58,7 +62,13 @@ impl BadTail {
 
 impl std::fmt::Display for BadTail {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "the {} bytes from offset {} of {}", self.bytes.len(), self.offset, self.file.display())
+        write!(
+            f,
+            "the {} bytes from offset {} of {}",
+            self.bytes.len(),
+            self.offset,
+            self.file.display()
+        )
     }
 }
 
@@ -90,7 +100,12 @@ pub(in crate::storage) fn find_bad_tail(dir: &Path) -> Result<Option<BadTail>, S
     // Only a short tail is known to be a single write, because its fragments can be followed.
     let is_too_long = tail != Tail::Short && bytes.len() - offset > limits::LOG_TORN_BYTES_MAX;
     let kind = if is_too_long { Tail::DamagedEarlier } else { tail };
-    Ok((tail != Tail::Empty).then(|| BadTail { file: newest, offset, bytes: bytes.split_off(offset), kind }))
+    Ok((tail != Tail::Empty).then(|| BadTail {
+        file: newest,
+        offset,
+        bytes: bytes.split_off(offset),
+        kind,
+    }))
 }
 
 /// Opens the log in `dir` up to a damaged last write, without changing it.
@@ -107,5 +122,11 @@ pub(in crate::storage) fn state_without_tail(dir: &Path) -> Result<LogState, Sto
 }
 
 fn damage_before_last_write(file: &Path, offset: usize) -> StorageError {
-    corrupt("log", format_args!("the write at offset {offset} of {} is damaged, and is not the last one", file.display()))
+    corrupt(
+        "log",
+        format_args!(
+            "the write at offset {offset} of {} is damaged, and is not the last one",
+            file.display()
+        ),
+    )
 }

@@ -51,8 +51,12 @@ impl LogRepair {
     /// - [`StorageError::Unusable`] if `path` is not a data directory, or a node is using it.
     /// - [`StorageError::Corrupt`] if the log is damaged anywhere but in its last write.
     pub fn examine(path: &Path) -> Result<Self, StorageError> {
-        let not_a_data_dir =
-            || StorageError::Unusable(format!("{} is not a data directory: it has no NODE file", path.display()));
+        let not_a_data_dir = || {
+            StorageError::Unusable(format!(
+                "{} is not a data directory: it has no NODE file",
+                path.display()
+            ))
+        };
         let identity = DataDir::identity_at(path)?.ok_or_else(not_a_data_dir)?;
         let lock = data_dir::lock(path)?;
         let dir = path.join("log");
@@ -61,7 +65,9 @@ impl LogRepair {
         }
         let tail = find_bad_tail(&dir)?;
         tail.as_ref().map_or(Ok(()), BadTail::check_is_last_write)?;
-        let damaged = tail.filter(|tail| tail.kind == Tail::DamagedLast).map(|tail| DamagedWrite::new(tail, path));
+        let damaged = tail
+            .filter(|tail| tail.kind == Tail::DamagedLast)
+            .map(|tail| DamagedWrite::new(tail, path));
         let kept = verify_rest(&dir)?;
         let mark = mark::read(path)?.unwrap_or_default();
         let lost = mark.missing_from(&kept);
@@ -85,9 +91,13 @@ impl LogRepair {
         create_dir_durably(&damaged.copy_dir)?;
         replace_file(&damaged.copy_dir, &damaged.copy_name, &damaged.bytes, || ())?;
         if self.rejoins_safely() {
-            let cause = if self.lost.is_some() { RepairCause::LostWrites } else { RepairCause::TornWrite };
+            let cause =
+                if self.lost.is_some() { RepairCause::LostWrites } else { RepairCause::TornWrite };
             let detail = "`stampede repair log` cut a damaged last write".to_owned();
-            let repair = Repair { confirmed: true, ..Repair::new(cause, detail, clock::unix_ms()).with_mark(&self.mark) };
+            let repair = Repair {
+                confirmed: true,
+                ..Repair::new(cause, detail, clock::unix_ms()).with_mark(&self.mark)
+            };
             IntegrityFile::open(&self.path)?.update(|record| record.begin(repair))?;
         }
         mark::replace(&self.path, &self.mark.clone().moved_to(&self.kept))?;
@@ -114,7 +124,8 @@ impl DamagedWrite {
 fn verify_rest(dir: &Path) -> Result<LogState, StorageError> {
     let db = open_read_only(dir)?;
     let state = read_state(&db)?;
-    let [mut next, end] = [state.purged, state.last].map(|position| position.map_or(0, |position| position.index + 1));
+    let [mut next, end] = [state.purged, state.last]
+        .map(|position| position.map_or(0, |position| position.index + 1));
     while next < end {
         let range = next..end.min(next + limits::LOG_READ_ENTRIES_MAX);
         if read_records(&db, &range)?.len() as u64 != range.end - range.start {

@@ -33,7 +33,10 @@ impl Sweeper {
             for () in woken {
                 // As with any compaction, a lack of disk space changes nothing, and any other
                 // failure is reported to the next write.
-                log.compact_range(Some(keys::log_entry(0)), Some(keys::log_entry(through.load(Ordering::SeqCst))));
+                log.compact_range(
+                    Some(keys::log_entry(0)),
+                    Some(keys::log_entry(through.load(Ordering::SeqCst))),
+                );
             }
         };
         let thread = std::thread::Builder::new().name("log-sweeper".to_owned());

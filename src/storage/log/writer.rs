@@ -24,7 +24,9 @@ use crate::limits;
 use crate::planted::Bug;
 use crate::proto::storage::LogEntry;
 use crate::storage::files::rocks;
-use crate::storage::{LogPosition, LogState, LogWrite, StorageError, WriteCallback, crash_point, keys};
+use crate::storage::{
+    LogPosition, LogState, LogWrite, StorageError, WriteCallback, crash_point, keys,
+};
 
 pub(super) struct QueuedWrite {
     pub(super) write: LogWrite,
@@ -47,11 +49,25 @@ pub(super) struct Writer {
 
 impl Writer {
     /// `state` is that of `db`.
-    pub(super) fn new(db: Arc<DB>, state: &LogState, mark: Arc<Mark>, times: Arc<LogLatencies>) -> Result<Self, StorageError> {
+    pub(super) fn new(
+        db: Arc<DB>,
+        state: &LogState,
+        mark: Arc<Mark>,
+        times: Arc<LogLatencies>,
+    ) -> Result<Self, StorageError> {
         let sweeper = Sweeper::start(Arc::clone(&db))?;
         let next = state.last.map_or(0, |last| last.index + 1);
         let committed = mark.with(|mark| mark.committed);
-        Ok(Self { db, mark, times, sweeper, next, committed, stored_committed: state.committed, failed: None })
+        Ok(Self {
+            db,
+            mark,
+            times,
+            sweeper,
+            next,
+            committed,
+            stored_committed: state.committed,
+            failed: None,
+        })
     }
 
     pub(super) fn run(mut self, jobs: &Receiver<QueuedWrite>) {
@@ -70,7 +86,9 @@ impl Writer {
             let result = self.failed.clone().map_or(Ok(()), Err);
             for queued in group {
                 match (&result, &queued.write) {
-                    (Ok(()), LogWrite::Append(_)) => self.times.persist_us.record_us(queued.queued_at.elapsed()),
+                    (Ok(()), LogWrite::Append(_)) => {
+                        self.times.persist_us.record_us(queued.queued_at.elapsed())
+                    }
                     // A compaction would flush the vote that this planted bug keeps in memory.
                     (Ok(()), LogWrite::Purge { through }) if !Bug::SkipVoteFsync.is_active() => {
                         self.sweeper.purged(through.index)
@@ -113,21 +131,34 @@ impl Writer {
         for queued in group {
             match &queued.write {
                 LogWrite::Append(records) => {
-                    let last = records.last().and_then(|last| LogEntry::decode(last.bytes.clone()).ok()?.position);
+                    let last = records
+                        .last()
+                        .and_then(|last| LogEntry::decode(last.bytes.clone()).ok()?.position);
                     synced = last.or(synced);
                 }
-                LogWrite::Truncate { from_index } => synced = position_before(&self.db, *from_index)?,
-                LogWrite::Purge { through } if synced.is_none_or(|last| last.index <= through.index) => synced = Some(*through),
+                LogWrite::Truncate { from_index } => {
+                    synced = position_before(&self.db, *from_index)?
+                }
+                LogWrite::Purge { through }
+                    if synced.is_none_or(|last| last.index <= through.index) =>
+                {
+                    synced = Some(*through)
+                }
                 LogWrite::SaveVote(vote) => term = vote.term,
                 LogWrite::Purge { .. } | LogWrite::SaveCommitted(_) => {}
             }
         }
-        self.mark.with(|mark| (mark.term, mark.synced, mark.committed) = (term, synced, self.committed));
+        self.mark
+            .with(|mark| (mark.term, mark.synced, mark.committed) = (term, synced, self.committed));
         self.mark.write()
     }
 
     /// Writes and syncs the batch of `group`, together with the commit position.
-    fn write_batch(&mut self, mut batch: WriteBatch, group: &[QueuedWrite]) -> Result<(), StorageError> {
+    fn write_batch(
+        &mut self,
+        mut batch: WriteBatch,
+        group: &[QueuedWrite],
+    ) -> Result<(), StorageError> {
         if std::mem::replace(&mut self.stored_committed, self.committed) != self.committed {
             match self.committed {
                 Some(committed) => batch.put(keys::LOG_COMMITTED, committed.encode_to_vec()),
@@ -169,7 +200,8 @@ impl Writer {
             LogWrite::Append(records) => {
                 for record in records {
                     if record.index != self.next {
-                        let message = format!("the log expected record {}, got {}", self.next, record.index);
+                        let message =
+                            format!("the log expected record {}, got {}", self.next, record.index);
                         return Err(StorageError::Unusable(message));
                     }
                     batch.put(keys::log_entry(record.index), &record.bytes);
@@ -178,11 +210,17 @@ impl Writer {
             }
             LogWrite::Truncate { from_index } => {
                 self.lower_mark(*from_index)?;
-                batch.delete_range(keys::log_entry(*from_index).as_slice(), keys::LOG_ENTRIES_END.as_slice());
+                batch.delete_range(
+                    keys::log_entry(*from_index).as_slice(),
+                    keys::LOG_ENTRIES_END.as_slice(),
+                );
                 self.next = self.next.min(*from_index);
             }
             LogWrite::Purge { through } => {
-                batch.delete_range(keys::log_entry(0).as_slice(), keys::log_entry(through.index + 1).as_slice());
+                batch.delete_range(
+                    keys::log_entry(0).as_slice(),
+                    keys::log_entry(through.index + 1).as_slice(),
+                );
                 batch.put(keys::LOG_PURGED, through.encode_to_vec());
                 // After a snapshot install, the purge can go beyond the last record.
                 self.next = self.next.max(through.index + 1);
@@ -190,7 +228,9 @@ impl Writer {
             LogWrite::SaveVote(vote) if Bug::SkipVoteFsync.is_active() => {
                 let mut in_memory = WriteOptions::default();
                 in_memory.disable_wal(true);
-                self.db.put_opt(keys::LOG_VOTE, vote.encode_to_vec(), &in_memory).map_err(rocks("write the log"))?;
+                self.db
+                    .put_opt(keys::LOG_VOTE, vote.encode_to_vec(), &in_memory)
+                    .map_err(rocks("write the log"))?;
             }
             LogWrite::SaveVote(vote) => batch.put(keys::LOG_VOTE, vote.encode_to_vec()),
             LogWrite::SaveCommitted(committed) => self.committed = *committed,

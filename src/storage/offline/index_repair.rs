@@ -9,7 +9,9 @@ use std::path::{Path, PathBuf};
 use crate::storage::StorageError;
 use crate::storage::data_dir::{self, DataDir, NodeIdentity};
 use crate::storage::ledger::snapshot::Snapshots;
-use crate::storage::ledger::{IndexFault, examine_indexes, index_faults_of_checkpoint, rebuild_indexes};
+use crate::storage::ledger::{
+    IndexFault, examine_indexes, index_faults_of_checkpoint, rebuild_indexes,
+};
 
 /// The examined indexes of a stopped node. The data directory stays locked until this is dropped.
 pub(crate) struct IndexRepair {
@@ -30,8 +32,12 @@ impl IndexRepair {
     /// - [`StorageError::Unusable`] if `path` is not a data directory, or a node is using it.
     /// - [`StorageError::Corrupt`] if the ledger fails a checksum, or its records their digest.
     pub(crate) fn examine(path: &Path) -> Result<Self, StorageError> {
-        let not_a_data_dir =
-            || StorageError::Unusable(format!("{} is not a data directory: it has no NODE file", path.display()));
+        let not_a_data_dir = || {
+            StorageError::Unusable(format!(
+                "{} is not a data directory: it has no NODE file",
+                path.display()
+            ))
+        };
         let identity = DataDir::identity_at(path)?.ok_or_else(not_a_data_dir)?;
         let lock = data_dir::lock(path)?;
         let ledger_dir = path.join("ledger");

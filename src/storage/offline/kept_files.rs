@@ -8,7 +8,9 @@ use std::path::{Path, PathBuf};
 
 use crate::limits;
 use crate::storage::data_dir::REPAIRS;
-use crate::storage::files::{create_dir_durably, io, list_dir, read_file, remove_dir, replace_file, sync_dir};
+use crate::storage::files::{
+    create_dir_durably, io, list_dir, read_file, remove_dir, replace_file, sync_dir,
+};
 use crate::storage::identity_file::NODE;
 use crate::storage::log::integrity::INTEGRITY;
 use crate::storage::log::mark::MARK;
@@ -25,7 +27,10 @@ pub(super) struct KeptFiles {
 
 impl KeptFiles {
     pub(super) fn create(data_dir: &Path, number: u64) -> Result<Self, StorageError> {
-        let kept = Self { data_dir: data_dir.to_owned(), dir: data_dir.join(REPAIRS).join(number.to_string()) };
+        let kept = Self {
+            data_dir: data_dir.to_owned(),
+            dir: data_dir.join(REPAIRS).join(number.to_string()),
+        };
         create_dir_durably(&kept.dir)?;
         for earlier in kept.earlier()?.iter().rev().skip(limits::REPAIRS_KEPT_MAX - 1) {
             remove_dir(earlier)?;
@@ -36,13 +41,19 @@ impl KeptFiles {
     /// The folders of other repairs, oldest first.
     fn earlier(&self) -> Result<Vec<PathBuf>, StorageError> {
         let parent = self.data_dir.join(REPAIRS);
-        let mut numbers: Vec<u64> = list_dir(&parent)?.iter().filter_map(|name| name.parse().ok()).collect();
+        let mut numbers: Vec<u64> =
+            list_dir(&parent)?.iter().filter_map(|name| name.parse().ok()).collect();
         numbers.sort_unstable();
-        Ok(numbers.into_iter().map(|number| parent.join(number.to_string())).filter(|dir| *dir != self.dir).collect())
+        Ok(numbers
+            .into_iter()
+            .map(|number| parent.join(number.to_string()))
+            .filter(|dir| *dir != self.dir)
+            .collect())
     }
 
     pub(super) fn save_tail(&self, tail: &BadTail) -> Result<(), StorageError> {
-        let name = format!("{}-{}.cut", tail.file.file_name().unwrap_or_default().display(), tail.offset);
+        let name =
+            format!("{}-{}.cut", tail.file.file_name().unwrap_or_default().display(), tail.offset);
         replace_file(&self.dir, &name, &tail.bytes, || ())
     }
 
@@ -52,7 +63,8 @@ impl KeptFiles {
         for earlier in self.earlier()? {
             STORES.iter().try_for_each(|store| remove_dir(&earlier.join(store)))?;
         }
-        for name in [INTEGRITY, MARK, NODE].into_iter().filter(|name| !self.dir.join(name).exists()) {
+        for name in [INTEGRITY, MARK, NODE].into_iter().filter(|name| !self.dir.join(name).exists())
+        {
             if let Some(bytes) = read_file(&self.data_dir.join(name))? {
                 replace_file(&self.dir, name, &bytes, || ())?;
             }

@@ -14,10 +14,15 @@ use std::path::{Path, PathBuf};
 use tokio::sync::oneshot;
 
 use crate::storage::data_dir::{self, DataDir, RESTORING};
-use crate::storage::files::{create_dir, create_dir_durably, io, list_dir, read_file, remove_dir, sync_dir};
+use crate::storage::files::{
+    create_dir, create_dir_durably, io, list_dir, read_file, remove_dir, sync_dir,
+};
 use crate::storage::ledger::snapshot::backup::adopt_checkpoint;
 use crate::storage::ledger::{IndexFault, index_faults_of_checkpoint};
-use crate::storage::{LedgerStore as _, LogStore as _, LogWrite, MemoryBudget, RocksLedger, RocksLog, StorageError, Vote};
+use crate::storage::{
+    LedgerStore as _, LogStore as _, LogWrite, MemoryBudget, RocksLedger, RocksLog, StorageError,
+    Vote,
+};
 
 const LOCK: &str = "LOCK";
 /// Entries that an unused directory may have. It may be the root of a file system.
@@ -98,7 +103,9 @@ impl RestoredDir {
     /// Durably notes the id of the new cluster, before anything outside this directory learns it.
     pub(crate) fn note_attempt(&self, cluster_id: &str) -> Result<(), StorageError> {
         let mut marker = open_marker(self.data.path())?;
-        writeln!(marker, "{cluster_id}").and_then(|()| marker.sync_all()).map_err(io("write a file"))
+        writeln!(marker, "{cluster_id}")
+            .and_then(|()| marker.sync_all())
+            .map_err(io("write a file"))
     }
 
     /// The ids that unfinished restores into this directory have noted.
@@ -111,13 +118,23 @@ impl RestoredDir {
     ///
     /// # Errors
     /// The disk failed, or the ledger is empty.
-    pub async fn finish(mut self, cluster_id: &str, cluster_name: &str) -> Result<(), StorageError> {
+    pub async fn finish(
+        mut self,
+        cluster_id: &str,
+        cluster_name: &str,
+    ) -> Result<(), StorageError> {
         remove_dir(&self.scratch())?;
         let (meta, _) = self.ledger.build_snapshot().await?;
         self.ledger.pledge_level(meta.cluster.level).await?;
-        let last = meta.applied.ok_or_else(|| StorageError::Unusable("the restored ledger is empty".to_owned()))?;
+        let last = meta
+            .applied
+            .ok_or_else(|| StorageError::Unusable("the restored ledger is empty".to_owned()))?;
         let vote = Vote { term: last.term, node_id: 0, committed: false };
-        for write in [LogWrite::Purge { through: last }, LogWrite::SaveCommitted(Some(last)), LogWrite::SaveVote(vote)] {
+        for write in [
+            LogWrite::Purge { through: last },
+            LogWrite::SaveCommitted(Some(last)),
+            LogWrite::SaveVote(vote),
+        ] {
             let (done, written) = oneshot::channel();
             self.log.write(write, Box::new(move |result| drop(done.send(result))));
             written.await.map_err(io("write the log"))??;
@@ -130,30 +147,40 @@ impl RestoredDir {
 }
 
 fn open_marker(path: &Path) -> Result<File, StorageError> {
-    OpenOptions::new().create(true).append(true).open(path.join(RESTORING)).map_err(io("create a file"))
+    OpenOptions::new()
+        .create(true)
+        .append(true)
+        .open(path.join(RESTORING))
+        .map_err(io("create a file"))
 }
 
 fn check_unused(path: &Path) -> Result<(), StorageError> {
     let names = list_dir(path)?;
     match names.iter().find(|name| !UNUSED.contains(&name.as_str())) {
-        Some(name) if !names.iter().any(|name| name == RESTORING) => {
-            Err(StorageError::Unusable(format!("{} is not empty: it contains {name}", path.display())))
-        }
+        Some(name) if !names.iter().any(|name| name == RESTORING) => Err(StorageError::Unusable(
+            format!("{} is not empty: it contains {name}", path.display()),
+        )),
         _ => Ok(()),
     }
 }
 
 /// Removes what a restore writes, except its marker and the lock.
 fn remove_contents(path: &Path) -> Result<(), StorageError> {
-    let is_ours = |name: &&String| ["NODE", "NODE.tmp"].contains(&name.as_str()) || name.starts_with(DISCARDED);
+    let is_ours = |name: &&String| {
+        ["NODE", "NODE.tmp"].contains(&name.as_str()) || name.starts_with(DISCARDED)
+    };
     list_dir(path)?.iter().filter(is_ours).try_for_each(|name| remove_file(&path.join(name)))?;
-    ["log", "ledger", "snapshots", SCRATCH].iter().try_for_each(|name| remove_dir(&path.join(name)))?;
+    ["log", "ledger", "snapshots", SCRATCH]
+        .iter()
+        .try_for_each(|name| remove_dir(&path.join(name)))?;
     sync_dir(path)
 }
 
 fn remove_file(path: &Path) -> Result<(), StorageError> {
     match fs::remove_file(path) {
-        Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(io("remove a file")(error)),
+        Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+            Err(io("remove a file")(error))
+        }
         Ok(()) | Err(_) => Ok(()),
     }
 }
@@ -168,7 +195,8 @@ struct Cleanup {
 
 impl Drop for Cleanup {
     fn drop(&mut self) {
-        let lists_attempts = || self.path.join(RESTORING).metadata().is_ok_and(|marker| marker.len() > 0);
+        let lists_attempts =
+            || self.path.join(RESTORING).metadata().is_ok_and(|marker| marker.len() > 0);
         // If anything stays, so does the marker, and the next restore removes it.
         if self.is_needed && remove_contents(&self.path).is_ok() && !lists_attempts() {
             let _harmless = [RESTORING, LOCK].map(|name| remove_file(&self.path.join(name)));

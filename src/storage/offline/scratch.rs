@@ -29,9 +29,15 @@ impl ScratchDir {
     /// `parent` is missing or not writable.
     pub fn create(parent: &Path) -> Result<Self, StorageError> {
         let private = Permissions::from_mode(0o700);
-        let dir = tempfile::Builder::new().prefix(PREFIX).permissions(private).tempdir_in(parent).map_err(io(CREATE))?;
+        let dir = tempfile::Builder::new()
+            .prefix(PREFIX)
+            .permissions(private)
+            .tempdir_in(parent)
+            .map_err(io(CREATE))?;
         let lock = lock(dir.path())?;
-        let marker = File::create_new(dir.path().join(MARKER)).and_then(|file| file.metadata()).map_err(io(CREATE))?;
+        let marker = File::create_new(dir.path().join(MARKER))
+            .and_then(|file| file.metadata())
+            .map_err(io(CREATE))?;
         remove_abandoned(parent, marker.uid());
         Ok(Self { dir, _lock: lock })
     }
@@ -39,7 +45,9 @@ impl ScratchDir {
     /// Returns the system's temporary folder or else `/var/tmp`, if one is writable and on a disk.
     #[must_use]
     pub fn default_parent() -> Option<PathBuf> {
-        [std::env::temp_dir(), "/var/tmp".into()].into_iter().find(|dir| !is_tmpfs(dir) && tempfile::tempfile_in(dir).is_ok())
+        [std::env::temp_dir(), "/var/tmp".into()]
+            .into_iter()
+            .find(|dir| !is_tmpfs(dir) && tempfile::tempfile_in(dir).is_ok())
     }
 
     #[must_use]
@@ -76,7 +84,11 @@ mod tests {
         let parent = tempfile::tempdir().unwrap();
         let at = |name: &str| parent.path().join(name);
         let in_use = ScratchDir::create(parent.path()).unwrap();
-        for (folder, file) in [("stampede-verify-killed", MARKER), ("stampede-verify-notes", "notes"), ("saved", MARKER)] {
+        for (folder, file) in [
+            ("stampede-verify-killed", MARKER),
+            ("stampede-verify-notes", "notes"),
+            ("saved", MARKER),
+        ] {
             fs::create_dir(at(folder)).unwrap();
             fs::write(at(folder).join(file), "").unwrap();
         }
@@ -84,6 +96,9 @@ mod tests {
         drop(ScratchDir::create(parent.path()).unwrap());
         assert!(in_use.path().exists());
         drop(in_use);
-        assert_eq!(list_dir(parent.path()).unwrap(), ["saved", "stampede-verify-link", "stampede-verify-notes"]);
+        assert_eq!(
+            list_dir(parent.path()).unwrap(),
+            ["saved", "stampede-verify-link", "stampede-verify-notes"]
+        );
     }
 }

@@ -17,8 +17,8 @@ use crate::storage::log::integrity::IntegrityFile;
 use crate::storage::log::recovery::{self, BadTail};
 use crate::storage::log::{OpenedLog, mark};
 use crate::storage::{
-    DataDir, LedgerStore as _, LogPosition, MemoryBudget, NoRepair, OpenError, RepairPolicy, RocksLedger, RocksLog,
-    StorageError, wal,
+    DataDir, LedgerStore as _, LogPosition, MemoryBudget, NoRepair, OpenError, RepairPolicy,
+    RocksLedger, RocksLog, StorageError, wal,
 };
 
 /// Every method blocks. Cheap to clone.
@@ -68,8 +68,13 @@ impl SelfRepair {
     }
 
     /// Records a repair, unless the policy forbids it. Nothing changes then.
-    pub(crate) fn begin(&self, cause: RepairCause, detail: String) -> Result<Result<(), NoRepair>, StorageError> {
-        let repair = Repair::new(cause, detail, clock::unix_ms()).with_mark(&mark::read(self.data.path())?.unwrap_or_default());
+    pub(crate) fn begin(
+        &self,
+        cause: RepairCause,
+        detail: String,
+    ) -> Result<Result<(), NoRepair>, StorageError> {
+        let repair = Repair::new(cause, detail, clock::unix_ms())
+            .with_mark(&mark::read(self.data.path())?.unwrap_or_default());
         let mut planned = self.record();
         planned.begin(repair.clone());
         if let Err(obstacle) = self.check(&planned) {
@@ -82,7 +87,9 @@ impl SelfRepair {
     pub(crate) fn set_aside(&self, number: u64, spare_bytes: u64) -> Result<(), StorageError> {
         let path = self.data.path();
         let mark = mark::read(self.data.path())?.unwrap_or_default();
-        let update = |change: &dyn Fn(&mut Repair)| self.integrity.update(|it| it.repairs.last_mut().map_or((), change));
+        let update = |change: &dyn Fn(&mut Repair)| {
+            self.integrity.update(|it| it.repairs.last_mut().map_or((), change))
+        };
         update(&|repair| repair.had_synced(mark.term, mark.synced))?;
         let kept = KeptFiles::create(path, number)?;
         kept.move_stores()?;
@@ -96,7 +103,10 @@ impl SelfRepair {
     ///
     /// # Errors
     /// [`OpenError::Other`] with [`StorageError::Corrupt`] means that only new stores can help.
-    pub(crate) fn open_stores(&self, memory: MemoryBudget) -> Result<(RocksLog, RocksLedger), OpenError> {
+    pub(crate) fn open_stores(
+        &self,
+        memory: MemoryBudget,
+    ) -> Result<(RocksLog, RocksLedger), OpenError> {
         if planted::disables_repair() {
             return self.data.open_log_and_ledger(memory);
         }
@@ -123,10 +133,18 @@ impl SelfRepair {
         match mark.missing_from(&log.state) {
             _ if tail.is_some() => {}
             // The last start recorded this loss, and crashed before it lowered the mark.
-            Some(_) if self.record().unfinished().is_some_and(|it| it.clone().with_mark(&mark) == *it) => {}
+            Some(_)
+                if self
+                    .record()
+                    .unfinished()
+                    .is_some_and(|it| it.clone().with_mark(&mark) == *it) => {}
             Some(lost) => self.begin_for_loss(lost)?,
             None if is_mark_lost || mark.tail_dropped => {
-                let detail = if is_mark_lost { "the log's mark is missing or damaged" } else { "the log had a bad tail" };
+                let detail = if is_mark_lost {
+                    "the log's mark is missing or damaged"
+                } else {
+                    "the log had a bad tail"
+                };
                 // Nothing is known to be lost, so a node that may not repair itself goes on.
                 let _declined = self.begin(RepairCause::TornWrite, detail.to_owned())?;
             }
@@ -137,7 +155,8 @@ impl SelfRepair {
 
     fn begin_for_loss(&self, lost: String) -> Result<(), OpenError> {
         let error = corrupt("log", &lost);
-        self.begin(RepairCause::LostWrites, lost)?.map_err(|obstacle| OpenError::NotRepaired { error, obstacle })
+        self.begin(RepairCause::LostWrites, lost)?
+            .map_err(|obstacle| OpenError::NotRepaired { error, obstacle })
     }
 
     /// Cuts `tail` from the log after recording a repair, or leaves it for RocksDB to drop.
@@ -157,7 +176,10 @@ impl SelfRepair {
             let refuse = |error| OpenError::NotRepaired { error, obstacle };
             tail.check_is_last_write().map_err(refuse)?;
             tail.check_is_unfinished()?;
-            return lost.map_or_else(|| recovery::check_droppable(Some(tail)), |lost| Err(refuse(corrupt("log", lost))));
+            return lost.map_or_else(
+                || recovery::check_droppable(Some(tail)),
+                |lost| Err(refuse(corrupt("log", lost))),
+            );
         }
         let number = self.record().unfinished().map_or(0, |repair| repair.number);
         KeptFiles::create(self.data.path(), number)?.save_tail(tail)?;

@@ -8,13 +8,16 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::domain::ledger::payment_ids;
-use crate::domain::{Change, LedgerView as _, Order, OrderId, Overlay, PaymentName, Series, SeriesCode, StampNumber, Totals};
+use crate::domain::{
+    Change, LedgerView as _, Order, OrderId, Overlay, PaymentName, Series, SeriesCode, StampNumber,
+    Totals,
+};
 use crate::limits;
 use crate::storage::codec::{corrupt, decode_audit_record, decode_entry};
 use crate::storage::data_dir::{DataDir, NodeIdentity, check_no_gap};
 use crate::storage::{
-    CommittedEntry, LedgerMeta, LedgerStore as _, LogPosition, LogStore as _, MemoryBudget, OpenError, RocksLedger,
-    StorageError, apply_entry,
+    CommittedEntry, LedgerMeta, LedgerStore as _, LogPosition, LogStore as _, MemoryBudget,
+    OpenError, RocksLedger, StorageError, apply_entry,
 };
 
 /// The state after the last entry that a node knows to be committed.
@@ -57,7 +60,8 @@ impl StoppedNode {
     /// - [`StorageError::Corrupt`] if the ledger is damaged.
     pub async fn open(path: &Path) -> Result<Self, StorageError> {
         let unusable = |cause| StorageError::Unusable(format!("{} {cause}", path.display()));
-        let identity = DataDir::identity_at(path)?.ok_or_else(|| unusable("is not a data directory: it has no NODE file"))?;
+        let identity = DataDir::identity_at(path)?
+            .ok_or_else(|| unusable("is not a data directory: it has no NODE file"))?;
         let data = DataDir::open(path, identity.node_id)?;
         let ledger = data.open_ledger(MemoryBudget::default())?;
         let view = ledger.view();
@@ -80,20 +84,26 @@ impl StoppedNode {
             }
             for edit in applied.edits {
                 match edit.after {
-                    Change::Series(series) if is_committed => drop(committed.series.insert(series.code, series)),
+                    Change::Series(series) if is_committed => {
+                        drop(committed.series.insert(series.code, series))
+                    }
                     Change::Order(order) => drop(unapplied_orders.insert(order.id, order)),
                     Change::Payment(payment) => {
                         let names = payment.alias_names().chain([payment.name.clone()]);
                         unapplied_payments.extend(names.map(|name| (name, payment.order)));
                     }
-                    Change::Stamping(it) => unapplied_stamps.extend(it.serials().map(|serial| (serial, it.order))),
+                    Change::Stamping(it) => {
+                        unapplied_stamps.extend(it.serials().map(|serial| (serial, it.order)))
+                    }
                     _ => {}
                 }
             }
             unapplied.push(applied.audit.value);
         }
         if committed.meta.applied.is_none() {
-            return Err(unusable("holds no committed entry: its node never took part in a cluster"));
+            return Err(unusable(
+                "holds no committed entry: its node never took part in a cluster",
+            ));
         }
         Ok(Self {
             identity,
@@ -120,14 +130,20 @@ impl StoppedNode {
         let mut meta = self.ledger.meta();
         let mut series = self.committed.series.clone();
         let mut overlay = Overlay::new(&view);
-        let own = self.unapplied.iter().zip(self.first_unapplied_index()..=self.committed.position().index);
+        let own = self
+            .unapplied
+            .iter()
+            .zip(self.first_unapplied_index()..=self.committed.position().index);
         for bytes in own.map(|(bytes, _)| bytes).chain(later) {
             let entry = decode_audit_record(bytes)?.entry();
             let applied = apply_entry(&mut overlay, &mut meta, &entry)?;
             if applied.audit.value != *bytes {
                 return Err(corrupt(
                     "ledger",
-                    format_args!("the replay of entry {} gives other results", entry.position.index),
+                    format_args!(
+                        "the replay of entry {} gives other results",
+                        entry.position.index
+                    ),
                 ));
             }
             for edit in applied.edits {
@@ -141,18 +157,29 @@ impl StoppedNode {
 
     /// Returns an order as of [`Self::last_index`].
     pub(crate) fn order(&self, id: OrderId) -> Result<Option<Order>, StorageError> {
-        self.unapplied_orders.get(&id).map_or_else(|| self.ledger.view().order(id), |order| Ok(Some(order.clone())))
+        self.unapplied_orders
+            .get(&id)
+            .map_or_else(|| self.ledger.view().order(id), |order| Ok(Some(order.clone())))
     }
 
     /// Returns the order that a payment names, as of [`Self::last_index`].
-    pub(crate) fn order_paid_by(&self, name: &PaymentName) -> Result<Option<OrderId>, StorageError> {
-        let applied = || Ok(payment_ids::find(&self.ledger.view(), name)?.map(|payment| payment.order));
+    pub(crate) fn order_paid_by(
+        &self,
+        name: &PaymentName,
+    ) -> Result<Option<OrderId>, StorageError> {
+        let applied =
+            || Ok(payment_ids::find(&self.ledger.view(), name)?.map(|payment| payment.order));
         self.unapplied_payments.get(name).map_or_else(applied, |order| Ok(Some(*order)))
     }
 
     /// Returns the order that has put a stamp on a document, as of [`Self::last_index`].
-    pub(crate) fn order_that_used(&self, series: SeriesCode, number: StampNumber) -> Result<Option<OrderId>, StorageError> {
-        let applied = || Ok(self.ledger.view().stamping_with(series, number)?.map(|stamping| stamping.order));
+    pub(crate) fn order_that_used(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+    ) -> Result<Option<OrderId>, StorageError> {
+        let applied =
+            || Ok(self.ledger.view().stamping_with(series, number)?.map(|stamping| stamping.order));
         self.unapplied_stamps.get(&(series, number)).map_or_else(applied, |order| Ok(Some(*order)))
     }
 
@@ -167,28 +194,46 @@ impl StoppedNode {
     /// # Errors
     /// A record is unreadable or missing.
     pub fn audit_page(&self, from: u64) -> Result<Vec<Vec<u8>>, StorageError> {
-        let Some(skipped) = from.checked_sub(self.first_unapplied_index()) else { return self.ledger.view().audit_page(from) };
-        Ok(usize::try_from(skipped).ok().and_then(|skipped| self.unapplied.get(skipped)).cloned().into_iter().collect())
+        let Some(skipped) = from.checked_sub(self.first_unapplied_index()) else {
+            return self.ledger.view().audit_page(from);
+        };
+        Ok(usize::try_from(skipped)
+            .ok()
+            .and_then(|skipped| self.unapplied.get(skipped))
+            .cloned()
+            .into_iter()
+            .collect())
     }
 }
 
 /// Returns the log's entries after the ledger's last, and the log's commit index.
-async fn unapplied_entries(data: &DataDir, ledger: &LedgerMeta) -> Result<(Vec<CommittedEntry>, Option<u64>), StorageError> {
+async fn unapplied_entries(
+    data: &DataDir,
+    ledger: &LedgerMeta,
+) -> Result<(Vec<CommittedEntry>, Option<u64>), StorageError> {
     let log = data.open_log(MemoryBudget::default()).map_err(OpenError::into_storage_error)?;
     let state = log.read_state()?;
     check_no_gap(&state, ledger)?;
-    let [first, end] = [ledger.applied, state.last].map(|position| position.map_or(0, |position| position.index + 1));
+    let [first, end] = [ledger.applied, state.last]
+        .map(|position| position.map_or(0, |position| position.index + 1));
     let mut entries = Vec::new();
-    for start in (first..end).step_by(usize::try_from(limits::LOG_READ_ENTRIES_MAX).unwrap_or(usize::MAX)) {
+    for start in
+        (first..end).step_by(usize::try_from(limits::LOG_READ_ENTRIES_MAX).unwrap_or(usize::MAX))
+    {
         for record in log.read(start..end.min(start + limits::LOG_READ_ENTRIES_MAX)).await? {
             entries.push(decode_entry(&record.bytes)?);
         }
     }
     let committed = state.committed.filter(|committed| committed.index >= first);
-    if let Some(committed) = committed.filter(|committed| entries.iter().all(|entry| entry.position != *committed)) {
+    if let Some(committed) =
+        committed.filter(|committed| entries.iter().all(|entry| entry.position != *committed))
+    {
         return Err(corrupt(
             "log",
-            format_args!("it lacks its committed entry {} of term {}", committed.index, committed.term),
+            format_args!(
+                "it lacks its committed entry {} of term {}",
+                committed.index, committed.term
+            ),
         ));
     }
     Ok((entries, committed.map(|committed| committed.index)))

@@ -28,8 +28,13 @@ use crate::transport::wire::events;
 ///
 /// # Errors
 /// `POSITION_AHEAD` if `from` is past that index, and the errors of any linearizable read.
-pub(crate) async fn end_index(handler: &Handler<ClusterNode>, from: u64, within: Duration) -> Result<u64, Failure> {
-    let end = |view: &RocksView| Ok((view.index().map_or(0, |applied| applied + 1), view.totals()?));
+pub(crate) async fn end_index(
+    handler: &Handler<ClusterNode>,
+    from: u64,
+    within: Duration,
+) -> Result<u64, Failure> {
+    let end =
+        |view: &RocksView| Ok((view.index().map_or(0, |applied| applied + 1), view.totals()?));
     let (_, (end, totals)) = handler.read(Consistency::Linearizable, within, end).await?;
     if from <= end {
         return Ok(end);
@@ -45,7 +50,11 @@ fn name_restore(failure: Failure, totals: &Totals) -> Failure {
     }
     // The entry before the restore's own is new too if it raised the feature level.
     let at = totals.restored_at_index;
-    let message = format!("{}: the cluster was restored, so resume before log index {}", failure.message, at - 1);
+    let message = format!(
+        "{}: the cluster was restored, so resume before log index {}",
+        failure.message,
+        at - 1
+    );
     Failure::new(failure.reason, message).with("restored_at_index", at)
 }
 
@@ -53,14 +62,21 @@ fn name_restore(failure: Failure, totals: &Totals) -> Failure {
 ///
 /// # Errors
 /// `POSITION_GONE`.
-pub(crate) async fn check_same_history(handler: &Handler<ClusterNode>, from: u64, after: &[u8]) -> Result<(), Failure> {
+pub(crate) async fn check_same_history(
+    handler: &Handler<ClusterNode>,
+    from: u64,
+    after: &[u8],
+) -> Result<(), Failure> {
     let Some(before) = from.checked_sub(1).filter(|_| !after.is_empty()) else { return Ok(()) };
     let view = handler.node().ledger().view();
-    let (page, totals) = read_page(handler, move || Ok((view.audit_page(before)?, view.totals()?))).await?;
+    let (page, totals) =
+        read_page(handler, move || Ok((view.audit_page(before)?, view.totals()?))).await?;
     if page.first().is_some_and(|record| AuditHash::of(record).as_bytes() == after) {
         return Ok(());
     }
-    let message = format!("the ledger's history before log index {from} differs from the one that the client resumes");
+    let message = format!(
+        "the ledger's history before log index {from} differs from the one that the client resumes"
+    );
     Err(name_restore(Failure::new(Reason::PositionGone, message), &totals).with("from_index", from))
 }
 
@@ -81,7 +97,9 @@ pub(crate) fn export(
                 .await
                 .map_err(|failure| failure.with("next_index", from).status())?;
             let next = from + page.len() as u64;
-            let records = (from..end).zip(page).map(|(log_index, record)| admin::ExportAuditResponse { log_index, record });
+            let records = (from..end)
+                .zip(page)
+                .map(|(log_index, record)| admin::ExportAuditResponse { log_index, record });
             Ok::<_, Status>(Some((stream::iter(records.map(Ok).collect::<Vec<_>>()), next)))
         }
     });
@@ -103,7 +121,8 @@ pub(crate) fn watch(
                 Ok(_) = stop.wait_for(|stop| *stop) => Err(Failure::new(Reason::Draining, "the node is stopping")),
                 responses = next_events(&handler, from) => responses,
             };
-            let responses = responses.map_err(|failure| failure.with("next_index", from).status())?;
+            let responses =
+                responses.map_err(|failure| failure.with("next_index", from).status())?;
             let next = responses.last().map_or(from, |last| last.next_index);
             Ok::<_, Status>(Some((stream::iter(responses.into_iter().map(Ok)), (next, stop))))
         }
@@ -113,7 +132,10 @@ pub(crate) fn watch(
 
 /// Returns the next page of events, or a progress marker if the log is idle for a while or its new
 /// entries have no events.
-async fn next_events(handler: &Handler<ClusterNode>, from: u64) -> Result<Vec<admin::WatchLedgerResponse>, Failure> {
+async fn next_events(
+    handler: &Handler<ClusterNode>,
+    from: u64,
+) -> Result<Vec<admin::WatchLedgerResponse>, Failure> {
     match timeout(limits::WATCH_PROGRESS_INTERVAL, handler.node().applied(from)).await {
         Ok(true) => {}
         Ok(false) => return Err(Failure::new(Reason::NodeStopped, "consensus has stopped")),
@@ -128,10 +150,16 @@ async fn next_events(handler: &Handler<ClusterNode>, from: u64) -> Result<Vec<ad
     let drill = handler.drill();
     let (next_index, next_after, mut responses) = read_page(handler, move || {
         let page = view.audit_page(from)?;
-        let decoded = page.iter().map(|record| Ok(watch_response(record, &decode_audit_record(record)?, drill)));
+        let decoded = page
+            .iter()
+            .map(|record| Ok(watch_response(record, &decode_audit_record(record)?, drill)));
         let decoded: Result<Vec<_>, StorageError> = decoded.collect();
         let next_after = page.last().map_or_else(Vec::new, |record| record_name(record));
-        Ok((from + page.len() as u64, next_after, decoded?.into_iter().flatten().collect::<Vec<_>>()))
+        Ok((
+            from + page.len() as u64,
+            next_after,
+            decoded?.into_iter().flatten().collect::<Vec<_>>(),
+        ))
     })
     .await?;
     if responses.last().is_none_or(|last| last.next_index < next_index) {
@@ -149,7 +177,11 @@ fn record_name(stored: &[u8]) -> Vec<u8> {
     AuditHash::of(stored).as_bytes().to_vec()
 }
 
-fn watch_response(stored: &[u8], record: &AuditRecord, drill: Option<DrillId>) -> Option<admin::WatchLedgerResponse> {
+fn watch_response(
+    stored: &[u8],
+    record: &AuditRecord,
+    drill: Option<DrillId>,
+) -> Option<admin::WatchLedgerResponse> {
     let events = events(record, drill);
     let entry = admin::LedgerEntry {
         log_index: record.position.index,

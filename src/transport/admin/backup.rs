@@ -15,7 +15,9 @@ use crate::consensus::{Consistency, RetryReason};
 use crate::proto::admin::backup_service_server::BackupService;
 use crate::proto::admin::read_backup_request::Request as Asked;
 use crate::proto::admin::read_backup_response::Response as Answer;
-use crate::proto::admin::{BackupFile, BackupHeader, BackupRange, ReadBackupRequest, ReadBackupResponse};
+use crate::proto::admin::{
+    BackupFile, BackupHeader, BackupRange, ReadBackupRequest, ReadBackupResponse,
+};
 use crate::storage::codec::encode_meta;
 use crate::storage::data_dir::NodeIdentity;
 use crate::storage::ledger::snapshot::backup::{PinnedLedger, TableHashes};
@@ -44,7 +46,10 @@ pub(crate) fn encrypts_backups(response: &MetadataMap) -> bool {
 
 /// Asks a backup call for the audit hashes at `indexes`. An older node ignores it.
 pub(crate) fn ask_for_hashes(request: &mut MetadataMap, indexes: impl Iterator<Item = u64>) {
-    set_list(request, indexes.take(limits::BACKUP_HISTORY_POINTS_MAX).map(|index| index.to_string()));
+    set_list(
+        request,
+        indexes.take(limits::BACKUP_HISTORY_POINTS_MAX).map(|index| index.to_string()),
+    );
 }
 
 /// Returns the log indexes and audit hashes in the response to [`ask_for_hashes`].
@@ -85,7 +90,11 @@ pub struct PinnedBackup {
 impl Admin {
     #[must_use]
     pub fn backup_source(&self) -> BackupSource {
-        BackupSource { handler: self.handler.clone(), identity: self.identity.clone(), hashes: Arc::default() }
+        BackupSource {
+            handler: self.handler.clone(),
+            identity: self.identity.clone(),
+            hashes: Arc::default(),
+        }
     }
 
     pub(crate) fn encrypting_backups(self, encrypts_backups: bool) -> Self {
@@ -120,10 +129,17 @@ impl BackupSource {
     ///
     /// # Errors
     /// The errors of any read.
-    pub async fn catch_up(&self, consistency: Consistency, within: Duration) -> Result<u64, Failure> {
+    pub async fn catch_up(
+        &self,
+        consistency: Consistency,
+        within: Duration,
+    ) -> Result<u64, Failure> {
         self.check_not_diverged()?;
-        let (_, applied) = self.handler.read(consistency, within, |view: &RocksView| Ok(view.index())).await?;
-        applied.ok_or_else(|| Failure::new(Reason::NothingApplied, "this node has applied nothing yet"))
+        let (_, applied) =
+            self.handler.read(consistency, within, |view: &RocksView| Ok(view.index())).await?;
+        applied.ok_or_else(|| {
+            Failure::new(Reason::NothingApplied, "this node has applied nothing yet")
+        })
     }
 
     /// Pins the state that this node has applied. Call [`Self::catch_up`] first.
@@ -149,8 +165,20 @@ impl BackupSource {
             ledger_meta: encode_meta(&ledger.summary.meta),
             ledger_time_ms: ledger.summary.ledger_time.0,
             // The ledger's key comes first, because this node may have been given a wrong one.
-            key_check: ledger.summary.key_checks.first().copied().unwrap_or_else(|| self.handler.key_check()).to_vec(),
-            later_key_checks: ledger.summary.key_checks.iter().skip(1).map(|check| check.to_vec()).collect(),
+            key_check: ledger
+                .summary
+                .key_checks
+                .first()
+                .copied()
+                .unwrap_or_else(|| self.handler.key_check())
+                .to_vec(),
+            later_key_checks: ledger
+                .summary
+                .key_checks
+                .iter()
+                .skip(1)
+                .map(|check| check.to_vec())
+                .collect(),
             files: files.collect(),
         };
         Ok(PinnedBackup { source: self.clone(), ledger: Arc::new(ledger), header })
@@ -163,7 +191,11 @@ impl BackupSource {
     pub async fn audit_page(&self, from: u64) -> Result<Vec<Vec<u8>>, Failure> {
         self.check_not_diverged()?;
         let view = self.handler.node().ledger().view();
-        self.handler.look_up_page(Instant::now() + limits::CALL_DEADLINE_DEFAULT, move || view.audit_page(from)).await
+        self.handler
+            .look_up_page(Instant::now() + limits::CALL_DEADLINE_DEFAULT, move || {
+                view.audit_page(from)
+            })
+            .await
     }
 
     /// Returns the hash of one audit record, or `None` if its entry is not applied.
@@ -188,11 +220,14 @@ impl BackupSource {
 
     fn check_not_diverged(&self) -> Result<(), Failure> {
         if self.handler.node().ledger_differs() {
-            return Err(Failure::new(Reason::LedgerDiffers, RetryReason::LedgerDiffers.to_string()));
+            return Err(Failure::new(
+                Reason::LedgerDiffers,
+                RetryReason::LedgerDiffers.to_string(),
+            ));
         }
         if self.handler.node().status().ledgers_disagree {
-            let message =
-                "the members' ledgers differ and no majority agrees, so this one may be wrong: see `stampede check hash`";
+            let message = "the members' ledgers differ and no majority agrees, so this one may be \
+                           wrong: see `stampede check hash`";
             return Err(Failure::new(Reason::LedgerDiffers, message));
         }
         Ok(())
@@ -204,13 +239,18 @@ impl PinnedBackup {
     /// The range is invalid, the ledger has diverged, or the disk failed.
     pub async fn read(&self, range: BackupRange) -> Result<Vec<u8>, Failure> {
         let BackupRange { file, offset, length } = range;
-        let length = Some(length).filter(|length| (1..=limits::BACKUP_READ_BYTES_MAX).contains(length));
+        let length =
+            Some(length).filter(|length| (1..=limits::BACKUP_READ_BYTES_MAX).contains(length));
         let Some(length) = length.and_then(|length| usize::try_from(length).ok()) else {
-            return Err(Failure::invalid("read.length", format!("must be 1 to {}", limits::BACKUP_READ_BYTES_MAX)));
+            return Err(Failure::invalid(
+                "read.length",
+                format!("must be 1 to {}", limits::BACKUP_READ_BYTES_MAX),
+            ));
         };
         let ledger = self.ledger.clone();
         let content = self.source.on_disk(move || ledger.read(&file, offset, length)).await?;
-        content.ok_or_else(|| Failure::invalid("read", "must lie within a file that the header lists"))
+        content
+            .ok_or_else(|| Failure::invalid("read", "must lie within a file that the header lists"))
     }
 }
 
@@ -245,7 +285,11 @@ impl Backups {
             hashes.extend(hash.map(|hash| format!("{index}={hash}")));
         }
         let permit = self.permits.clone().try_acquire_owned().map_err(|_| {
-            Failure::new(Reason::Overloaded, format!("{} backups are already running", limits::BACKUP_CALLS_MAX)).status()
+            Failure::new(
+                Reason::Overloaded,
+                format!("{} backups are already running", limits::BACKUP_CALLS_MAX),
+            )
+            .status()
         })?;
         if open.stale {
             rights.record_or_log_export(Export::Backup).await;
@@ -300,26 +344,46 @@ impl BackupService for Backups {
     }
 }
 
-async fn serve(source: &BackupSource, mut requests: Streaming<ReadBackupRequest>, responses: &Responses) -> Result<(), Status> {
+async fn serve(
+    source: &BackupSource,
+    mut requests: Streaming<ReadBackupRequest>,
+    responses: &Responses,
+) -> Result<(), Status> {
     let pinned = source.pin().await.map_err(|failure| failure.status())?;
     let mut answer = Answer::Header(pinned.header.clone());
     loop {
         let response = Ok(ReadBackupResponse { response: Some(answer) });
-        responses.send_timeout(response, limits::BACKUP_IDLE_TIMEOUT).await.map_err(|_| idle(limits::BACKUP_IDLE_TIMEOUT))?;
+        responses
+            .send_timeout(response, limits::BACKUP_IDLE_TIMEOUT)
+            .await
+            .map_err(|_| idle(limits::BACKUP_IDLE_TIMEOUT))?;
         answer = match next_request(&mut requests, limits::BACKUP_IDLE_TIMEOUT).await? {
             None => return Ok(()),
-            Some(Asked::Read(range)) => Answer::Content(pinned.read(range).await.map_err(|failure| failure.status())?),
-            Some(Asked::Open(_)) => return Err(Failure::invalid("open", "must be sent only once").status()),
+            Some(Asked::Read(range)) => {
+                Answer::Content(pinned.read(range).await.map_err(|failure| failure.status())?)
+            }
+            Some(Asked::Open(_)) => {
+                return Err(Failure::invalid("open", "must be sent only once").status());
+            }
         };
     }
 }
 
 /// Returns `None` when the client has closed its side.
-async fn next_request(requests: &mut Streaming<ReadBackupRequest>, within: Duration) -> Result<Option<Asked>, Status> {
-    let Some(next) = timeout(within, requests.message()).await.map_err(|_| idle(within))?? else { return Ok(None) };
+async fn next_request(
+    requests: &mut Streaming<ReadBackupRequest>,
+    within: Duration,
+) -> Result<Option<Asked>, Status> {
+    let Some(next) = timeout(within, requests.message()).await.map_err(|_| idle(within))?? else {
+        return Ok(None);
+    };
     next.request.map(Some).ok_or_else(|| Failure::invalid("request", "is required").status())
 }
 
 fn idle(time: Duration) -> Status {
-    Failure::new(Reason::Overloaded, format!("the client was idle for {}", humantime::format_duration(time))).status()
+    Failure::new(
+        Reason::Overloaded,
+        format!("the client was idle for {}", humantime::format_duration(time)),
+    )
+    .status()
 }

@@ -18,10 +18,12 @@ impl DrillLedgerService for Admin {
         request: Request<GetWebhookSecretRequest>,
     ) -> Result<Response<GetWebhookSecretResponse>, Status> {
         let secret = async {
-            let drill = self.handler.drill().ok_or_else(|| Failure::invalid(METADATA_KEY, "is missing"))?;
+            let drill =
+                self.handler.drill().ok_or_else(|| Failure::invalid(METADATA_KEY, "is missing"))?;
             let real = self.handler.of_ledger(None);
             let key = real.presumed_original_key();
-            real.check_original_key(key, Instant::now() + deadline::budget(request.metadata())).await?;
+            real.check_original_key(key, Instant::now() + deadline::budget(request.metadata()))
+                .await?;
             let [secret, _] = webhook_secrets(key, drill);
             Ok(Response::new(GetWebhookSecretResponse { secret }))
         };

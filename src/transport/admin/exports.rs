@@ -33,14 +33,17 @@ pub(crate) fn send_scan(
     let scanned_digest = scan.digest()?;
     // Only intact records say what the indexes should hold. A drill's digest covers too few.
     let index_faults = (scanned_digest == meta.digest).then(|| scan.index_faults()).transpose()?;
-    let totals = Totals { ledger_time: scan.of_ledger(None).totals()?.ledger_time, ..scan.totals()? };
+    let totals =
+        Totals { ledger_time: scan.of_ledger(None).totals()?.ledger_time, ..scan.totals()? };
     let header = Item::Header(admin::ScanHeader {
         node_id,
         applied_index: meta.applied.map_or(0, |applied| applied.index),
         digest: meta.digest.to_string(),
         scanned_digest: scanned_digest.to_string(),
         totals: Some(wire::totals(&totals)),
-        index_check: index_faults.map(|faults| admin::IndexCheck { faults: faults.iter().map(ToString::to_string).collect() }),
+        index_check: index_faults.map(|faults| admin::IndexCheck {
+            faults: faults.iter().map(ToString::to_string).collect(),
+        }),
     });
     let mut sent = send(header);
     if sent.is_err() {
@@ -55,7 +58,9 @@ pub(crate) fn send_scan(
             Change::Order(order) => Item::Order(wire::order(&order, Vec::new())),
             Change::Payment(payment) => Item::Payment(wire::payment(&payment, None)),
             Change::Refund(refund) => match scan.payment(&refund.payment) {
-                Ok(Some(payment)) => Item::Refund(wire::refund_with_status(&refund, &payment, &context)),
+                Ok(Some(payment)) => {
+                    Item::Refund(wire::refund_with_status(&refund, &payment, &context))
+                }
                 // The reader's invariants report this.
                 Ok(None) => Item::Refund(wire::refund(&refund)),
                 Err(error) => {
@@ -73,7 +78,10 @@ pub(crate) fn send_scan(
             // `ListEndpoints` has these.
             Change::Endpoint(_) => return ControlFlow::Continue(()),
             // The header already has the totals, and a scan has the records of one ledger.
-            Change::Totals(_) | Change::PaymentRemoved(_) | Change::RefundRemoved(_) | Change::Drill(_) => {
+            Change::Totals(_)
+            | Change::PaymentRemoved(_)
+            | Change::RefundRemoved(_)
+            | Change::Drill(_) => {
                 return ControlFlow::Continue(());
             }
         };
@@ -130,7 +138,8 @@ pub(crate) fn export_of_drill(
         _ => admin::LoggedCommand::default(),
     };
     let convert = move |stored: admin::ExportAuditResponse| {
-        let record = decode_audit_record(&stored.record).map_err(|error| handler.stop_for(error).status())?;
+        let record = decode_audit_record(&stored.record)
+            .map_err(|error| handler.stop_for(error).status())?;
         Ok(export_response(record.entry(), own))
     };
     records.map(move |stored| stored.and_then(&convert)).boxed()
@@ -145,12 +154,22 @@ pub(crate) fn export_failure(handler: &Handler<ClusterNode>, error: ExportError)
     }
 }
 
-fn export_response(entry: CommittedEntry, convert: impl Fn(&Command) -> admin::LoggedCommand) -> admin::ExportLogResponse {
+fn export_response(
+    entry: CommittedEntry,
+    convert: impl Fn(&Command) -> admin::LoggedCommand,
+) -> admin::ExportLogResponse {
     let (proposed_at_ms, commands) = match entry.body {
-        EntryBody::Commands(batch) => (wire::ms(batch.proposed_at.0), batch.commands.iter().map(convert).collect()),
+        EntryBody::Commands(batch) => {
+            (wire::ms(batch.proposed_at.0), batch.commands.iter().map(convert).collect())
+        }
         EntryBody::Blank | EntryBody::Membership(_) => (0, Vec::new()),
     };
-    admin::ExportLogResponse { log_index: entry.position.index, term: entry.position.term, proposed_at_ms, commands }
+    admin::ExportLogResponse {
+        log_index: entry.position.index,
+        term: entry.position.term,
+        proposed_at_ms,
+        commands,
+    }
 }
 
 fn logged_command(command: &Command) -> admin::LoggedCommand {

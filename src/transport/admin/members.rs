@@ -37,7 +37,10 @@ struct CallContext {
 
 impl CallContext {
     fn of<T>(request: &Request<T>) -> Self {
-        Self { caller: Rights::of(request).audited_caller(), deadline: Instant::now() + deadline::budget(request.metadata()) }
+        Self {
+            caller: Rights::of(request).audited_caller(),
+            deadline: Instant::now() + deadline::budget(request.metadata()),
+        }
     }
 
     fn left(self) -> Duration {
@@ -47,22 +50,39 @@ impl CallContext {
 
 impl Members {
     #[must_use]
-    pub fn new(handler: Handler<ClusterNode>, identity: ClusterIdentity, calls: Arc<CallMetrics>) -> Self {
-        Self { handler, peers: GrpcPeers::new(identity.clone(), DialOverrides::default()), identity, calls }
+    pub fn new(
+        handler: Handler<ClusterNode>,
+        identity: ClusterIdentity,
+        calls: Arc<CallMetrics>,
+    ) -> Self {
+        Self {
+            handler,
+            peers: GrpcPeers::new(identity.clone(), DialOverrides::default()),
+            identity,
+            calls,
+        }
     }
 
     pub(super) fn with_peers(self, peers: GrpcPeers) -> Self {
         Self { peers, ..self }
     }
 
-    async fn change(&self, change: MemberChange, dry_run: bool, context: CallContext) -> Result<admin::MemberPlan, Failure> {
+    async fn change(
+        &self,
+        change: MemberChange,
+        dry_run: bool,
+        context: CallContext,
+    ) -> Result<admin::MemberPlan, Failure> {
         let change_members = async |dry_run| {
             let made = self.handler.node().change_members(change, dry_run, context.left()).await;
             made.map(plan).map_err(|error| self.failure(error))
         };
         let removed = change.removes().filter(|_| self.identity.tls().is_some());
         // A request is recorded only if it would change something, because commands poll with it.
-        if !dry_run && (context.caller.is_some() || removed.is_some()) && !change_members(true).await?.was_done {
+        if !dry_run
+            && (context.caller.is_some() || removed.is_some())
+            && !change_members(true).await?.was_done
+        {
             let request = match change {
                 MemberChange::Promote { node_id } => format!("promote member {node_id}"),
                 MemberChange::Remove { node_id } => format!("remove member {node_id}"),
@@ -76,14 +96,19 @@ impl Members {
             }
         }
         let plan = change_members(dry_run).await?;
-        let described =
-            removed.and_then(|node_id| node_keys::describe_removal(self.handler.node().ledger(), &self.identity, node_id));
+        let described = removed.and_then(|node_id| {
+            node_keys::describe_removal(self.handler.node().ledger(), &self.identity, node_id)
+        });
         let (certificate, certificate_note) = described.unwrap_or_default();
         Ok(admin::MemberPlan { certificate: certificate.to_owned(), certificate_note, ..plan })
     }
 
     async fn record(&self, request: &str, context: CallContext) -> Result<(), Failure> {
-        self.handler.node().record_request(request, context.caller, context.left()).await.map_err(|error| self.failure(error))
+        self.handler
+            .node()
+            .record_request(request, context.caller, context.left())
+            .await
+            .map_err(|error| self.failure(error))
     }
 
     fn failure(&self, error: MemberError) -> Failure {
@@ -131,14 +156,24 @@ impl Members {
         if peer_address.is_empty() && client_address.is_empty() {
             return Err(Failure::invalid("peer_address", "or client_address must be given"));
         }
-        for (field, address) in [("peer_address", &peer_address), ("client_address", &client_address)] {
+        for (field, address) in
+            [("peer_address", &peer_address), ("client_address", &client_address)]
+        {
             if !address.is_empty() && !validate::is_host_port(address) {
-                return Err(Failure::invalid(field, format_args!("must be host:port, is {address:?}")));
+                return Err(Failure::invalid(
+                    field,
+                    format_args!("must be host:port, is {address:?}"),
+                ));
             }
         }
         self.record(&format!("set the address of member {node_id}"), context).await?;
-        let set = self.handler.node().set_address(MemberNode { node_id, peer_address, client_address }, context.left()).await;
-        let (MemberNode { peer_address, client_address, .. }, was_done) = set.map_err(|error| self.failure(error))?;
+        let set = self
+            .handler
+            .node()
+            .set_address(MemberNode { node_id, peer_address, client_address }, context.left())
+            .await;
+        let (MemberNode { peer_address, client_address, .. }, was_done) =
+            set.map_err(|error| self.failure(error))?;
         Ok(admin::SetMemberAddressResponse { peer_address, client_address, was_done })
     }
 
@@ -171,7 +206,8 @@ impl Members {
         let secret = validate::fixed_bytes("secret_blake3", &request.secret_blake3)?;
         let valid_for_ms = validate::token_validity(request.valid_for_ms)?;
         self.record(&format!("create join token {}", hex::encode(token)), context).await?;
-        let issued = self.handler.node().issue_token(token, secret, valid_for_ms, context.left()).await;
+        let issued =
+            self.handler.node().issue_token(token, secret, valid_for_ms, context.left()).await;
         let issued = issued.map_err(|error| self.failure(error))?;
         let identity = self.identity.data().identity();
         let members = self.handler.node().status().members;
@@ -223,7 +259,8 @@ impl MemberService for Members {
         request: Request<admin::CreateJoinTokenRequest>,
     ) -> Result<Response<admin::CreateJoinTokenResponse>, Status> {
         let context = CallContext::of(&request);
-        let created = async { Ok(Response::new(self.create_token(request.into_inner(), context).await?)) };
+        let created =
+            async { Ok(Response::new(self.create_token(request.into_inner(), context).await?)) };
         self.calls.create_join_token.count(created).await
     }
 
@@ -264,9 +301,14 @@ impl MemberService for Members {
         let replaced = async {
             let old = request.old_node_id;
             let new = request.new_node_id;
-            let change = MemberChange::Replace { old: node_id("old_node_id", old)?, new: node_id("new_node_id", new)? };
+            let change = MemberChange::Replace {
+                old: node_id("old_node_id", old)?,
+                new: node_id("new_node_id", new)?,
+            };
             if old == new {
-                return Err(Failure::invalid("new_node_id", "must differ from old_node_id").status());
+                return Err(
+                    Failure::invalid("new_node_id", "must differ from old_node_id").status()
+                );
             }
             let plan = Some(self.change(change, request.dry_run, context).await?);
             Ok(Response::new(admin::ReplaceMemberResponse { plan }))
@@ -279,7 +321,8 @@ impl MemberService for Members {
         request: Request<admin::SetMemberAddressRequest>,
     ) -> Result<Response<admin::SetMemberAddressResponse>, Status> {
         let context = CallContext::of(&request);
-        let set = async { Ok(Response::new(self.set_address(request.into_inner(), context).await?)) };
+        let set =
+            async { Ok(Response::new(self.set_address(request.into_inner(), context).await?)) };
         self.calls.set_member_address.count(set).await
     }
 
@@ -287,7 +330,10 @@ impl MemberService for Members {
         &self,
         _request: Request<admin::GetUpgradeStatusRequest>,
     ) -> Result<Response<admin::GetUpgradeStatusResponse>, Status> {
-        self.calls.get_upgrade_status.count(async { Ok(Response::new(self.upgrade_status().await?)) }).await
+        self.calls
+            .get_upgrade_status
+            .count(async { Ok(Response::new(self.upgrade_status().await?)) })
+            .await
     }
 
     async fn finalize_upgrade(
@@ -296,13 +342,20 @@ impl MemberService for Members {
     ) -> Result<Response<admin::FinalizeUpgradeResponse>, Status> {
         let context = CallContext::of(&request);
         let finalized = async {
-            let (before, after) =
-                self.handler.node().finalize_upgrade(context.left()).await.map_err(|error| self.failure(error))?;
+            let (before, after) = self
+                .handler
+                .node()
+                .finalize_upgrade(context.left())
+                .await
+                .map_err(|error| self.failure(error))?;
             if after > before {
                 // Level 0 has no room for the record, so it follows the entry that it explains.
                 self.record(&format!("finalize the upgrade to level {after}"), context).await?;
             }
-            Ok(Response::new(admin::FinalizeUpgradeResponse { previous_level: before.0, level: after.0 }))
+            Ok(Response::new(admin::FinalizeUpgradeResponse {
+                previous_level: before.0,
+                level: after.0,
+            }))
         };
         self.calls.finalize_upgrade.count(finalized).await
     }
@@ -318,18 +371,26 @@ pub(crate) struct JoinIds {
 ///
 /// # Errors
 /// `INVALID_FIELD`, or `OTHER_CLUSTER` if the token belongs to another cluster.
-pub(crate) fn validate_admit_request(request: &crate::proto::raft::AdmitRequest, cluster_id: &str) -> Result<JoinIds, Failure> {
+pub(crate) fn validate_admit_request(
+    request: &crate::proto::raft::AdmitRequest,
+    cluster_id: &str,
+) -> Result<JoinIds, Failure> {
     let presented = JoinIds {
         token: validate::fixed_bytes("token_id", &request.token_id)?,
         joiner: validate::fixed_bytes("joiner", &request.joiner)?,
     };
-    for (field, address) in [("peer_address", &request.peer_address), ("client_address", &request.client_address)] {
+    for (field, address) in
+        [("peer_address", &request.peer_address), ("client_address", &request.client_address)]
+    {
         if !validate::is_host_port(address) {
             return Err(Failure::invalid(field, format_args!("must be host:port, is {address:?}")));
         }
     }
     if cluster_id.is_empty() || request.cluster_id != cluster_id {
-        let message = format!("the token is for cluster {}, but this node is in cluster {cluster_id:?}", request.cluster_id);
+        let message = format!(
+            "the token is for cluster {}, but this node is in cluster {cluster_id:?}",
+            request.cluster_id
+        );
         return Err(Failure::new(Reason::OtherCluster, message));
     }
     Ok(presented)

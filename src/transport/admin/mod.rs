@@ -100,18 +100,26 @@ impl Admin {
 
     /// Lets the layer above add what only it knows to each status.
     #[must_use]
-    pub fn completing_status(self, with: impl Fn(GetStatusResponse) -> GetStatusResponse + Send + Sync + 'static) -> Self {
+    pub fn completing_status(
+        self,
+        with: impl Fn(GetStatusResponse) -> GetStatusResponse + Send + Sync + 'static,
+    ) -> Self {
         Self { complete_status: Arc::new(with), ..self }
     }
 
     /// Returns the same service for the ledger of a drill.
     pub(super) fn of_drill(&self, drill: DrillId) -> Self {
-        Self { handler: self.handler.of_ledger(Some(drill)), calls: self.calls.of_drills().clone(), ..self.clone() }
+        Self {
+            handler: self.handler.of_ledger(Some(drill)),
+            calls: self.calls.of_drills().clone(),
+            ..self.clone()
+        }
     }
 
     /// Creates the `MemberService` of the same port.
     pub(super) fn members(&self) -> Members {
-        Members::new(self.handler.clone(), self.identity.clone(), self.calls.clone()).with_peers(self.peers.clone())
+        Members::new(self.handler.clone(), self.identity.clone(), self.calls.clone())
+            .with_peers(self.peers.clone())
     }
 
     /// Creates the `EndpointService` of the same port.
@@ -139,11 +147,17 @@ impl Admin {
     /// failure between the two steps, the same call at any member completes the job.
     async fn initialize(&self, cluster_name: String) -> Result<String, Failure> {
         if self.node().status().initialized {
-            return Err(Failure::new(Reason::AlreadyInitialized, "the cluster is already initialised"));
+            return Err(Failure::new(
+                Reason::AlreadyInitialized,
+                "the cluster is already initialised",
+            ));
         }
         let members = self.node().restored_members().unwrap_or_else(|| self.members.clone());
         let cluster = peers::choose_cluster(&self.identity, &members, cluster_name).await?;
-        peers::join_members(&self.identity, &members, &cluster, |error| self.handler.stop_for(error)).await?;
+        peers::join_members(&self.identity, &members, &cluster, |error| {
+            self.handler.stop_for(error)
+        })
+        .await?;
         self.node().initialize(members).await?;
         Ok(cluster.id)
     }
@@ -172,7 +186,9 @@ impl Admin {
     ) -> Result<v1::Receipt, Failure> {
         match self.handler.execute(command, within).await? {
             (receipt, outcome) if outcome == *done => Ok(receipt),
-            (receipt, Outcome::Refused(refusal)) => Err(Failure::refused(refusal, Some(receipt)).about(about.0, about.1)),
+            (receipt, Outcome::Refused(refusal)) => {
+                Err(Failure::refused(refusal, Some(receipt)).about(about.0, about.1))
+            }
             _ => Err(unexpected_reply()),
         }
     }

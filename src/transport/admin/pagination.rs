@@ -52,7 +52,11 @@ impl PageToken {
         let node_id = parts.next()?;
         let list = parts.next()?;
         let from = parts.next()?;
-        Some(Self { node_id: node_id.parse().ok()?, list: list.parse().ok()?, from: hex::decode(from).ok()? })
+        Some(Self {
+            node_id: node_id.parse().ok()?,
+            list: list.parse().ok()?,
+            from: hex::decode(from).ok()?,
+        })
     }
 
     fn text(&self) -> String {
@@ -74,8 +78,10 @@ impl Paginator {
         let node_id = handler.node().status().node_id;
         if token.is_empty() {
             let first = move |view: &RocksView| Ok((view.clone(), read(view, &[])?));
-            let (mark, (view, page)) = handler.read(Consistency::Linearizable, within, first).await?;
-            let next = page.next.map(|from| self.retain(node_id, view, mark, filter, from)).transpose()?;
+            let (mark, (view, page)) =
+                handler.read(Consistency::Linearizable, within, first).await?;
+            let next =
+                page.next.map(|from| self.retain(node_id, view, mark, filter, from)).transpose()?;
             return Ok((mark, page.records, next.unwrap_or_default()));
         }
         let (token, view, mark) = self.resume(node_id, token, &filter)?;
@@ -102,12 +108,19 @@ impl Paginator {
     ///
     /// # Errors
     /// `INVALID_FIELD` if the token is malformed or belongs to another filter, or `LIST_EXPIRED`.
-    fn resume(&self, node_id: u64, token: &str, filter: &str) -> Result<(PageToken, RocksView, v1::ReadMark), Failure> {
-        let token =
-            PageToken::parse(token).ok_or_else(|| Failure::invalid("page_token", "must be empty or a next_page_token"))?;
+    fn resume(
+        &self,
+        node_id: u64,
+        token: &str,
+        filter: &str,
+    ) -> Result<(PageToken, RocksView, v1::ReadMark), Failure> {
+        let token = PageToken::parse(token)
+            .ok_or_else(|| Failure::invalid("page_token", "must be empty or a next_page_token"))?;
         if token.node_id != node_id {
-            let message =
-                format!("the list is on node {}: send the request there, or start again without a token", token.node_id);
+            let message = format!(
+                "the list is on node {}: send the request there, or start again without a token",
+                token.node_id
+            );
             return Err(Failure::new(Reason::ListExpired, message).with("node_id", token.node_id));
         }
         let mut kept = self.kept();
@@ -116,7 +129,10 @@ impl Paginator {
             return Err(Failure::new(Reason::ListExpired, message).with("node_id", node_id));
         };
         if list.filter != filter {
-            return Err(Failure::invalid("page_token", "belongs to a list with a different filter"));
+            return Err(Failure::invalid(
+                "page_token",
+                "belongs to a list with a different filter",
+            ));
         }
         list.used_at = Instant::now();
         Ok((token, list.view.clone(), list.mark))
@@ -138,7 +154,10 @@ impl Paginator {
         {
             let mut kept = self.kept();
             evict_if_full(&mut kept)?;
-            kept.insert(list, OpenList { view, mark, filter, used_at: Instant::now(), is_fully_read: false });
+            kept.insert(
+                list,
+                OpenList { view, mark, filter, used_at: Instant::now(), is_fully_read: false },
+            );
         }
         tokio::spawn(self.clone().expire_when_idle(list));
         Ok(PageToken { node_id, list, from }.text())
@@ -170,7 +189,10 @@ fn evict_if_full(kept: &mut BTreeMap<Uuid, OpenList>) -> Result<(), Failure> {
     if kept.len() < limits::OPEN_LISTS_MAX {
         return Ok(());
     }
-    let (id, idlest) = kept.iter().min_by_key(|(_, list)| (!list.is_fully_read, list.used_at)).expect("the map is full");
+    let (id, idlest) = kept
+        .iter()
+        .min_by_key(|(_, list)| (!list.is_fully_read, list.used_at))
+        .expect("the map is full");
     if !idlest.is_fully_read && idlest.used_at.elapsed() < limits::LIST_IDLE_BEFORE_EVICTION {
         let message = format!("{} lists are already being read", limits::OPEN_LISTS_MAX);
         return Err(Failure::new(Reason::Overloaded, message));
@@ -188,7 +210,9 @@ mod tests {
     fn token_round_trips_and_rejects_other_text() {
         let token = PageToken { node_id: 3, list: Uuid::from_u128(7), from: vec![3, 0, 255] };
         assert_eq!(PageToken::parse(&token.text()), Some(token.clone()));
-        for text in ["", "3", "3.x.00", &token.text()[1..], &format!("{}0", token.text()), "é.é.é", "7.12"] {
+        for text in
+            ["", "3", "3.x.00", &token.text()[1..], &format!("{}0", token.text()), "é.é.é", "7.12"]
+        {
             assert_eq!(PageToken::parse(text), None, "{text}");
         }
     }

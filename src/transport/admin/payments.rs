@@ -39,10 +39,12 @@ impl Payments {
         let command = validate(request.get_ref()).map_err(Failure::from)?;
         let within = deadline::budget(request.metadata());
         match self.handler.execute_with_state(command, &Rights::of(&request), within).await? {
-            (receipt, Outcome::Refused(refusal), _) => Err(Failure::refused(refusal, Some(receipt)).status()),
-            (receipt, outcome, present) => {
-                Ok(Response::new(respond(Some(receipt), outcome, present).ok_or_else(unexpected_reply)?))
+            (receipt, Outcome::Refused(refusal), _) => {
+                Err(Failure::refused(refusal, Some(receipt)).status())
             }
+            (receipt, outcome, present) => Ok(Response::new(
+                respond(Some(receipt), outcome, present).ok_or_else(unexpected_reply)?,
+            )),
         }
     }
 }
@@ -54,12 +56,17 @@ impl PaymentService for Payments {
         request: Request<admin::ReversePaymentRequest>,
     ) -> Result<Response<admin::ReversePaymentResponse>, Status> {
         let respond = |receipt, outcome, present| match outcome {
-            Outcome::PaymentReversed(reversed) => {
-                Some(admin::ReversePaymentResponse { receipt, present, reversed: Some(wire::reversed_payment(&reversed)) })
-            }
+            Outcome::PaymentReversed(reversed) => Some(admin::ReversePaymentResponse {
+                receipt,
+                present,
+                reversed: Some(wire::reversed_payment(&reversed)),
+            }),
             _ => None,
         };
-        self.calls.reverse_payment.count(self.execute(request, validate::reverse_payment, respond)).await
+        self.calls
+            .reverse_payment
+            .count(self.execute(request, validate::reverse_payment, respond))
+            .await
     }
 
     async fn correct_entry(
@@ -67,12 +74,17 @@ impl PaymentService for Payments {
         request: Request<admin::CorrectEntryRequest>,
     ) -> Result<Response<admin::CorrectEntryResponse>, Status> {
         let respond = |receipt, outcome, present| match outcome {
-            Outcome::EntryCorrected(correction) => {
-                Some(admin::CorrectEntryResponse { receipt, present, correction: Some(wire::correction(&correction)) })
-            }
+            Outcome::EntryCorrected(correction) => Some(admin::CorrectEntryResponse {
+                receipt,
+                present,
+                correction: Some(wire::correction(&correction)),
+            }),
             _ => None,
         };
-        self.calls.correct_entry.count(self.execute(request, validate::correct_entry, respond)).await
+        self.calls
+            .correct_entry
+            .count(self.execute(request, validate::correct_entry, respond))
+            .await
     }
 
     async fn void_for_seller_fault(
@@ -80,9 +92,14 @@ impl PaymentService for Payments {
         request: Request<v1::VoidOrderRequest>,
     ) -> Result<Response<v1::VoidOrderResponse>, Status> {
         let respond = |receipt, outcome, present| match outcome {
-            Outcome::OrderVoided { refund } => Some(v1::VoidOrderResponse { receipt, present, refund_idr: wire::idr(refund) }),
+            Outcome::OrderVoided { refund } => {
+                Some(v1::VoidOrderResponse { receipt, present, refund_idr: wire::idr(refund) })
+            }
             _ => None,
         };
-        self.calls.void_for_seller_fault.count(self.execute(request, validate::void_for_seller_fault, respond)).await
+        self.calls
+            .void_for_seller_fault
+            .count(self.execute(request, validate::void_for_seller_fault, respond))
+            .await
     }
 }

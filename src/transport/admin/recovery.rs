@@ -11,7 +11,10 @@ use super::Admin;
 use super::refunds::Listed;
 use crate::consensus::Consistency;
 use crate::domain::recovery::{RecoveryCommand, RecoveryOutcome};
-use crate::domain::{Command, LedgerView as _, Order, OrderState, Outcome, Place, RefundReason, Rupiah, Series, Totals};
+use crate::domain::{
+    Command, LedgerView as _, Order, OrderState, Outcome, Place, RefundReason, Rupiah, Series,
+    Totals,
+};
 use crate::limits;
 use crate::planted::RestoreBug;
 use crate::proto::admin::PayoutEffect;
@@ -24,13 +27,15 @@ use crate::transport::security::Rights;
 use crate::transport::wire::{self, deadline, validate};
 
 pub(super) fn holds_refunds(totals: &Totals) -> bool {
-    (totals.recovery.open.is_some() || totals.recovery.terms.is_rehearsal) && !RestoreBug::SettleWhileOpen.is_active()
+    (totals.recovery.open.is_some() || totals.recovery.terms.is_rehearsal)
+        && !RestoreBug::SettleWhileOpen.is_active()
 }
 
 /// Returns `None` if the ledger was never restored.
 pub(super) fn state(totals: &Totals) -> Option<admin::RecoveryState> {
     let recovery = &totals.recovery;
-    let has_new_key = totals.key_rotations.last().is_some_and(|it| it.place.log_index > recovery.began_at_index);
+    let has_new_key =
+        totals.key_rotations.last().is_some_and(|it| it.place.log_index > recovery.began_at_index);
     totals.is_restored().then(|| admin::RecoveryState {
         restored_at_index: totals.restored_at_index,
         open: recovery.open.is_some(),
@@ -48,7 +53,10 @@ pub(super) fn state(totals: &Totals) -> Option<admin::RecoveryState> {
 pub(crate) fn unexplained_gaps(all: &[Series]) -> (u64, Rupiah) {
     all.iter().fold((0, Rupiah::ZERO), |(count, value), series| {
         let serials = series.skipped().saturating_sub(series.recovery.restored);
-        (count + serials, value.plus(Rupiah::from_idr(series.face_value.as_idr().saturating_mul(serials))))
+        (
+            count + serials,
+            value.plus(Rupiah::from_idr(series.face_value.as_idr().saturating_mul(serials))),
+        )
     })
 }
 
@@ -62,7 +70,9 @@ fn waiting_payments(view: &RocksView, since: u64) -> Result<(u64, Rupiah), Stora
         let Some(last) = page.last() else { break };
         after = last.due;
         for refund in page.iter().filter(|refund| refund.reason == RefundReason::OrderUnknown) {
-            let can_be_paid = |order: Order| matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired { .. });
+            let can_be_paid = |order: Order| {
+                matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired { .. })
+            };
             if view.order(refund.order)?.is_none_or(can_be_paid) {
                 count = count + 1;
                 sum = sum.plus(refund.amount);
@@ -76,8 +86,13 @@ fn summarize(view: &RocksView) -> Result<admin::GetRecoveryResponse, StorageErro
     let totals = view.totals()?;
     let counts = totals.recovery.counts;
     let (gap_serials, gap_value) = unexplained_gaps(&view.all_series()?);
-    let (held, held_sum) = if holds_refunds(&totals) { (totals.refunds_due(), totals.refund_due()) } else { (0, Rupiah::ZERO) };
-    let waiting = totals.recovery.open.map(|open| waiting_payments(view, open.since_index)).transpose()?;
+    let (held, held_sum) = if holds_refunds(&totals) {
+        (totals.refunds_due(), totals.refund_due())
+    } else {
+        (0, Rupiah::ZERO)
+    };
+    let waiting =
+        totals.recovery.open.map(|open| waiting_payments(view, open.since_index)).transpose()?;
     let (payments_waiting, waiting_sum) = waiting.unwrap_or((0, Rupiah::ZERO));
     Ok(admin::GetRecoveryResponse {
         mark: None,
@@ -101,7 +116,11 @@ fn summarize(view: &RocksView) -> Result<admin::GetRecoveryResponse, StorageErro
 
 impl Admin {
     /// Executes a command that only changes the state of the recovery.
-    async fn take_step<Q: Sync>(&self, request: &Request<Q>, step: RecoveryCommand) -> Result<v1::Receipt, Failure> {
+    async fn take_step<Q: Sync>(
+        &self,
+        request: &Request<Q>,
+        step: RecoveryCommand,
+    ) -> Result<v1::Receipt, Failure> {
         let command = Rights::of(request).attribute(step.into())?;
         match self.handler.execute(command, deadline::budget(request.metadata())).await? {
             (receipt, Outcome::Recovery(_)) => Ok(receipt),
@@ -116,21 +135,28 @@ impl Admin {
     ) -> Result<admin::RecordLostPayoutResponse, Failure> {
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
-        let admin::RecordLostPayoutRequest { gateway, payment_id, amount_idr, reference } = request.into_inner();
+        let admin::RecordLostPayoutRequest { gateway, payment_id, amount_idr, reference } =
+            request.into_inner();
         let settlement = admin::SettleRefundRequest { gateway, payment_id, amount_idr, reference };
-        let Command::SettleRefund { payment, amount, reference } = validate::settle_refund(&settlement)? else {
+        let Command::SettleRefund { payment, amount, reference } =
+            validate::settle_refund(&settlement)?
+        else {
             unreachable!("a valid request is a settlement");
         };
         let command = RecoveryCommand::RecordLostPayout { payment, amount, reference }.into();
-        let (receipt, outcome, present) = self.handler.execute_with_state(command, &rights, within).await?;
+        let (receipt, outcome, present) =
+            self.handler.execute_with_state(command, &rights, within).await?;
         let (effect, loss) = match outcome {
             Outcome::RefundSettled => (PayoutEffect::Settled, Rupiah::ZERO),
-            Outcome::Recovery(outcome) if matches!(*outcome, RecoveryOutcome::VoidedAndSettled { .. }) => {
+            Outcome::Recovery(outcome)
+                if matches!(*outcome, RecoveryOutcome::VoidedAndSettled { .. }) =>
+            {
                 (PayoutEffect::VoidedAndSettled, Rupiah::ZERO)
             }
             Outcome::PaymentReversed(reversed) => (PayoutEffect::Reversed, reversed.reversal.loss),
             Outcome::Refused(refusal) => {
-                return Err(Failure::refused(refusal, Some(receipt)).about("payment", settlement.payment_id));
+                return Err(Failure::refused(refusal, Some(receipt))
+                    .about("payment", settlement.payment_id));
             }
             _ => return Err(unexpected_reply()),
         };
@@ -152,7 +178,10 @@ impl RecoveryService for Admin {
         let within = deadline::budget(request.metadata());
         let summarized = async {
             let deadline = Instant::now() + within;
-            let (mark, view) = self.handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
+            let (mark, view) = self
+                .handler
+                .read(Consistency::Linearizable, within, |view| Ok(view.clone()))
+                .await?;
             let summary = self.handler.look_up_page(deadline, move || summarize(&view)).await?;
             Ok(Response::new(admin::GetRecoveryResponse { mark: Some(mark), ..summary }))
         };
@@ -166,8 +195,9 @@ impl RecoveryService for Admin {
         let within = deadline::budget(request.metadata());
         let request = request.get_ref();
         let listed = async {
-            let admin::ListRefundsDueResponse { mark, refunds, next_page_token, .. } =
-                self.refunds_page(Listed::Held, (request.page_size, &request.page_token), within).await?;
+            let admin::ListRefundsDueResponse { mark, refunds, next_page_token, .. } = self
+                .refunds_page(Listed::Held, (request.page_size, &request.page_token), within)
+                .await?;
             Ok(Response::new(admin::ListHeldRefundsResponse { mark, refunds, next_page_token }))
         };
         self.calls.list_held_refunds.count(listed).await
@@ -180,7 +210,10 @@ impl RecoveryService for Admin {
         let resumed = async {
             let receipt = self.take_step(&request, RecoveryCommand::Resume).await?;
             if !receipt.replayed {
-                tracing::info!(event = "traffic_resumed", "the restored cluster accepts orders, payments and stampings again");
+                tracing::info!(
+                    event = "traffic_resumed",
+                    "the restored cluster accepts orders, payments and stampings again"
+                );
             }
             Ok(Response::new(admin::ResumeTrafficResponse { receipt: Some(receipt) }))
         };
@@ -191,7 +224,10 @@ impl RecoveryService for Admin {
         &self,
         request: Request<admin::RecordLostPayoutRequest>,
     ) -> Result<Response<admin::RecordLostPayoutResponse>, Status> {
-        self.calls.record_lost_payout.count(async { Ok(Response::new(self.record_payout(request).await?)) }).await
+        self.calls
+            .record_lost_payout
+            .count(async { Ok(Response::new(self.record_payout(request).await?)) })
+            .await
     }
 
     async fn finish_recovery(
@@ -201,7 +237,10 @@ impl RecoveryService for Admin {
         let finished = async {
             let receipt = self.take_step(&request, RecoveryCommand::Finish).await?;
             if !receipt.replayed {
-                tracing::info!(event = "recovery_finished", "the recovery is finished, so refunds and voids are released");
+                tracing::info!(
+                    event = "recovery_finished",
+                    "the recovery is finished, so refunds and voids are released"
+                );
             }
             Ok(Response::new(admin::FinishRecoveryResponse { receipt: Some(receipt) }))
         };

@@ -46,12 +46,23 @@ impl Listed {
         }
     }
 
-    fn page(&self, view: &RocksView, after: Option<Place>, size: usize) -> Result<ListRefundsDueResponse, StorageError> {
+    fn page(
+        &self,
+        view: &RocksView,
+        after: Option<Place>,
+        size: usize,
+    ) -> Result<ListRefundsDueResponse, StorageError> {
         let totals = view.totals()?;
-        let mut context = RefundContext { is_recovery_open: holds_refunds(&totals), ..wire::refund_context(&totals) };
+        let mut context = RefundContext {
+            is_recovery_open: holds_refunds(&totals),
+            ..wire::refund_context(&totals)
+        };
         match (self, context.is_recovery_open) {
             (Self::PayableByHand, true) => {
-                return Ok(ListRefundsDueResponse { refunds_held: totals.refunds_due(), ..Default::default() });
+                return Ok(ListRefundsDueResponse {
+                    refunds_held: totals.refunds_due(),
+                    ..Default::default()
+                });
             }
             (Self::Held, false) => return Ok(ListRefundsDueResponse::default()),
             (Self::Matching(_, Some(policy)), _) => context.payouts.policy = *policy,
@@ -75,14 +86,20 @@ impl Listed {
             for refund in &due {
                 // Only a planted bug leaves a refund without its payment.
                 let payment = view.payment(&refund.payment)?;
-                let is_listed = payment.as_ref().is_none_or(|payment| self.has(&context.status(refund, payment)));
-                if (is_listed && page.refunds.len() == size) || examined == limits::REFUNDS_EXAMINED_PER_PAGE_MAX {
+                let is_listed = payment
+                    .as_ref()
+                    .is_none_or(|payment| self.has(&context.status(refund, payment)));
+                if (is_listed && page.refunds.len() == size)
+                    || examined == limits::REFUNDS_EXAMINED_PER_PAGE_MAX
+                {
                     page.next_page_token = after.map(|last| last.to_string()).unwrap_or_default();
                     return Ok(page);
                 }
                 match payment {
                     _ if !is_listed => page.refunds_skipped += 1,
-                    Some(payment) => page.refunds.push(wire::refund_with_status(refund, &payment, context)),
+                    Some(payment) => {
+                        page.refunds.push(wire::refund_with_status(refund, &payment, context))
+                    }
                     None => page.refunds.push(wire::refund(refund)),
                 }
                 after = Some(refund.due);
@@ -107,8 +124,10 @@ impl Admin {
         let size = validate::page_size(page_size)?;
         let after = validate::page_after(page_token)?;
         let deadline = Instant::now() + within;
-        let (mark, view) = self.handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
-        let page = self.handler.look_up_page(deadline, move || listed.page(&view, after, size)).await?;
+        let (mark, view) =
+            self.handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
+        let page =
+            self.handler.look_up_page(deadline, move || listed.page(&view, after, size)).await?;
         Ok(ListRefundsDueResponse { mark: Some(mark), ..page })
     }
 
@@ -121,7 +140,9 @@ impl Admin {
         let within = deadline::budget(request.metadata());
         match self.handler.execute_with_state(command, &Rights::of(request), within).await? {
             (receipt, Outcome::Refund(outcome), present) => Ok((receipt, *outcome, present)),
-            (receipt, Outcome::Refused(refusal), _) => Err(Failure::refused(refusal, Some(receipt))),
+            (receipt, Outcome::Refused(refusal), _) => {
+                Err(Failure::refused(refusal, Some(receipt)))
+            }
             _ => Err(unexpected_reply()),
         }
     }
@@ -135,18 +156,34 @@ impl Admin {
         Ok(Response::new(RefundStepResponse { receipt: Some(receipt), present }))
     }
 
-    async fn claim(&self, request: &Request<admin::ClaimRefundRequest>) -> Result<admin::ClaimRefundResponse, Failure> {
+    async fn claim(
+        &self,
+        request: &Request<admin::ClaimRefundRequest>,
+    ) -> Result<admin::ClaimRefundResponse, Failure> {
         let deadline = Instant::now() + deadline::budget(request.metadata());
-        let name = validate::payment_name(&request.get_ref().gateway, &request.get_ref().payment_id)?;
+        let name =
+            validate::payment_name(&request.get_ref().gateway, &request.get_ref().payment_id)?;
         let (receipt, ..) = self.execute_refund_command(request, validate_refunds::claim).await?;
         let look_up = move |view: &RocksView| {
-            let refund = payment_ids::find(view, &name)?.map(|payment| view.refund(&payment.name)).transpose()?.flatten();
+            let refund = payment_ids::find(view, &name)?
+                .map(|payment| view.refund(&payment.name))
+                .transpose()?
+                .flatten();
             refund.map(|refund| wire::refund_in(view, &refund)).transpose()
         };
-        let read = self.handler.read(Consistency::Linearizable, deadline.saturating_duration_since(Instant::now()), look_up);
+        let read = self.handler.read(
+            Consistency::Linearizable,
+            deadline.saturating_duration_since(Instant::now()),
+            look_up,
+        );
         // The claim took effect, even if its response cannot be built.
-        let unknown = |failure: Failure| Failure::new(Reason::OutcomeUnknown, failure.message).of_executed(receipt);
-        Ok(admin::ClaimRefundResponse { receipt: Some(receipt), refund: read.await.map_err(unknown)?.1 })
+        let unknown = |failure: Failure| {
+            Failure::new(Reason::OutcomeUnknown, failure.message).of_executed(receipt)
+        };
+        Ok(admin::ClaimRefundResponse {
+            receipt: Some(receipt),
+            refund: read.await.map_err(unknown)?.1,
+        })
     }
 }
 
@@ -159,7 +196,8 @@ impl RefundService for Admin {
         let within = deadline::budget(request.metadata());
         let found = async {
             let context = |view: &RocksView| Ok(wire::refund_context(&view.totals()?));
-            let (mark, context) = self.handler.read(Consistency::Linearizable, within, context).await?;
+            let (mark, context) =
+                self.handler.read(Consistency::Linearizable, within, context).await?;
             Ok(Response::new(admin::GetRefundPolicyResponse {
                 mark: Some(mark),
                 policy: Some(wire::refund_policy(&context.payouts.policy)),
@@ -173,7 +211,10 @@ impl RefundService for Admin {
         &self,
         request: Request<admin::SetRefundPolicyRequest>,
     ) -> Result<Response<RefundStepResponse>, Status> {
-        self.calls.set_refund_policy.count(self.refund_step(request, validate_refunds::set_policy)).await
+        self.calls
+            .set_refund_policy
+            .count(self.refund_step(request, validate_refunds::set_policy))
+            .await
     }
 
     async fn list_refunds(
@@ -184,8 +225,13 @@ impl RefundService for Admin {
         let request = request.get_ref();
         let listed = async {
             let (filter, policy) = validate_refunds::list(request).map_err(Failure::from)?;
-            let ListRefundsDueResponse { mark, refunds, next_page_token, .. } =
-                self.refunds_page(Listed::Matching(filter, policy), (request.page_size, &request.page_token), within).await?;
+            let ListRefundsDueResponse { mark, refunds, next_page_token, .. } = self
+                .refunds_page(
+                    Listed::Matching(filter, policy),
+                    (request.page_size, &request.page_token),
+                    within,
+                )
+                .await?;
             Ok(Response::new(admin::ListRefundsResponse { mark, refunds, next_page_token }))
         };
         self.calls.list_refunds.count(listed).await
@@ -195,7 +241,10 @@ impl RefundService for Admin {
         &self,
         request: Request<admin::ClaimRefundRequest>,
     ) -> Result<Response<admin::ClaimRefundResponse>, Status> {
-        self.calls.claim_refund.count(async { Ok(Response::new(self.claim(&request).await?)) }).await
+        self.calls
+            .claim_refund
+            .count(async { Ok(Response::new(self.claim(&request).await?)) })
+            .await
     }
 
     async fn unclaim_refund(
@@ -205,7 +254,10 @@ impl RefundService for Admin {
         self.calls.unclaim_refund.count(self.refund_step(request, validate_refunds::unclaim)).await
     }
 
-    async fn retry_refund(&self, request: Request<admin::RetryRefundRequest>) -> Result<Response<RefundStepResponse>, Status> {
+    async fn retry_refund(
+        &self,
+        request: Request<admin::RetryRefundRequest>,
+    ) -> Result<Response<RefundStepResponse>, Status> {
         self.calls.retry_refund.count(self.refund_step(request, validate_refunds::retry)).await
     }
 
@@ -216,8 +268,14 @@ impl RefundService for Admin {
         self.calls.abandon_attempt.count(self.refund_step(request, validate_refunds::abandon)).await
     }
 
-    async fn open_dispute(&self, request: Request<admin::TransferRequest>) -> Result<Response<RefundStepResponse>, Status> {
-        self.calls.open_dispute.count(self.refund_step(request, validate_refunds::open_dispute)).await
+    async fn open_dispute(
+        &self,
+        request: Request<admin::TransferRequest>,
+    ) -> Result<Response<RefundStepResponse>, Status> {
+        self.calls
+            .open_dispute
+            .count(self.refund_step(request, validate_refunds::open_dispute))
+            .await
     }
 
     async fn fail_transfer(
@@ -225,8 +283,11 @@ impl RefundService for Admin {
         request: Request<admin::TransferRequest>,
     ) -> Result<Response<admin::FailTransferResponse>, Status> {
         let failed = async {
-            let (receipt, outcome, present) = self.execute_refund_command(&request, validate_refunds::fail_transfer).await?;
-            let RefundOutcome::TransferFailed(failed) = outcome else { return Err(unexpected_reply().status()) };
+            let (receipt, outcome, present) =
+                self.execute_refund_command(&request, validate_refunds::fail_transfer).await?;
+            let RefundOutcome::TransferFailed(failed) = outcome else {
+                return Err(unexpected_reply().status());
+            };
             Ok(Response::new(admin::FailTransferResponse {
                 receipt: Some(receipt),
                 failed: Some(wire::transfer_failed(&failed)),

@@ -20,7 +20,10 @@ use crate::transport::wire::{self, deadline, validate};
 
 #[tonic::async_trait]
 impl AdminService for Admin {
-    async fn init(&self, request: Request<admin::InitRequest>) -> Result<Response<admin::InitResponse>, Status> {
+    async fn init(
+        &self,
+        request: Request<admin::InitRequest>,
+    ) -> Result<Response<admin::InitResponse>, Status> {
         self.calls
             .init
             .count(async {
@@ -45,7 +48,9 @@ impl AdminService for Admin {
         self.calls
             .get_status
             .count(async {
-                let status = status::status(&self.handler, &self.identity.data().identity(), self.started).await;
+                let status =
+                    status::status(&self.handler, &self.identity.data().identity(), self.started)
+                        .await;
                 Ok(Response::new((self.complete_status)(status)))
             })
             .await
@@ -83,7 +88,8 @@ impl AdminService for Admin {
                 match self.handler.drill() {
                     None => self.node().set_drained(drained),
                     Some(_) => self.node().set_drained_by_drill(drained).map_err(|cause| {
-                        let rule = "a drill may drain only the leader, and only while all voters are in service";
+                        let rule = "a drill may drain only the leader, and only while all voters \
+                                    are in service";
                         Failure::new(Reason::NotEligible, format!("{cause}: {rule}"))
                     })?,
                 }
@@ -100,7 +106,8 @@ impl AdminService for Admin {
             .trigger_snapshot
             .count(async {
                 let within = deadline::budget(request.metadata());
-                let snapshot_index = self.node().trigger_snapshot(within).await.map_err(Failure::from)?;
+                let snapshot_index =
+                    self.node().trigger_snapshot(within).await.map_err(Failure::from)?;
                 Ok(Response::new(admin::TriggerSnapshotResponse { snapshot_index }))
             })
             .await
@@ -114,7 +121,9 @@ impl AdminService for Admin {
             .open_series
             .count(async {
                 let within = deadline::budget(request.metadata());
-                let receipt = self.open_with_current_key(request.get_ref(), &Rights::of(&request), within).await?;
+                let receipt = self
+                    .open_with_current_key(request.get_ref(), &Rights::of(&request), within)
+                    .await?;
                 Ok(Response::new(admin::OpenSeriesResponse { receipt: Some(receipt) }))
             })
             .await
@@ -125,7 +134,10 @@ impl AdminService for Admin {
         request: Request<admin::GetSerialKeysRequest>,
     ) -> Result<Response<admin::GetSerialKeysResponse>, Status> {
         let within = deadline::budget(request.metadata());
-        self.calls.get_serial_keys.count(async { Ok(Response::new(self.serial_keys(within).await?)) }).await
+        self.calls
+            .get_serial_keys
+            .count(async { Ok(Response::new(self.serial_keys(within).await?)) })
+            .await
     }
 
     async fn rotate_serial_key(
@@ -135,7 +147,11 @@ impl AdminService for Admin {
         let within = deadline::budget(request.metadata());
         self.calls
             .rotate_serial_key
-            .count(async { Ok(Response::new(self.rotate(request.get_ref(), &Rights::of(&request), within).await?)) })
+            .count(async {
+                Ok(Response::new(
+                    self.rotate(request.get_ref(), &Rights::of(&request), within).await?,
+                ))
+            })
             .await
     }
 
@@ -147,8 +163,8 @@ impl AdminService for Admin {
             .set_policy
             .count(async {
                 let within = deadline::budget(request.metadata());
-                let command =
-                    Rights::of(&request).attribute(validate::set_policy(request.get_ref()).map_err(Failure::from)?)?;
+                let command = Rights::of(&request)
+                    .attribute(validate::set_policy(request.get_ref()).map_err(Failure::from)?)?;
                 let about = ("policy", request.get_ref().version.to_string());
                 let receipt = self.execute(command, &Outcome::PolicySet, about, within).await?;
                 Ok(Response::new(admin::SetPolicyResponse { receipt: Some(receipt) }))
@@ -169,11 +185,15 @@ impl AdminService for Admin {
                     let version = totals.policy_version;
                     let policy = view.policy(version)?;
                     if version > 0 && policy.is_none() {
-                        return Err(corrupt("policies", format_args!("version {version} is in force and missing")));
+                        return Err(corrupt(
+                            "policies",
+                            format_args!("version {version} is in force and missing"),
+                        ));
                     }
                     Ok((policy, recovery::state(&totals)))
                 };
-                let (mark, (policy, recovery)) = self.handler.read(Consistency::Linearizable, within, in_force).await?;
+                let (mark, (policy, recovery)) =
+                    self.handler.read(Consistency::Linearizable, within, in_force).await?;
                 let policy = Some(wire::policy(policy.as_ref()));
                 Ok(Response::new(admin::GetPolicyResponse { mark: Some(mark), policy, recovery }))
             })
@@ -189,11 +209,20 @@ impl AdminService for Admin {
             .count(async {
                 let within = deadline::budget(request.metadata());
                 let command = validate::settle_refund(request.get_ref()).map_err(Failure::from)?;
-                match self.handler.execute_with_state(command, &Rights::of(&request), within).await? {
+                match self
+                    .handler
+                    .execute_with_state(command, &Rights::of(&request), within)
+                    .await?
+                {
                     (receipt, Outcome::Refused(refusal), _) => {
-                        Err(Failure::refused(refusal, Some(receipt)).about("payment", request.into_inner().payment_id).status())
+                        Err(Failure::refused(refusal, Some(receipt))
+                            .about("payment", request.into_inner().payment_id)
+                            .status())
                     }
-                    (receipt, _, present) => Ok(Response::new(admin::SettleRefundResponse { receipt: Some(receipt), present })),
+                    (receipt, _, present) => Ok(Response::new(admin::SettleRefundResponse {
+                        receipt: Some(receipt),
+                        present,
+                    })),
                 }
             })
             .await
@@ -205,7 +234,11 @@ impl AdminService for Admin {
     ) -> Result<Response<admin::ListRefundsDueResponse>, Status> {
         let within = deadline::budget(request.metadata());
         let request = request.get_ref();
-        let page = self.refunds_page(Listed::PayableByHand, (request.page_size, &request.page_token), within);
+        let page = self.refunds_page(
+            Listed::PayableByHand,
+            (request.page_size, &request.page_token),
+            within,
+        );
         self.calls.list_refunds_due.count(async { Ok(Response::new(page.await?)) }).await
     }
 
@@ -223,12 +256,19 @@ impl AdminService for Admin {
                 let token = &request.page_token;
                 let shown = format!("{filter:?} {:?}", self.handler.drill());
                 let read = move |view: &RocksView, from: &[u8]| match &filter.account {
-                    Some(account) => view.account_orders_page(account, from, size, |order| filter.matches(order)),
+                    Some(account) => {
+                        view.account_orders_page(account, from, size, |order| filter.matches(order))
+                    }
                     None => view.orders_page(from, size, |order| filter.matches(order)),
                 };
-                let (mark, orders, next_page_token) = self.lists.page(&self.handler, token, shown, within, read).await?;
+                let (mark, orders, next_page_token) =
+                    self.lists.page(&self.handler, token, shown, within, read).await?;
                 let orders = orders.iter().map(|order| wire::order(order, Vec::new())).collect();
-                Ok(Response::new(admin::ListOrdersResponse { mark: Some(mark), orders, next_page_token }))
+                Ok(Response::new(admin::ListOrdersResponse {
+                    mark: Some(mark),
+                    orders,
+                    next_page_token,
+                }))
             })
             .await
     }
@@ -248,14 +288,23 @@ impl AdminService for Admin {
                 let shown = format!("{filter:?} {:?}", self.handler.drill());
                 let read = move |view: &RocksView, from: &[u8]| {
                     let context = wire::refund_context(&view.totals()?);
-                    let pick = |payment| Ok(filter.select(view, payment)?.map(|it| wire::payment_with_refund(&it, &context)));
+                    let pick = |payment| {
+                        Ok(filter
+                            .select(view, payment)?
+                            .map(|it| wire::payment_with_refund(&it, &context)))
+                    };
                     match filter.order {
                         Some(order) => view.order_payments_page(order, from, size, pick),
                         None => view.payments_page(from, size, filter.gateway.as_ref(), pick),
                     }
                 };
-                let (mark, payments, next_page_token) = self.lists.page(&self.handler, token, shown, within, read).await?;
-                Ok(Response::new(admin::ListPaymentsResponse { mark: Some(mark), payments, next_page_token }))
+                let (mark, payments, next_page_token) =
+                    self.lists.page(&self.handler, token, shown, within, read).await?;
+                Ok(Response::new(admin::ListPaymentsResponse {
+                    mark: Some(mark),
+                    payments,
+                    next_page_token,
+                }))
             })
             .await
     }
@@ -268,7 +317,10 @@ impl AdminService for Admin {
             .list_series
             .count(async {
                 let within = deadline::budget(request.metadata());
-                let (mark, series) = self.handler.read(Consistency::Linearizable, within, |view| view.all_series()).await?;
+                let (mark, series) = self
+                    .handler
+                    .read(Consistency::Linearizable, within, |view| view.all_series())
+                    .await?;
                 let series = series.iter().map(wire::series).collect();
                 Ok(Response::new(admin::ListSeriesResponse { mark: Some(mark), series }))
             })
@@ -293,14 +345,18 @@ impl AdminService for Admin {
         let node_id = self.node().status().node_id;
         let handler = self.handler.clone();
         let records = permit.spawn_blocking(limits::STREAMING_RECORDS_AHEAD, move |sender| {
-            send_scan(&scan, node_id, sender).unwrap_or_else(|error| Err(handler.stop_for(error).status()))
+            send_scan(&scan, node_id, sender)
+                .unwrap_or_else(|error| Err(handler.stop_for(error).status()))
         });
         Ok(Response::new(call.until_the_end_of(records)))
     }
 
     type ExportLogStream = BoxStream<'static, Result<admin::ExportLogResponse, Status>>;
 
-    async fn export_log(&self, request: Request<admin::ExportLogRequest>) -> Result<Response<Self::ExportLogStream>, Status> {
+    async fn export_log(
+        &self,
+        request: Request<admin::ExportLogRequest>,
+    ) -> Result<Response<Self::ExportLogStream>, Status> {
         let call = self.calls.export_log.start();
         let permit = match self.exports.try_acquire() {
             Ok(permit) => permit,
@@ -314,7 +370,9 @@ impl AdminService for Admin {
                 Ok(end) => export_of_drill(self.handler.clone(), from, end),
                 Err(failure) => return Err(fail_call(call, failure)),
             };
-            let entries = permit.forward(from, entries, limits::STREAMING_RECORDS_AHEAD, |entry| entry.log_index + 1);
+            let entries = permit.forward(from, entries, limits::STREAMING_RECORDS_AHEAD, |entry| {
+                entry.log_index + 1
+            });
             return Ok(Response::new(call.until_the_end_of(entries)));
         }
         let Some(applied) = self.node().status().applied else {
@@ -326,7 +384,8 @@ impl AdminService for Admin {
             Err(error) => return Err(fail_call(call, export_failure(&self.handler, error))),
         };
         let entries = export(self.handler.clone(), first, applied.index);
-        let entries = permit.forward(from, entries, limits::STREAMING_RECORDS_AHEAD, |entry| entry.log_index + 1);
+        let entries = permit
+            .forward(from, entries, limits::STREAMING_RECORDS_AHEAD, |entry| entry.log_index + 1);
         Ok(Response::new(call.until_the_end_of(entries)))
     }
 
@@ -347,7 +406,9 @@ impl AdminService for Admin {
             // The export includes its own record.
             let end = audit_stream::end_index(&self.handler, from, within).await?;
             let records = audit_stream::export(self.handler.clone(), from, end);
-            Ok(permit.forward(from, records, limits::HISTORY_ENTRIES_AHEAD, |record| record.log_index + 1))
+            Ok(permit.forward(from, records, limits::HISTORY_ENTRIES_AHEAD, |record| {
+                record.log_index + 1
+            }))
         };
         match begun.await {
             Ok(records) => Ok(Response::new(call.until_the_end_of(records))),
@@ -370,7 +431,8 @@ impl AdminService for Admin {
             audit_stream::end_index(&self.handler, from, within).await?;
             audit_stream::check_same_history(&self.handler, from, &request.after).await?;
             let events = audit_stream::watch(self.handler.clone(), from, self.stop.clone());
-            Ok(permit.forward(from, events, limits::HISTORY_ENTRIES_AHEAD, |event| event.next_index))
+            Ok(permit
+                .forward(from, events, limits::HISTORY_ENTRIES_AHEAD, |event| event.next_index))
         };
         match begun.await {
             Ok(events) => Ok(Response::new(call.until_the_end_of(events))),
@@ -387,8 +449,12 @@ impl AdminService for Admin {
             .count(async {
                 let digests = self.node().recent_digests(request.into_inner().from_index);
                 let digests = digests.into_iter().take(limits::DIGESTS_LISTED_MAX);
-                let digests =
-                    digests.map(|(log_index, digest)| admin::IndexDigest { log_index, digest: digest.to_string() }).collect();
+                let digests = digests
+                    .map(|(log_index, digest)| admin::IndexDigest {
+                        log_index,
+                        digest: digest.to_string(),
+                    })
+                    .collect();
                 Ok(Response::new(admin::ListDigestsResponse { digests }))
             })
             .await

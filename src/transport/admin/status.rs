@@ -24,14 +24,17 @@ pub(crate) async fn status(
     // appears to be ahead of the next.
     let earlier = handler.node().status();
     // Index, digest and totals must come from the same state.
-    let of_one_state = |view: &RocksView| Ok((view.meta().clone(), view.totals()?, view.of_ledger(None).totals()?));
+    let of_one_state = |view: &RocksView| {
+        Ok((view.meta().clone(), view.totals()?, view.of_ledger(None).totals()?))
+    };
     let state = handler.read(Consistency::Stale, limits::CALL_DEADLINE_DEFAULT, of_one_state).await;
     let status = handler.node().status();
     let recovery = state.as_ref().ok().and_then(|(_, (_, own, _))| super::recovery::state(own));
     // The other fields are useful even if the state cannot be read.
     let (applied, digest, audit_head, [totals, real_totals]) = match state {
         Ok((_, (meta, own, real))) => {
-            let totals = [Totals { ledger_time: real.ledger_time, ..own }, real].map(|totals| Some(wire::totals(&totals)));
+            let totals = [Totals { ledger_time: real.ledger_time, ..own }, real]
+                .map(|totals| Some(wire::totals(&totals)));
             (meta.applied, meta.digest, meta.audit_head.to_string(), totals)
         }
         Err(_) => (status.applied, status.digest, String::new(), [None; 2]),
@@ -98,7 +101,9 @@ impl admin::Member {
 
 pub(crate) fn members(status: &NodeStatus) -> Vec<admin::Member> {
     let next = status.last_log_index.map_or(0, |last| last + 1);
-    let lag = |member: &MemberStatus| next.saturating_sub(member.matched.map_or(0, |matched| matched + 1));
+    let lag = |member: &MemberStatus| {
+        next.saturating_sub(member.matched.map_or(0, |matched| matched + 1))
+    };
     let member = |member: &MemberStatus| admin::Member {
         node_id: member.node_id,
         client_address: member.client_address.clone(),

@@ -58,10 +58,12 @@ impl ResponseStreamLimiter {
     /// # Errors
     /// `OVERLOADED` if the maximum number of streams is already running.
     pub(crate) fn try_acquire(&self) -> Result<ResponseStreamPermit, Failure> {
-        let permit =
-            self.permits.clone().try_acquire_owned().map_err(|_| {
-                Failure::new(Reason::Overloaded, format!("{} {} are already running", self.streams_max, self.kind))
-            })?;
+        let permit = self.permits.clone().try_acquire_owned().map_err(|_| {
+            Failure::new(
+                Reason::Overloaded,
+                format!("{} {} are already running", self.streams_max, self.kind),
+            )
+        })?;
         Ok(ResponseStreamPermit { permit, read_within: self.read_within, stop: self.stop.clone() })
     }
 }
@@ -152,7 +154,10 @@ impl<T> ResponseSender<T> {
     /// Builds the status for a failed send. `next_index` is set if the stream can be resumed.
     fn send_error(&self, unread: &SendTimeoutError<T>, next_index: Option<u64>) -> Status {
         let SendTimeoutError::Timeout(_) = unread else { return disconnected() };
-        let message = format!("the client read nothing from the stream for {}", humantime::format_duration(self.read_within));
+        let message = format!(
+            "the client read nothing from the stream for {}",
+            humantime::format_duration(self.read_within)
+        );
         let failure = Failure::new(Reason::Overloaded, message);
         match next_index {
             Some(next_index) => failure.with("next_index", next_index).status(),
@@ -168,15 +173,17 @@ impl<T> ResponseSender<T> {
         match self.records.try_send(record) {
             Ok(()) => Ok(()),
             Err(TrySendError::Closed(_)) => Err(disconnected()),
-            Err(TrySendError::Full(record)) => {
-                Handle::current().block_on(self.send(record)).map_err(|unread| self.send_error(&unread, None))
-            }
+            Err(TrySendError::Full(record)) => Handle::current()
+                .block_on(self.send(record))
+                .map_err(|unread| self.send_error(&unread, None)),
         }
     }
 }
 
 fn draining(next_index: u64) -> Status {
-    Failure::new(Reason::Draining, "the node is stopping: resume on another node").with("next_index", next_index).status()
+    Failure::new(Reason::Draining, "the node is stopping: resume on another node")
+        .with("next_index", next_index)
+        .status()
 }
 
 /// Status for a disconnected client, which will never see it.
@@ -190,7 +197,9 @@ fn response_stream<T: Send + 'static>(
     produced: JoinHandle<Result<(), Status>>,
 ) -> BoxStream<'static, Result<T, Status>> {
     let end = stream::once(produced).filter_map(|ended| async move {
-        let ended = ended.unwrap_or_else(|lost| Err(Failure::new(Reason::NodeStopped, lost.to_string()).status()));
+        let ended = ended.unwrap_or_else(|lost| {
+            Err(Failure::new(Reason::NodeStopped, lost.to_string()).status())
+        });
         ended.err().map(Err)
     });
     ReceiverStream::new(records).map(Ok).chain(end).boxed()
@@ -207,16 +216,24 @@ mod tests {
 
     fn one_at_a_time() -> ResponseStreamLimiter {
         let (_, stop) = watch::channel(false);
-        ResponseStreamLimiter { read_within: SHORT, ..ResponseStreamLimiter::new("answers", 1, stop) }
+        ResponseStreamLimiter {
+            read_within: SHORT,
+            ..ResponseStreamLimiter::new("answers", 1, stop)
+        }
     }
 
-    fn endless(answer: ResponseStreamPermit, is_blocking: bool) -> BoxStream<'static, Result<u64, Status>> {
+    fn endless(
+        answer: ResponseStreamPermit,
+        is_blocking: bool,
+    ) -> BoxStream<'static, Result<u64, Status>> {
         if is_blocking {
             return answer.spawn_blocking(limits::STREAMING_RECORDS_AHEAD, |sender| {
                 (0..).try_for_each(|record| sender.send_blocking(record))
             });
         }
-        answer.forward(0, stream::iter((0..).map(Ok)), limits::STREAMING_RECORDS_AHEAD, |record| record + 1)
+        answer.forward(0, stream::iter((0..).map(Ok)), limits::STREAMING_RECORDS_AHEAD, |record| {
+            record + 1
+        })
     }
 
     async fn free(answers: &ResponseStreamLimiter) -> ResponseStreamPermit {
@@ -242,14 +259,17 @@ mod tests {
             let behind = limits::STREAMING_RECORDS_AHEAD.to_string();
             assert_eq!(next, (!is_blocking).then_some(behind));
             assert_eq!(read.len(), limits::STREAMING_RECORDS_AHEAD);
-            assert!(read.into_iter().map(Result::unwrap).eq(0..limits::STREAMING_RECORDS_AHEAD as u64));
+            assert!(
+                read.into_iter().map(Result::unwrap).eq(0..limits::STREAMING_RECORDS_AHEAD as u64)
+            );
         }
     }
 
     #[tokio::test]
     async fn active_stream_continues_and_excess_stream_is_rejected() {
         for is_blocking in [true, false] {
-            let answers = ResponseStreamLimiter { read_within: Duration::from_secs(60), ..one_at_a_time() };
+            let answers =
+                ResponseStreamLimiter { read_within: Duration::from_secs(60), ..one_at_a_time() };
             let mut read = endless(answers.try_acquire().unwrap(), is_blocking);
             for record in 0..10 * limits::STREAMING_RECORDS_AHEAD as u64 {
                 assert_eq!(read.next().await.unwrap().unwrap(), record);
@@ -273,7 +293,12 @@ mod tests {
             // sent, and is not the index of the next record.
             let next_index = |record: &u64| 10 * (record + 1);
             let ahead = limits::STREAMING_RECORDS_AHEAD;
-            let mut answer = answers.try_acquire().unwrap().forward(0, stream::iter((0..).map(Ok)), ahead, next_index);
+            let mut answer = answers.try_acquire().unwrap().forward(
+                0,
+                stream::iter((0..).map(Ok)),
+                ahead,
+                next_index,
+            );
             let mut next: u64 = 0;
             while reads && next < 100 {
                 assert_eq!(answer.next().await.unwrap().unwrap(), next);
@@ -288,7 +313,10 @@ mod tests {
                 }
             };
             let info = end.get_details_error_info().unwrap();
-            assert_eq!((info.reason.as_str(), info.metadata["next_index"].clone()), ("DRAINING", (10 * next).to_string()));
+            assert_eq!(
+                (info.reason.as_str(), info.metadata["next_index"].clone()),
+                ("DRAINING", (10 * next).to_string())
+            );
         }
     }
 
@@ -300,7 +328,10 @@ mod tests {
         });
         let read: Vec<Result<u64, Status>> = panics.collect().await;
         assert!(read[0].is_ok() && read[1].is_err(), "{read:?}");
-        let whole = one_at_a_time().try_acquire().unwrap().spawn_blocking(1, |sender| sender.send_blocking(1));
+        let whole = one_at_a_time()
+            .try_acquire()
+            .unwrap()
+            .spawn_blocking(1, |sender| sender.send_blocking(1));
         assert_eq!(whole.map(Result::unwrap).collect::<Vec<u64>>().await, [1]);
     }
 }

@@ -58,13 +58,26 @@ pub struct Support {
 
 impl Support {
     #[must_use]
-    pub fn new(node: Arc<dyn Diagnostics>, calls: Arc<CallMetrics>, stop: watch::Receiver<bool>) -> Self {
+    pub fn new(
+        node: Arc<dyn Diagnostics>,
+        calls: Arc<CallMetrics>,
+        stop: watch::Receiver<bool>,
+    ) -> Self {
         Self { node, calls, bundles: ResponseStreamLimiter::debug_bundles(stop) }
     }
 
-    fn set_log_level(&self, request: &admin::SetLogLevelRequest) -> Result<admin::LogLevel, Failure> {
-        let within = if request.filter.is_empty() { Duration::ZERO } else { validate::log_filter_duration(request.for_ms)? };
-        self.node.set_log_level(&request.filter, within).map_err(|problem| Failure::invalid("filter", problem))?;
+    fn set_log_level(
+        &self,
+        request: &admin::SetLogLevelRequest,
+    ) -> Result<admin::LogLevel, Failure> {
+        let within = if request.filter.is_empty() {
+            Duration::ZERO
+        } else {
+            validate::log_filter_duration(request.for_ms)?
+        };
+        self.node
+            .set_log_level(&request.filter, within)
+            .map_err(|problem| Failure::invalid("filter", problem))?;
         Ok(self.node.log_level())
     }
 }
@@ -75,7 +88,9 @@ impl SupportService for Support {
         &self,
         _request: Request<admin::GetLogLevelRequest>,
     ) -> Result<Response<admin::GetLogLevelResponse>, Status> {
-        let answer = async { Ok(Response::new(admin::GetLogLevelResponse { level: Some(self.node.log_level()) })) };
+        let answer = async {
+            Ok(Response::new(admin::GetLogLevelResponse { level: Some(self.node.log_level()) }))
+        };
         self.calls.get_log_level.count(answer).await
     }
 
@@ -104,7 +119,8 @@ impl SupportService for Support {
         self.calls.get_metrics.count(answer).await
     }
 
-    type CollectDebugFilesStream = BoxStream<'static, Result<admin::CollectDebugFilesResponse, Status>>;
+    type CollectDebugFilesStream =
+        BoxStream<'static, Result<admin::CollectDebugFilesResponse, Status>>;
 
     async fn collect_debug_files(
         &self,
@@ -112,8 +128,8 @@ impl SupportService for Support {
     ) -> Result<Response<Self::CollectDebugFilesStream>, Status> {
         let call = self.calls.collect_debug_files.start();
         let request = request.into_inner();
-        let begun =
-            validate::metrics_interval(request.metrics_apart_ms).and_then(|apart| Ok((apart, self.bundles.try_acquire()?)));
+        let begun = validate::metrics_interval(request.metrics_apart_ms)
+            .and_then(|apart| Ok((apart, self.bundles.try_acquire()?)));
         let (apart, answer) = match begun {
             Ok(begun) => begun,
             Err(failure) => {
@@ -131,7 +147,10 @@ impl SupportService for Support {
                 let parts = if content.is_empty() { vec![Vec::new()] } else { parts.collect() };
                 let mut parts = parts.into_iter();
                 parts.try_for_each(|content| {
-                    sender.send_blocking(admin::CollectDebugFilesResponse { name: name.clone(), content })
+                    sender.send_blocking(admin::CollectDebugFilesResponse {
+                        name: name.clone(),
+                        content,
+                    })
                 })
             })
         });

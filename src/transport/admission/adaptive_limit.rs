@@ -35,12 +35,16 @@ impl AdaptiveLimit {
     /// orders could settle at waiting just too long. An order that was not served is no evidence of
     /// spare capacity, however quickly it ended.
     pub(crate) fn record(&self, took: Duration, deadline: Duration, was_served: bool) {
-        let target = (deadline / 2).clamp(limits::NEW_ORDER_LATENCY_TARGET_MIN, limits::NEW_ORDER_LATENCY_TARGET);
+        let target = (deadline / 2)
+            .clamp(limits::NEW_ORDER_LATENCY_TARGET_MIN, limits::NEW_ORDER_LATENCY_TARGET);
         let took = took.clamp(if was_served { Duration::ZERO } else { target }, 2 * target);
-        let down = usize::try_from(STEP as u128 * took.as_nanos() / target.as_nanos()).expect("at most two steps");
+        let down = usize::try_from(STEP as u128 * took.as_nanos() / target.as_nanos())
+            .expect("at most two steps");
         let least = limits::NEW_ORDER_CALLS_MIN * SCALE;
         let most = limits::NEW_ORDER_CALLS_MAX * SCALE;
-        let _never_fails = self.0.fetch_update(Relaxed, Relaxed, |limit| Some((limit + STEP - down).clamp(least, most)));
+        let _never_fails = self
+            .0
+            .fetch_update(Relaxed, Relaxed, |limit| Some((limit + STEP - down).clamp(least, most)));
     }
 }
 
@@ -54,7 +58,9 @@ mod tests {
     fn settled(limit: &AdaptiveLimit, each_us: u64, deadline: Duration) -> usize {
         for _ in 0..100 {
             let admitted = limit.get();
-            (0..admitted).for_each(|_| limit.record(Duration::from_micros(each_us * admitted as u64), deadline, true));
+            (0..admitted).for_each(|_| {
+                limit.record(Duration::from_micros(each_us * admitted as u64), deadline, true)
+            });
         }
         limit.get()
     }
@@ -69,7 +75,11 @@ mod tests {
             (100, LONG_DEADLINE, limits::NEW_ORDER_CALLS_MAX),
             (1_000, Duration::from_millis(200), 100),
         ] {
-            assert!(settled(&limit, each_us, deadline).abs_diff(expected) <= 2, "{each_us} µs: {}", limit.get());
+            assert!(
+                settled(&limit, each_us, deadline).abs_diff(expected) <= 2,
+                "{each_us} µs: {}",
+                limit.get()
+            );
         }
     }
 

@@ -23,7 +23,8 @@ pub(crate) const PREFIX_BYTES: usize = 5;
 pub(crate) const TOO_LARGE_KEY: &str = "bytes_max";
 
 pub(super) fn too_large(bytes_max: usize) -> Failure {
-    Failure::invalid("request", format_args!("must have at most {bytes_max} bytes")).with(TOO_LARGE_KEY, bytes_max)
+    Failure::invalid("request", format_args!("must have at most {bytes_max} bytes"))
+        .with(TOO_LARGE_KEY, bytes_max)
 }
 
 /// Discards the part of an unwanted body that has already arrived. Returns whether that was all.
@@ -58,7 +59,11 @@ impl LimitedBody<()> {
     pub(crate) fn unary(inner: Body, bytes_max: usize, within: Duration) -> Self {
         // A body whose declared length is too large is rejected before any of it is read.
         let is_too_large = inner.size_hint().lower() > (bytes_max + PREFIX_BYTES) as u64;
-        Self { inner, bounds: Some(BodyLimits { bytes_max, bytes: 0, is_too_large, within, timeout: None }), _guard: () }
+        Self {
+            inner,
+            bounds: Some(BodyLimits { bytes_max, bytes: 0, is_too_large, within, timeout: None }),
+            _guard: (),
+        }
     }
 }
 
@@ -86,7 +91,11 @@ impl BodyLimits {
         let within = self.within;
         let late = self.timeout.get_or_insert_with(|| Box::pin(sleep(within)));
         late.as_mut().poll(context).map(|()| {
-            Failure::new(Reason::NotInTime, format!("the request was not received in full within {within:?}")).status()
+            Failure::new(
+                Reason::NotInTime,
+                format!("the request was not received in full within {within:?}"),
+            )
+            .status()
         })
     }
 }
@@ -130,22 +139,27 @@ mod tests {
 
     const LONG: Duration = Duration::from_secs(60);
 
-    fn sent(pieces: &'static [&'static [u8]]) -> impl stream::Stream<Item = Result<Frame<Bytes>, Status>> {
+    fn sent(
+        pieces: &'static [&'static [u8]],
+    ) -> impl stream::Stream<Item = Result<Frame<Bytes>, Status>> {
         stream::iter(pieces).map(|piece| Ok(Frame::data(Bytes::from_static(piece))))
     }
 
     #[tokio::test]
     async fn oversized_body_is_rejected() {
-        let whole = LimitedBody::unary(Body::new(StreamBody::new(sent(&[b"pre", b"fixabc"]))), 4, LONG);
+        let whole =
+            LimitedBody::unary(Body::new(StreamBody::new(sent(&[b"pre", b"fixabc"]))), 4, LONG);
         assert_eq!(whole.collect().await.unwrap().to_bytes().len(), PREFIX_BYTES + 4);
-        let too_long = LimitedBody::unary(Body::new(StreamBody::new(sent(&[b"pre", b"fixabcd"]))), 4, LONG);
+        let too_long =
+            LimitedBody::unary(Body::new(StreamBody::new(sent(&[b"pre", b"fixabcd"]))), 4, LONG);
         assert_eq!(too_long.collect().await.unwrap_err().code(), Code::InvalidArgument);
     }
 
     #[tokio::test]
     async fn incomplete_body_times_out() {
         let begun = sent(&[b"pre"]).chain(stream::pending());
-        let late = LimitedBody::unary(Body::new(StreamBody::new(begun)), 4, Duration::from_millis(10));
+        let late =
+            LimitedBody::unary(Body::new(StreamBody::new(begun)), 4, Duration::from_millis(10));
         assert_eq!(late.collect().await.unwrap_err().code(), Code::DeadlineExceeded);
     }
 }

@@ -72,9 +72,14 @@ impl CallKind {
     /// Returns the error message for a shed call. `own_max` is the limit for this kind.
     fn shed_message(self, own_max: usize) -> String {
         let own_limit = match self {
-            Self::Confirmation | Self::Stamping | Self::SealingCheck => return "too many calls are in flight".to_owned(),
+            Self::Confirmation | Self::Stamping | Self::SealingCheck => {
+                return "too many calls are in flight".to_owned();
+            }
             Self::Read => format!("{own_max} reads are in flight"),
-            Self::NewOrder => format!("this caller has its share of the new orders (at most {own_max}) or reads in flight"),
+            Self::NewOrder => format!(
+                "this caller has its share of the new orders (at most {own_max}) or reads in \
+                 flight"
+            ),
             Self::Batch => format!("{} bytes of batches are in flight", limits::BATCHES_BYTES_HIGH),
             Self::Stream => format!("{own_max} streams are already open"),
             Self::Webhook => format!("{own_max} webhook notifications are in flight"),
@@ -99,7 +104,10 @@ impl Default for ConcurrencyLimiter {
 
 impl ConcurrencyLimiter {
     pub(crate) fn with_limits(bounds: impl Fn(CallKind) -> CallLimits) -> Self {
-        Self { in_flight: Mutex::new(InFlight::new(CallKind::ALL.map(bounds))), order_limit: AdaptiveLimit::default() }
+        Self {
+            in_flight: Mutex::new(InFlight::new(CallKind::ALL.map(bounds))),
+            order_limit: AdaptiveLimit::default(),
+        }
     }
 
     /// Like [`Self::try_acquire_for`], for a call that has no caller on the client port.
@@ -108,12 +116,23 @@ impl ConcurrencyLimiter {
     }
 
     /// Admits a call, or returns `None` if it must be shed.
-    pub(crate) fn try_acquire_for(self: &Arc<Self>, sharer: Sharer, kind: CallKind) -> Option<Permit> {
+    pub(crate) fn try_acquire_for(
+        self: &Arc<Self>,
+        sharer: Sharer,
+        kind: CallKind,
+    ) -> Option<Permit> {
         let mut in_flight = self.in_flight.lock();
         let sharer = in_flight.place_of(sharer);
         in_flight.has_room(sharer, kind, self.order_limit.get()).then(|| {
             in_flight.start_call(sharer, kind);
-            Permit { limiter: self.clone(), sharer, kind, batch_bytes: 0, timed: None, was_served: false }
+            Permit {
+                limiter: self.clone(),
+                sharer,
+                kind,
+                batch_bytes: 0,
+                timed: None,
+                was_served: false,
+            }
         })
     }
 
@@ -126,20 +145,27 @@ impl ConcurrencyLimiter {
     pub(crate) fn is_above_share(&self, sharer: Sharer) -> bool {
         let in_flight = self.in_flight.lock();
         let order_limit = self.order_limit.get();
-        in_flight.is_contested(sharer, order_limit) && !in_flight.has_room(sharer, CallKind::NewOrder, order_limit)
+        in_flight.is_contested(sharer, order_limit)
+            && !in_flight.has_room(sharer, CallKind::NewOrder, order_limit)
     }
 
     /// Admits the `orders` of a decoded batch, all or none. A batch that also `has_payments` is
     /// counted in its caller's share, but not held to it: payments outrank fairness. A portal's
     /// credentials allow no payment, so this is no way round its share.
-    pub(crate) fn try_acquire_orders(&self, sharer: Sharer, orders: usize, has_payments: bool) -> Option<OrdersPermit<'_>> {
+    pub(crate) fn try_acquire_orders(
+        &self,
+        sharer: Sharer,
+        orders: usize,
+        has_payments: bool,
+    ) -> Option<OrdersPermit<'_>> {
         let mut in_flight = self.in_flight.lock();
         let order_limit = self.order_limit.get();
         let sharer = in_flight.place_of(sharer);
         let is_contested = in_flight.is_contested(sharer, order_limit);
         let kind = if has_payments { CallKind::Batch } else { CallKind::NewOrder };
         in_flight.has_room(sharer, kind, order_limit).then(|| {
-            let contested = is_contested.then(|| (in_flight.share_of_orders(sharer, order_limit), Instant::now()));
+            let contested = is_contested
+                .then(|| (in_flight.share_of_orders(sharer, order_limit), Instant::now()));
             in_flight.start_orders(sharer, orders);
             OrdersPermit { limiter: self, sharer, orders, contested }
         })
@@ -178,9 +204,10 @@ impl Permit {
     /// Charges a batch for the `wire_bytes` received so far. Returns false if it no longer fits.
     pub(crate) fn try_grow_to(&mut self, wire_bytes: usize) -> bool {
         // Add the memory of the commands that these bytes could hold. The shortest takes two bytes.
-        let takes = wire_bytes + (wire_bytes / 2).min(limits::BATCH_COMMANDS_MAX) * limits::BATCH_COMMAND_BYTES;
-        let fits =
-            takes == self.batch_bytes || self.limiter.in_flight.lock().try_add_bytes(self.sharer, takes - self.batch_bytes);
+        let takes = wire_bytes
+            + (wire_bytes / 2).min(limits::BATCH_COMMANDS_MAX) * limits::BATCH_COMMAND_BYTES;
+        let fits = takes == self.batch_bytes
+            || self.limiter.in_flight.lock().try_add_bytes(self.sharer, takes - self.batch_bytes);
         if fits {
             self.batch_bytes = takes;
         }
@@ -208,7 +235,9 @@ pub(crate) struct OrdersPermit<'a> {
 
 impl Drop for OrdersPermit<'_> {
     fn drop(&mut self) {
-        let rest = self.contested.map_or(Duration::ZERO, |(share, came)| rest_after(self.orders, share, came.elapsed()));
+        let rest = self
+            .contested
+            .map_or(Duration::ZERO, |(share, came)| rest_after(self.orders, share, came.elapsed()));
         self.limiter.in_flight.lock().end_orders(self.sharer, self.orders, rest);
     }
 }
@@ -221,8 +250,12 @@ mod tests {
     fn batch_above_its_callers_share_is_shed_unless_it_has_payments() {
         let limiter = Arc::<ConcurrencyLimiter>::default();
         let [noisy, modest] = [1, 2].map(|host| Sharer::Address([192, 0, 2, host].into()));
-        let _flood: Vec<_> = std::iter::from_fn(|| limiter.try_acquire_for(noisy, CallKind::NewOrder)).collect();
-        let admitted = || [false, true].map(|has_payments| limiter.try_acquire_orders(noisy, 999, has_payments).is_some());
+        let _flood: Vec<_> =
+            std::iter::from_fn(|| limiter.try_acquire_for(noisy, CallKind::NewOrder)).collect();
+        let admitted = || {
+            [false, true]
+                .map(|has_payments| limiter.try_acquire_orders(noisy, 999, has_payments).is_some())
+        };
         assert_eq!(admitted(), [false, true]);
         let _order = limiter.try_acquire_orders(modest, 1, false).expect("it is below its share");
         assert_eq!(admitted(), [false, true]);
@@ -232,8 +265,12 @@ mod tests {
     #[test]
     fn limits_are_nested_by_priority() {
         let all_max =
-            [CallKind::Confirmation, CallKind::Stamping, CallKind::Read, CallKind::NewOrder].map(|kind| kind.limits().all_max);
+            [CallKind::Confirmation, CallKind::Stamping, CallKind::Read, CallKind::NewOrder]
+                .map(|kind| kind.limits().all_max);
         assert!(all_max.is_sorted_by(|higher, lower| higher > lower));
-        assert!(CallKind::NewOrder.limits().own_max < limits::CONNECTION_CALLS_MAX as usize, "leaves capacity for payments");
+        assert!(
+            CallKind::NewOrder.limits().own_max < limits::CONNECTION_CALLS_MAX as usize,
+            "leaves capacity for payments"
+        );
     }
 }

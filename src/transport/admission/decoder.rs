@@ -33,10 +33,12 @@ pub(crate) enum Decoder {
 impl Decoder {
     /// Returns `None` for a plain message, and for an encoding that the gRPC service will reject.
     pub(crate) fn take_from<B>(request: &mut Request<B>) -> Option<Self> {
-        request.extensions_mut().remove().or_else(|| match request.headers().get("grpc-encoding")?.as_bytes() {
-            b"gzip" => Some(Self::Gzip),
-            b"deflate" => Some(Self::Deflate),
-            _ => None,
+        request.extensions_mut().remove().or_else(|| {
+            match request.headers().get("grpc-encoding")?.as_bytes() {
+                b"gzip" => Some(Self::Gzip),
+                b"deflate" => Some(Self::Deflate),
+                _ => None,
+            }
         })
     }
 
@@ -80,8 +82,15 @@ fn uncompressed(body: Bytes) -> Result<Bytes, Failure> {
 
 fn only_message(body: &[u8]) -> Result<&[u8], Failure> {
     match body.split_first_chunk::<PREFIX_BYTES>() {
-        Some(([_, length @ ..], message)) if u32::from_be_bytes(*length) as usize == message.len() => Ok(message),
-        _ => Err(Failure::new(Reason::MalformedRequest, "the request must be exactly one gRPC message")),
+        Some(([_, length @ ..], message))
+            if u32::from_be_bytes(*length) as usize == message.len() =>
+        {
+            Ok(message)
+        }
+        _ => Err(Failure::new(
+            Reason::MalformedRequest,
+            "the request must be exactly one gRPC message",
+        )),
     }
 }
 
@@ -89,6 +98,8 @@ fn only_message(body: &[u8]) -> Result<&[u8], Failure> {
 fn inflate(compressed: impl Read, bytes_max: usize) -> Result<Vec<u8>, Failure> {
     let mut message = Vec::new();
     let read = compressed.take(bytes_max as u64 + 1).read_to_end(&mut message);
-    read.map_err(|error| Failure::new(Reason::MalformedRequest, format!("failed to decompress the request: {error}")))?;
+    read.map_err(|error| {
+        Failure::new(Reason::MalformedRequest, format!("failed to decompress the request: {error}"))
+    })?;
     Ok(message)
 }

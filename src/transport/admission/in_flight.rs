@@ -43,7 +43,17 @@ pub(super) struct InFlight {
 impl InFlight {
     pub(super) fn new(bounds: [CallLimits; KINDS]) -> Self {
         let (calls, reads, streams, batch_bytes, orders) = Default::default();
-        Self { bounds, by_kind: [0; KINDS], all: 0, calls, reads, streams, batch_bytes, orders, resting: Vec::new() }
+        Self {
+            bounds,
+            by_kind: [0; KINDS],
+            all: 0,
+            calls,
+            reads,
+            streams,
+            batch_bytes,
+            orders,
+            resting: Vec::new(),
+        }
     }
 
     pub(super) const fn own_max(&self, kind: CallKind) -> usize {
@@ -53,9 +63,16 @@ impl InFlight {
     /// Returns the identity to count `sharer` under. Anyone can have many addresses, so only a
     /// bounded number of them have a share of their own.
     pub(super) fn place_of(&self, sharer: Sharer) -> Sharer {
-        let addresses = || self.calls.holders().filter(|(holder, _)| matches!(holder, Sharer::Address(_))).count();
-        let is_new_address = matches!(sharer, Sharer::Address(_)) && self.calls.held_by(sharer) == 0;
-        if is_new_address && addresses() >= limits::SHARING_ADDRESSES_MAX { Sharer::Others } else { sharer }
+        let addresses = || {
+            self.calls.holders().filter(|(holder, _)| matches!(holder, Sharer::Address(_))).count()
+        };
+        let is_new_address =
+            matches!(sharer, Sharer::Address(_)) && self.calls.held_by(sharer) == 0;
+        if is_new_address && addresses() >= limits::SHARING_ADDRESSES_MAX {
+            Sharer::Others
+        } else {
+            sharer
+        }
     }
 
     /// `order_limit` is the present value of the adaptive limit.
@@ -64,13 +81,20 @@ impl InFlight {
         let own = self.by_kind[kind as usize];
         let has_share = || {
             let left = all_max.saturating_sub(self.all - self.calls.total());
-            kind.is_shared() && self.all < limits::CALLS_OVERDRAFT_MAX && self.calls.has_room(sharer, left)
+            kind.is_shared()
+                && self.all < limits::CALLS_OVERDRAFT_MAX
+                && self.calls.has_room(sharer, left)
         };
         (self.all < all_max || has_share())
             && match kind {
                 CallKind::Read => self.reads.has_room(sharer, own_max),
-                CallKind::Stream => own < limits::STREAM_CALLS_OVERDRAFT_MAX && self.streams.has_room(sharer, own_max),
-                CallKind::Batch => own < own_max && self.batch_bytes.has_room(sharer, limits::BATCHES_BYTES_HIGH),
+                CallKind::Stream => {
+                    own < limits::STREAM_CALLS_OVERDRAFT_MAX
+                        && self.streams.has_room(sharer, own_max)
+                }
+                CallKind::Batch => {
+                    own < own_max && self.batch_bytes.has_room(sharer, limits::BATCHES_BYTES_HIGH)
+                }
                 CallKind::NewOrder => {
                     self.has_room(sharer, CallKind::Batch, order_limit)
                         && self.reads.has_room(sharer, self.own_max(CallKind::Read))
@@ -83,19 +107,25 @@ impl InFlight {
     /// Whether the capacity for orders is short, and other callers have orders in flight. It is
     /// short while single orders fill their limit, or are so slow that the limit has fallen.
     pub(super) fn is_contested(&self, sharer: Sharer, order_limit: usize) -> bool {
-        let is_slow = order_limit < limits::NEW_ORDER_CALLS_MAX && self.by_kind[CallKind::NewOrder as usize] > 0;
-        (is_slow || self.is_full_of_orders(order_limit)) && self.orders.held_by(sharer) < self.orders.total()
+        let is_slow = order_limit < limits::NEW_ORDER_CALLS_MAX
+            && self.by_kind[CallKind::NewOrder as usize] > 0;
+        (is_slow || self.is_full_of_orders(order_limit))
+            && self.orders.held_by(sharer) < self.orders.total()
     }
 
     fn is_full_of_orders(&self, order_limit: usize) -> bool {
-        self.by_kind[CallKind::NewOrder as usize] >= order_limit.min(self.own_max(CallKind::NewOrder))
+        self.by_kind[CallKind::NewOrder as usize]
+            >= order_limit.min(self.own_max(CallKind::NewOrder))
     }
 
     fn has_room_for_orders(&self, sharer: Sharer, order_limit: usize) -> bool {
         if !self.is_contested(sharer, order_limit) {
             return !self.is_full_of_orders(order_limit);
         }
-        let is_resting = self.resting.iter().any(|(resting, until)| *resting == sharer && Instant::now() < *until);
+        let is_resting = self
+            .resting
+            .iter()
+            .any(|(resting, until)| *resting == sharer && Instant::now() < *until);
         !is_resting && self.orders.held_by(sharer) < self.share_of_orders(sharer, order_limit)
     }
 
@@ -130,7 +160,8 @@ impl InFlight {
     /// batch is known to have no payments, so only it is held to a share.
     pub(super) fn try_add_bytes(&mut self, sharer: Sharer, bytes: usize) -> bool {
         let fits = self.batch_bytes.total() + bytes <= limits::BATCHES_BYTES_MAX
-            && (sharer.portal().is_none() || self.batch_bytes.has_room(sharer, limits::BATCHES_BYTES_ARRIVING_MAX));
+            && (sharer.portal().is_none()
+                || self.batch_bytes.has_room(sharer, limits::BATCHES_BYTES_ARRIVING_MAX));
         self.batch_bytes.add(sharer, if fits { bytes } else { 0 });
         fits
     }
@@ -154,7 +185,8 @@ impl InFlight {
 /// that its orders would have taken one share at a time.
 pub(super) fn rest_after(orders: usize, share: usize, took: Duration) -> Duration {
     let count = |orders: usize| u32::try_from(orders).unwrap_or(u32::MAX);
-    (took.saturating_mul(count(orders.saturating_sub(share))) / count(share.max(1))).min(limits::BATCH_REST_MAX)
+    (took.saturating_mul(count(orders.saturating_sub(share))) / count(share.max(1)))
+        .min(limits::BATCH_REST_MAX)
 }
 
 #[cfg(test)]
@@ -167,7 +199,8 @@ mod tests {
     const SLOW: usize = limits::NEW_ORDER_CALLS_MIN;
 
     fn node() -> (InFlight, [Sharer; 2]) {
-        let portals = ["noisy", "modest"].map(|name| Sharer::Named(Role::Portal, PortalName::new(name).unwrap()));
+        let portals = ["noisy", "modest"]
+            .map(|name| Sharer::Named(Role::Portal, PortalName::new(name).unwrap()));
         (InFlight::new(CallKind::ALL.map(CallKind::limits)), portals)
     }
 
@@ -192,8 +225,18 @@ mod tests {
         ] {
             let (mut node, [noisy, modest]) = node();
             assert_eq!(flood(&mut node, noisy, kind, FAST), limit, "{kind:?}");
-            assert_eq!(node.has_room(noisy, CallKind::NewOrder, FAST), !sheds_own_orders, "{kind:?}");
-            assert!(CallKind::ALL.iter().filter(|it| it.is_shared()).all(|it| node.has_room(modest, *it, FAST)), "{kind:?}");
+            assert_eq!(
+                node.has_room(noisy, CallKind::NewOrder, FAST),
+                !sheds_own_orders,
+                "{kind:?}"
+            );
+            assert!(
+                CallKind::ALL
+                    .iter()
+                    .filter(|it| it.is_shared())
+                    .all(|it| node.has_room(modest, *it, FAST)),
+                "{kind:?}"
+            );
             assert!(flood(&mut node, modest, CallKind::NewOrder, FAST) >= FAST / 2, "{kind:?}");
             assert!(node.has_room(noisy, CallKind::Confirmation, FAST), "{kind:?}");
         }
@@ -209,19 +252,28 @@ mod tests {
             assert!(!node.has_room(noisy, CallKind::NewOrder, SLOW));
         }
         (0..SLOW / 2).for_each(|_| node.end_call(modest, CallKind::NewOrder, 0));
-        assert_eq!(flood(&mut node, noisy, CallKind::NewOrder, SLOW), SLOW / 2, "it gets back what the other leaves");
+        assert_eq!(
+            flood(&mut node, noisy, CallKind::NewOrder, SLOW),
+            SLOW / 2,
+            "it gets back what the other leaves"
+        );
     }
 
     #[test]
     fn payments_come_before_every_share_and_keep_their_reserve() {
         let (mut node, [gateway, modest]) = node();
-        (0..limits::CALLS_NEW_ORDER_MAX).for_each(|_| node.start_call(gateway, CallKind::Confirmation));
+        (0..limits::CALLS_NEW_ORDER_MAX)
+            .for_each(|_| node.start_call(gateway, CallKind::Confirmation));
         assert!(!node.has_room(modest, CallKind::NewOrder, FAST));
-        (0..limits::CALLS_NEW_ORDER_MAX).for_each(|_| node.end_call(gateway, CallKind::Confirmation, 0));
+        (0..limits::CALLS_NEW_ORDER_MAX)
+            .for_each(|_| node.end_call(gateway, CallKind::Confirmation, 0));
         for host in 0..20 {
             flood(&mut node, Sharer::Address([192, 0, 2, host].into()), CallKind::Stamping, FAST);
         }
-        assert_eq!(flood(&mut node, gateway, CallKind::Confirmation, FAST), limits::CALLS_MAX - limits::CALLS_OVERDRAFT_MAX);
+        assert_eq!(
+            flood(&mut node, gateway, CallKind::Confirmation, FAST),
+            limits::CALLS_MAX - limits::CALLS_OVERDRAFT_MAX
+        );
     }
 
     #[test]
@@ -229,7 +281,10 @@ mod tests {
         let (mut node, [noisy, modest]) = node();
         while node.try_add_bytes(noisy, limits::CLIENT_MESSAGE_BYTES_MAX) {}
         for kind in [CallKind::Batch, CallKind::NewOrder] {
-            assert_eq!([noisy, modest].map(|portal| node.has_room(portal, kind, FAST)), [false, true]);
+            assert_eq!(
+                [noisy, modest].map(|portal| node.has_room(portal, kind, FAST)),
+                [false, true]
+            );
         }
         assert!(node.try_add_bytes(modest, limits::CLIENT_MESSAGE_BYTES_MAX));
         while node.try_add_bytes(modest, limits::CLIENT_MESSAGE_BYTES_MAX) {}
@@ -243,22 +298,33 @@ mod tests {
         assert!(node.has_room(noisy, CallKind::NewOrder, SLOW), "it is alone");
         node.start_call(modest, CallKind::NewOrder);
         assert!(node.has_room(noisy, CallKind::NewOrder, FAST), "it delays nobody");
-        assert_eq!([noisy, modest].map(|portal| node.has_room(portal, CallKind::NewOrder, SLOW)), [false, true]);
+        assert_eq!(
+            [noisy, modest].map(|portal| node.has_room(portal, CallKind::NewOrder, SLOW)),
+            [false, true]
+        );
         node.end_orders(noisy, 5_000, Duration::from_secs(3_600));
-        assert_eq!([SLOW, FAST].map(|limit| node.has_room(noisy, CallKind::NewOrder, limit)), [false, true], "it rests");
+        assert_eq!(
+            [SLOW, FAST].map(|limit| node.has_room(noisy, CallKind::NewOrder, limit)),
+            [false, true],
+            "it rests"
+        );
     }
 
     #[test]
     fn rest_makes_a_large_batch_no_faster_than_single_orders() {
         let took = Duration::from_millis(100);
-        assert_eq!([1, 50, 200].map(|orders| rest_after(orders, 50, took)), [Duration::ZERO, Duration::ZERO, took * 3]);
+        assert_eq!(
+            [1, 50, 200].map(|orders| rest_after(orders, 50, took)),
+            [Duration::ZERO, Duration::ZERO, took * 3]
+        );
         assert_eq!(rest_after(1_000, 1, took), limits::BATCH_REST_MAX);
     }
 
     #[test]
     fn further_addresses_have_one_share_together_and_names_always_their_own() {
         let (mut node, [named, _]) = node();
-        let address = |host: usize| Sharer::Address([192, 0, 2, u8::try_from(host).unwrap()].into());
+        let address =
+            |host: usize| Sharer::Address([192, 0, 2, u8::try_from(host).unwrap()].into());
         for host in 0..2 * limits::SHARING_ADDRESSES_MAX {
             node.start_call(node.place_of(address(host)), CallKind::Read);
         }

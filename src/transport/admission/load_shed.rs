@@ -91,13 +91,19 @@ impl NodeCallbacks {
 }
 
 impl<S> LoadShed<S> {
-    pub(crate) fn new(inner: S, limiter: Arc<ConcurrencyLimiter>, calls: Arc<CallMetrics>, callbacks: NodeCallbacks) -> Self {
+    pub(crate) fn new(
+        inner: S,
+        limiter: Arc<ConcurrencyLimiter>,
+        calls: Arc<CallMetrics>,
+        callbacks: NodeCallbacks,
+    ) -> Self {
         let refusal = |kind: CallKind, delay| {
             let failure = Failure::new(Reason::Overloaded, limiter.shed_message(kind));
             status_headers(&failure.with_retry_delay(delay).status())
         };
         let refusals = CallKind::ALL.map(|kind| refusal(kind, limits::RETRY_DELAY_OVERLOADED));
-        let order_refusals = limits::NEW_ORDER_RETRY_DELAYS.map(|delay| refusal(CallKind::NewOrder, delay));
+        let order_refusals =
+            limits::NEW_ORDER_RETRY_DELAYS.map(|delay| refusal(CallKind::NewOrder, delay));
         let disk_low = SubmitError::Retry { leader: None, reason: RetryReason::DiskLow };
         let shared = Shared {
             limiter,
@@ -128,19 +134,24 @@ fn status_headers(status: &Status) -> HeaderMap {
 impl Shared {
     fn admit(&self, sharer: Sharer, kind: CallKind) -> Option<Permit> {
         // A portal may record no payment, so its batch can be shed without being decoded.
-        let is_excess = kind == CallKind::Batch && sharer.portal().is_some() && self.limiter.is_above_share(sharer);
+        let is_excess = kind == CallKind::Batch
+            && sharer.portal().is_some()
+            && self.limiter.is_above_share(sharer);
         if is_excess { None } else { self.limiter.try_acquire_for(sharer, kind) }
     }
 
     fn shed(&self, sharer: Sharer, kind: CallKind, path: &str) -> HeaderMap {
         if kind == CallKind::NewOrder || (kind == CallKind::Batch && sharer.portal().is_some()) {
-            self.calls.portals.add(sharer.portal(), OrderCounts { shed: 1, ..OrderCounts::default() });
+            self.calls
+                .portals
+                .add(sharer.portal(), OrderCounts { shed: 1, ..OrderCounts::default() });
         }
         if let Some(class) = kind.class() {
             (self.callbacks.shed)(class);
         }
         if kind == CallKind::NewOrder {
-            let turn = self.orders_shed.fetch_add(1, Ordering::Relaxed) % self.order_shed_responses.len();
+            let turn =
+                self.orders_shed.fetch_add(1, Ordering::Relaxed) % self.order_shed_responses.len();
             return self.count_rejection(path, &self.order_shed_responses[turn]);
         }
         self.count_rejection(path, &self.shed_responses[kind as usize])
@@ -161,7 +172,10 @@ impl Shared {
 
 impl<S> LoadShed<S>
 where
-    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>
+        + Clone
+        + Send
+        + 'static,
     S::Future: Send + 'static,
 {
     pub(crate) fn call<B>(&self, request: Request<B>) -> CallResponse
@@ -182,16 +196,25 @@ where
         let Some(permit) = self.shared.admit(sharer, kind) else {
             let headers = self.shared.shed(sharer, kind, path);
             // A stream's body does not end before the response, so do not wait for it.
-            return if kind == CallKind::Stream { Err(headers) } else { self.reject(headers, request.into_body()) };
+            return if kind == CallKind::Stream {
+                Err(headers)
+            } else {
+                self.reject(headers, request.into_body())
+            };
         };
         let mut request = request.map(Body::new);
         if kind == CallKind::Batch {
-            return Ok(self.clone().call_batch(request, permit).map_ok(of_library::explain).boxed());
+            return Ok(self
+                .clone()
+                .call_batch(request, permit)
+                .map_ok(of_library::explain)
+                .boxed());
         }
         let mut inner = self.inner.clone();
         if kind == CallKind::Stream {
             // A stream outlives the start of its response, so the body holds the permit.
-            let served = inner.call(request.map(|body| LimitedBody::streaming(body, permit).boxed()));
+            let served =
+                inner.call(request.map(|body| LimitedBody::streaming(body, permit).boxed()));
             return Ok(served.map_ok(of_library::explain).boxed());
         }
         let within = deadline::body_timeout(request.headers());
@@ -220,16 +243,28 @@ where
         B::Error: Into<StdError>,
     {
         let headers = status_headers(&failure.status());
-        if kind_of(request.uri().path()) == CallKind::Stream { Err(headers) } else { self.reject(headers, request.into_body()) }
+        if kind_of(request.uri().path()) == CallKind::Stream {
+            Err(headers)
+        } else {
+            self.reject(headers, request.into_body())
+        }
     }
 
     /// Buffers a batch and passes it on once it is complete. Otherwise tonic would allocate the
     /// declared message length before the bytes have arrived.
-    async fn call_batch(mut self, mut request: Request<Body>, mut permit: Permit) -> Result<Response<Body>, Infallible> {
+    async fn call_batch(
+        mut self,
+        mut request: Request<Body>,
+        mut permit: Permit,
+    ) -> Result<Response<Body>, Infallible> {
         let decoder = Decoder::take_from(&mut request);
         let (head, body) = request.into_parts();
         let sharer = Sharer::of(&head.extensions);
-        let mut body = LimitedBody::unary(body, limits::CLIENT_MESSAGE_BYTES_MAX, deadline::body_timeout(&head.headers));
+        let mut body = LimitedBody::unary(
+            body,
+            limits::CLIENT_MESSAGE_BYTES_MAX,
+            deadline::body_timeout(&head.headers),
+        );
         let mut whole = Vec::new();
         while let Some(frame) = body.frame().await {
             let piece = match frame {
@@ -238,7 +273,8 @@ where
             };
             if !permit.try_grow_to(whole.len() + piece.len()) {
                 drop((whole, piece, permit));
-                let refusal = self.reject(self.shared.shed(sharer, CallKind::Batch, head.uri.path()), body);
+                let refusal =
+                    self.reject(self.shared.shed(sharer, CallKind::Batch, head.uri.path()), body);
                 return match refusal {
                     Ok(behind_the_rest) => behind_the_rest.await,
                     Err(headers) => Ok(headers_only_response(headers)),
@@ -254,7 +290,11 @@ where
                 Err(failure) => return Ok(failure.status().into_http()),
             };
             if !permit.try_grow_to(whole.len().max(received_bytes)) {
-                return Ok(headers_only_response(self.shared.shed(sharer, CallKind::Batch, head.uri.path())));
+                return Ok(headers_only_response(self.shared.shed(
+                    sharer,
+                    CallKind::Batch,
+                    head.uri.path(),
+                )));
             }
         }
         self.inner.call(Request::from_parts(head, Body::new(Full::new(whole)))).await
@@ -271,8 +311,14 @@ where
         if discard_received(&mut body) {
             return Err(headers);
         }
-        let Ok(slot) = self.shared.draining_bodies.clone().try_acquire_owned() else { return Err(headers) };
-        let mut rest = LimitedBody::unary(Body::new(body), limits::CLIENT_MESSAGE_BYTES_MAX, limits::CALL_BODY_TIMEOUT);
+        let Ok(slot) = self.shared.draining_bodies.clone().try_acquire_owned() else {
+            return Err(headers);
+        };
+        let mut rest = LimitedBody::unary(
+            Body::new(body),
+            limits::CLIENT_MESSAGE_BYTES_MAX,
+            limits::CALL_BODY_TIMEOUT,
+        );
         Ok(async move {
             let _slot = slot;
             while let Some(Ok(_)) = rest.frame().await {}
@@ -332,7 +378,10 @@ mod tests {
         move |kind| if kind == limited { CallLimits { own_max, ..WIDE } } else { WIDE }
     }
 
-    fn shedder(bounds: impl Fn(CallKind) -> CallLimits, shed: Arc<AtomicUsize>) -> LoadShed<Silent> {
+    fn shedder(
+        bounds: impl Fn(CallKind) -> CallLimits,
+        shed: Arc<AtomicUsize>,
+    ) -> LoadShed<Silent> {
         let callbacks = NodeCallbacks {
             refuses_new_orders: Box::new(|| false),
             shed: Box::new(move |_| {
@@ -340,7 +389,12 @@ mod tests {
             }),
             disk_low: Box::new(|| panic!("no disk is low")),
         };
-        LoadShed::new(Silent, Arc::new(ConcurrencyLimiter::with_limits(bounds)), CallMetrics::new(), callbacks)
+        LoadShed::new(
+            Silent,
+            Arc::new(ConcurrencyLimiter::with_limits(bounds)),
+            CallMetrics::new(),
+            callbacks,
+        )
     }
 
     /// Makes a call that is admitted and stays in flight.
@@ -390,7 +444,10 @@ mod tests {
         for turn in 0..2 {
             let status = refusal(&shedder, PLACE_ORDER);
             let details = status.get_error_details();
-            assert_eq!((status.code(), details.error_info().unwrap().reason.as_str()), (Code::ResourceExhausted, "OVERLOADED"));
+            assert_eq!(
+                (status.code(), details.error_info().unwrap().reason.as_str()),
+                (Code::ResourceExhausted, "OVERLOADED")
+            );
             let rejection = details.retry_info().unwrap().retry_delay;
             assert_eq!(rejection, Some(limits::NEW_ORDER_RETRY_DELAYS[turn]), "retry delays vary");
         }
@@ -407,29 +464,37 @@ mod tests {
         let shedder = shedder(only(CallKind::Batch, 0), Arc::default());
         let (send, comes) = tokio::sync::mpsc::unbounded_channel::<Bytes>();
         let comes = tokio_stream::wrappers::UnboundedReceiverStream::new(comes);
-        let body = http_body_util::StreamBody::new(comes.map(|bytes| Ok::<_, Status>(hyper::body::Frame::data(bytes))));
+        let body = http_body_util::StreamBody::new(
+            comes.map(|bytes| Ok::<_, Status>(hyper::body::Frame::data(bytes))),
+        );
         let late = Request::builder().uri(SUBMIT_BATCH).body(Body::new(body)).unwrap();
-        let mut rejection = shedder.call(late).unwrap_or_else(|_| panic!("no bytes have arrived yet"));
+        let mut rejection =
+            shedder.call(late).unwrap_or_else(|_| panic!("no bytes have arrived yet"));
         // More than the body limit of a single command.
         for _ in 0..3 {
             send.send(Bytes::from_static(&[0; limits::CALL_BYTES_MAX])).unwrap();
             assert!((&mut rejection).now_or_never().is_none());
         }
         drop(send);
-        assert_eq!(Status::from_header_map(rejection.await.unwrap().headers()).unwrap().code(), Code::ResourceExhausted);
+        assert_eq!(
+            Status::from_header_map(rejection.await.unwrap().headers()).unwrap().code(),
+            Code::ResourceExhausted
+        );
     }
 
     #[test]
     fn slow_orders_lower_the_limit_for_orders_only() {
         let shedder = shedder(|_| WIDE, Arc::default());
-        let orders = |count| (0..count).map(|_| admitted(&shedder, PLACE_ORDER)).collect::<Vec<_>>();
+        let orders =
+            |count| (0..count).map(|_| admitted(&shedder, PLACE_ORDER)).collect::<Vec<_>>();
         let given_up = orders(limits::NEW_ORDER_CALLS_MAX);
         // Oversleeping does not affect the result.
         std::thread::sleep(2 * limits::NEW_ORDER_LATENCY_TARGET);
         drop(given_up);
         let _half = orders(limits::NEW_ORDER_CALLS_MAX / 2);
         assert_eq!(refusal(&shedder, PLACE_ORDER).code(), Code::ResourceExhausted);
-        let _money: Vec<_> = (0..limits::NEW_ORDER_CALLS_MAX).map(|_| admitted(&shedder, RECORD_PAYMENT)).collect();
+        let _money: Vec<_> =
+            (0..limits::NEW_ORDER_CALLS_MAX).map(|_| admitted(&shedder, RECORD_PAYMENT)).collect();
     }
 
     #[test]
@@ -437,7 +502,11 @@ mod tests {
         let shedder = shedder(only(CallKind::Batch, 1), Arc::default());
         let batch = admitted(&shedder, SUBMIT_BATCH);
         assert_eq!(refusal(&shedder, SUBMIT_BATCH).code(), Code::ResourceExhausted);
-        assert_eq!(refusal(&shedder, PLACE_ORDER).code(), Code::ResourceExhausted, "there may be payments in the batch");
+        assert_eq!(
+            refusal(&shedder, PLACE_ORDER).code(),
+            Code::ResourceExhausted,
+            "there may be payments in the batch"
+        );
         let _money = admitted(&shedder, RECORD_PAYMENT);
         drop(batch);
         let _order = admitted(&shedder, PLACE_ORDER);
@@ -447,13 +516,18 @@ mod tests {
     fn batch_byte_limit_sheds_batches_and_new_orders() {
         let shedder = shedder(|_| WIDE, Arc::default());
         let largest = Bytes::from(vec![0; limits::CLIENT_MESSAGE_BYTES_MAX]);
-        let batch = || shedder.call(request(SUBMIT_BATCH).map(|_| Full::new(largest.clone()))).unwrap();
+        let batch =
+            || shedder.call(request(SUBMIT_BATCH).map(|_| Full::new(largest.clone()))).unwrap();
         let each_bytes = largest.len() + limits::BATCH_COMMANDS_MAX * limits::BATCH_COMMAND_BYTES;
-        let mut kept: Vec<_> = (0..limits::BATCHES_BYTES_MAX / each_bytes).map(|_| batch()).collect();
+        let mut kept: Vec<_> =
+            (0..limits::BATCHES_BYTES_MAX / each_bytes).map(|_| batch()).collect();
         let one_more = batch();
         assert!(kept.iter_mut().all(|read| read.now_or_never().is_none()));
         let Ok(rejection) = one_more.now_or_never().expect("the rejection is immediate");
-        assert_eq!(Status::from_header_map(rejection.headers()).unwrap().code(), Code::ResourceExhausted);
+        assert_eq!(
+            Status::from_header_map(rejection.headers()).unwrap().code(),
+            Code::ResourceExhausted
+        );
         assert_eq!(refusal(&shedder, PLACE_ORDER).code(), Code::ResourceExhausted);
         drop(kept);
         let _order = admitted(&shedder, PLACE_ORDER);
@@ -462,8 +536,11 @@ mod tests {
     #[test]
     fn stream_holds_permit_until_body_is_dropped() {
         let shedder = shedder(only(CallKind::Stream, 1), Arc::default());
-        let stream = shedder.shared.limiter.try_acquire(CallKind::Stream).expect("the limit is one stream");
-        let never = http_body_util::StreamBody::new(futures_util::stream::pending::<Result<hyper::body::Frame<_>, Status>>());
+        let stream =
+            shedder.shared.limiter.try_acquire(CallKind::Stream).expect("the limit is one stream");
+        let never = http_body_util::StreamBody::new(futures_util::stream::pending::<
+            Result<hyper::body::Frame<_>, Status>,
+        >());
         let body = LimitedBody::streaming(Body::new(never), stream).boxed();
         assert!(shedder.shared.limiter.try_acquire(CallKind::Stream).is_none());
         drop(body);
@@ -476,7 +553,11 @@ mod tests {
             CallKind::Confirmation | CallKind::Webhook => 4,
             CallKind::Stamping | CallKind::SealingCheck => 3,
             CallKind::Read => 2,
-            CallKind::NewOrder | CallKind::Batch | CallKind::Stream | CallKind::Public | CallKind::PayoutLink => 1,
+            CallKind::NewOrder
+            | CallKind::Batch
+            | CallKind::Stream
+            | CallKind::Public
+            | CallKind::PayoutLink => 1,
         };
         let shedder = shedder(|kind| CallLimits { all_max: all_max(kind), ..WIDE }, Arc::default());
         let _first = admitted(&shedder, GET_ORDER);

@@ -33,7 +33,8 @@ impl Sharer {
 
     pub(crate) fn new(caller: Option<Caller>, address: Option<IpAddr>) -> Self {
         match (caller, address.map(|address| address.to_canonical())) {
-            (Some(caller), _) => PortalName::new(caller.name()).map_or(Self::Others, |name| Self::Named(caller.role, name)),
+            (Some(caller), _) => PortalName::new(caller.name())
+                .map_or(Self::Others, |name| Self::Named(caller.role, name)),
             (None, Some(IpAddr::V6(address))) => {
                 Self::Address(Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 64)).into())
             }
@@ -62,11 +63,17 @@ mod tests {
     fn credentials_decide_and_otherwise_the_network() {
         let from = |caller, address: &str| Sharer::new(caller, address.parse().ok());
         let shop = |credential| Caller::new(Role::Portal, "shop", credential).ok();
-        assert_eq!(from(shop(Credential::ApiKey), "192.0.2.1"), from(shop(Credential::Certificate), "192.0.2.2"));
+        assert_eq!(
+            from(shop(Credential::ApiKey), "192.0.2.1"),
+            from(shop(Credential::Certificate), "192.0.2.2")
+        );
         assert_ne!(from(None, "192.0.2.1"), from(None, "192.0.2.2"));
         assert_eq!(from(None, "192.0.2.1"), from(None, "::ffff:192.0.2.1"));
         assert_eq!(from(None, "2001:db8::1"), from(None, "2001:db8::2"));
         assert_ne!(from(None, "2001:db8::1"), from(None, "2001:db8:0:1::1"));
-        assert_eq!(from(Caller::new(Role::Clerk, "shop", Credential::ApiKey).ok(), "192.0.2.1").portal(), None);
+        assert_eq!(
+            from(Caller::new(Role::Clerk, "shop", Credential::ApiKey).ok(), "192.0.2.1").portal(),
+            None
+        );
     }
 }

@@ -65,7 +65,13 @@ impl Server {
         stop: watch::Receiver<bool>,
     ) -> Self {
         let permits = Arc::new(Semaphore::new(bounds.connections_max));
-        Self { bounds, permits, on_evicted: Arc::new(on_evicted), stop, open: watch::Sender::new(()) }
+        Self {
+            bounds,
+            permits,
+            on_evicted: Arc::new(on_evicted),
+            stop,
+            open: watch::Sender::new(()),
+        }
     }
 
     /// Serves a port that has only HTTP/1.1, until it has stopped and [drained](Self::drained).
@@ -111,13 +117,15 @@ impl Server {
         let writes = TimeoutWriter { writes, taken_within: bounds.response_timeout, stuck: None };
         let service = service_fn(move |request| {
             let permits = permits.clone();
-            respond(request).map(move |response| Ok::<_, Infallible>(closing_if_full(response, &permits)))
+            respond(request)
+                .map(move |response| Ok::<_, Infallible>(closing_if_full(response, &permits)))
         });
         let mut http = http1::Builder::new();
         // Allow half-close, so that a client still gets its response after reading has stopped.
         http.timer(TokioTimer::new()).header_read_timeout(bounds.head_timeout).half_close(true);
-        let connection =
-            http.max_buf_size(limits::HTTP1_BUFFER_BYTES_MAX).serve_connection(TokioIo::new(join(reads, writes)), service);
+        let connection = http
+            .max_buf_size(limits::HTTP1_BUFFER_BYTES_MAX)
+            .serve_connection(TokioIo::new(join(reads, writes)), service);
         let held = (permit, open.subscribe());
         async move {
             let _held = held;
@@ -160,7 +168,11 @@ struct EvictableReader<S> {
 }
 
 impl<S: AsyncRead> AsyncRead for EvictableReader<S> {
-    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        into: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         let read = Pin::new(&mut self.reads).poll_read(context, into);
         while read.is_pending() && self.checks.poll_tick(context).is_ready() {
             if is_full(&self.permits) {
@@ -181,7 +193,11 @@ struct TimeoutWriter<S> {
 }
 
 impl<S> TimeoutWriter<S> {
-    fn with_timeout<T>(&mut self, context: &mut Context<'_>, written: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
+    fn with_timeout<T>(
+        &mut self,
+        context: &mut Context<'_>,
+        written: Poll<io::Result<T>>,
+    ) -> Poll<io::Result<T>> {
         if written.is_ready() {
             self.stuck = None;
             return written;
@@ -193,7 +209,11 @@ impl<S> TimeoutWriter<S> {
 }
 
 impl<S: AsyncWrite> AsyncWrite for TimeoutWriter<S> {
-    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.writes).poll_write(context, bytes);
         self.with_timeout(context, written)
     }

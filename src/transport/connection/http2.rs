@@ -34,7 +34,8 @@ use crate::transport::connection::send_buffer::SendBuffer;
 use crate::transport::security::Remote;
 
 /// Future response to a call, or `Err` with the headers that make up the whole of a rejection.
-pub(crate) type CallResponse = Result<BoxFuture<'static, Result<Response<Body>, Infallible>>, HeaderMap>;
+pub(crate) type CallResponse =
+    Result<BoxFuture<'static, Result<Response<Body>, Infallible>>, HeaderMap>;
 
 /// Accepts connections until `stopped`. Then accepts no new calls, and returns once the calls in
 /// flight have been answered.
@@ -81,7 +82,9 @@ where
         }
     });
     let io = TokioIo::new(Corked { connection, cycle: cycle.clone() });
-    let served = Box::pin(in_flight.watch(settings(InlineRejections(cycle.clone())).serve_connection(io, service)));
+    let served = Box::pin(
+        in_flight.watch(settings(InlineRejections(cycle.clone())).serve_connection(io, service)),
+    );
     async move {
         tokio::select! {
             // Connection errors are not logged: the client sees them.
@@ -132,7 +135,9 @@ impl PollCycle {
     async fn until_closed<T>(&self, mut connection: impl Future<Output = T> + Unpin) -> T {
         loop {
             let closed = poll_fn(|context| match self.poll(|| connection.poll_unpin(context)) {
-                Poll::Pending if self.has_rejected.swap(false, Ordering::Relaxed) => Poll::Ready(None),
+                Poll::Pending if self.has_rejected.swap(false, Ordering::Relaxed) => {
+                    Poll::Ready(None)
+                }
                 polled => polled.map(Some),
             });
             match closed.await {
@@ -186,14 +191,26 @@ impl Corked {
 }
 
 impl AsyncRead for Corked {
-    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        into: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         Pin::new(&mut self.connection).poll_read(context, into)
     }
 }
 
 impl AsyncWrite for Corked {
-    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        if self.defers_write() { Poll::Pending } else { Pin::new(&mut self.connection).poll_write(context, bytes) }
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        if self.defers_write() {
+            Poll::Pending
+        } else {
+            Pin::new(&mut self.connection).poll_write(context, bytes)
+        }
     }
 
     fn poll_write_vectored(
@@ -201,7 +218,11 @@ impl AsyncWrite for Corked {
         context: &mut Context<'_>,
         slices: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        if self.defers_write() { Poll::Pending } else { Pin::new(&mut self.connection).poll_write_vectored(context, slices) }
+        if self.defers_write() {
+            Poll::Pending
+        } else {
+            Pin::new(&mut self.connection).poll_write_vectored(context, slices)
+        }
     }
 
     fn is_write_vectored(&self) -> bool {
@@ -269,11 +290,14 @@ mod tests {
     type Port = (SendRequest<String>, oneshot::Sender<()>, JoinHandle<()>);
 
     /// Starts a server. Returns a client, the stop signal and the server's task.
-    async fn port(respond: impl Fn(Request<Incoming>, &Remote) -> CallResponse + Clone + Send + 'static) -> Port {
+    async fn port(
+        respond: impl Fn(Request<Incoming>, &Remote) -> CallResponse + Clone + Send + 'static,
+    ) -> Port {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let (stop, stopped) = oneshot::channel();
-        let served = tokio::spawn(serve(connections(listener, 1, || ()), respond, stopped.map(drop)));
+        let served =
+            tokio::spawn(serve(connections(listener, 1, || ()), respond, stopped.map(drop)));
         let io = TokioIo::new(TcpStream::connect(address).await.unwrap());
         let (callers, connection) = handshake(TokioExecutor::new(), io).await.unwrap();
         tokio::spawn(connection);
@@ -288,8 +312,10 @@ mod tests {
     async fn only_a_client_that_does_not_read_is_closed() {
         const ANSWERS_MAX: usize = 32;
         let long = bytes::Bytes::from(vec![0; limits::UNREAD_BYTES_MAX / ANSWERS_MAX]);
-        let (mut callers, _stop, _served) =
-            port(move |_, _| Ok(ready(Ok(Response::new(Body::new(Full::new(long.clone()))))).boxed())).await;
+        let (mut callers, _stop, _served) = port(move |_, _| {
+            Ok(ready(Ok(Response::new(Body::new(Full::new(long.clone()))))).boxed())
+        })
+        .await;
         for _ in 0..ANSWERS_MAX + 8 {
             callers.send_request(call("/")).await.unwrap().collect().await.unwrap();
         }
@@ -308,17 +334,28 @@ mod tests {
         let settings = 4;
         let go_away = 7;
         let frame = |kind: u8, flags: u8, call: u8, payload: &[u8]| {
-            [&[0, 0, u8::try_from(payload.len()).unwrap(), kind, flags, 0, 0, 0, call], payload].concat()
+            [&[0, 0, u8::try_from(payload.len()).unwrap(), kind, flags, 0, 0, 0, call], payload]
+                .concat()
         };
         // END_STREAM and END_HEADERS, with `POST http /` from the HPACK static table.
         let post = |call| frame(headers, 0b101, call, &[0x83, 0x86, 0x84]);
-        let mut sent = [b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec(), frame(settings, 0, 0, &[])].concat();
-        sent.extend((1..201).step_by(2).flat_map(|call| [post(call), frame(reset, 0, call, &[0, 0, 0, 8])].concat()));
+        let mut sent =
+            [b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".to_vec(), frame(settings, 0, 0, &[])].concat();
+        sent.extend(
+            (1..201)
+                .step_by(2)
+                .flat_map(|call| [post(call), frame(reset, 0, call, &[0, 0, 0, 8])].concat()),
+        );
         sent.extend(post(201));
         let (connection, mut caller) = connection_pair().await;
         caller.write_all(&sent).await.unwrap();
         let in_flight = GracefulShutdown::new();
-        tokio::spawn(run(connection, |_, _: &Remote| Err(HeaderMap::new()), SendBuffer::new(&Arc::default()), &in_flight));
+        tokio::spawn(run(
+            connection,
+            |_, _: &Remote| Err(HeaderMap::new()),
+            SendBuffer::new(&Arc::default()),
+            &in_flight,
+        ));
         let mut head = [0; 9];
         while (head[3], head[8]) != (headers, 201) {
             caller.read_exact(&mut head).await.unwrap();
@@ -335,7 +372,10 @@ mod tests {
         let waits = go_on.clone();
         let (mut callers, stop, served) = port(move |request, _| {
             if request.uri().path() == "/full" {
-                return Err(HeaderMap::from_iter([("grpc-status".parse().unwrap(), "8".parse().unwrap())]));
+                return Err(HeaderMap::from_iter([(
+                    "grpc-status".parse().unwrap(),
+                    "8".parse().unwrap(),
+                )]));
             }
             let begins = begins.clone();
             let waits = waits.clone();

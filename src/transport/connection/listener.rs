@@ -39,7 +39,13 @@ pub struct Listener {
 
 impl From<TcpListener> for Listener {
     fn from(tcp: TcpListener) -> Self {
-        Self { tcp, acceptor: Acceptor::default(), access: Access::default(), local: None, public_url: None }
+        Self {
+            tcp,
+            acceptor: Acceptor::default(),
+            access: Access::default(),
+            local: None,
+            public_url: None,
+        }
     }
 }
 
@@ -83,9 +89,19 @@ struct Preface {
 
 impl Connection {
     fn new((stream, remote): (security::Stream, Remote), permit: OwnedSemaphorePermit) -> Self {
-        let preface = Preface { bytes_missing: PREFACE.len(), timeout: Box::pin(sleep(limits::HTTP2_PREFACE_TIMEOUT)) };
+        let preface = Preface {
+            bytes_missing: PREFACE.len(),
+            timeout: Box::pin(sleep(limits::HTTP2_PREFACE_TIMEOUT)),
+        };
         let reset_watch = Some(ResetWatch::default());
-        Self { stream, remote, preface: Some(preface), peeked: Bytes::new(), reset_watch, permits: vec![Box::new(permit)] }
+        Self {
+            stream,
+            remote,
+            preface: Some(preface),
+            peeked: Bytes::new(),
+            reset_watch,
+            permits: vec![Box::new(permit)],
+        }
     }
 
     /// Adds the permit of a further limit.
@@ -112,8 +128,14 @@ impl Connection {
         Ok(is_http2)
     }
 
-    fn watch_for_reset<'a>(&mut self, written: &Poll<io::Result<usize>>, offered: impl Iterator<Item = &'a [u8]>) {
-        let (Some(watch), Poll::Ready(Ok(count))) = (&mut self.reset_watch, written) else { return };
+    fn watch_for_reset<'a>(
+        &mut self,
+        written: &Poll<io::Result<usize>>,
+        offered: impl Iterator<Item = &'a [u8]>,
+    ) {
+        let (Some(watch), Poll::Ready(Ok(count))) = (&mut self.reset_watch, written) else {
+            return;
+        };
         let Some(was_reset) = watch.sent(offered.flatten().copied().take(*count)) else { return };
         self.reset_watch = None;
         if was_reset {
@@ -135,7 +157,8 @@ pub(crate) fn connections(
         let (socket, owner) = local?;
         Some((accept_local(&socket, owner).await, Some((socket, owner))))
     });
-    let streams = stream::unfold(listener, async |listener| Some((listener.next().await, listener)));
+    let streams =
+        stream::unfold(listener, async |listener| Some((listener.next().await, listener)));
     stream::select(streams, local).filter_map(move |stream| {
         let permit = permits.clone().try_acquire_owned().inspect_err(|_| on_rejected());
         std::future::ready(permit.ok().map(|permit| Connection::new(stream, permit)))
@@ -143,7 +166,9 @@ pub(crate) fn connections(
 }
 
 /// Accepts connections without a limit, for a port that only operators or peers can reach.
-pub(crate) fn unlimited_connections(listener: Listener) -> impl Stream<Item = Connection> + Send + 'static {
+pub(crate) fn unlimited_connections(
+    listener: Listener,
+) -> impl Stream<Item = Connection> + Send + 'static {
     connections(listener, Semaphore::MAX_PERMITS, || ())
 }
 
@@ -167,7 +192,11 @@ async fn accept(listener: &TcpListener) -> TcpStream {
                 return stream;
             }
             // The client went away before the connection was accepted.
-            Err(error) if matches!(error.kind(), ErrorKind::ConnectionAborted | ErrorKind::ConnectionReset) => {}
+            Err(error)
+                if matches!(
+                    error.kind(),
+                    ErrorKind::ConnectionAborted | ErrorKind::ConnectionReset
+                ) => {}
             // Out of file descriptors or memory: wait for other connections to close.
             Err(error) => {
                 tracing::warn!(event = "accept_failed", %error, "failed to accept a connection");
@@ -186,7 +215,11 @@ impl Connected for Connection {
 }
 
 impl AsyncRead for Connection {
-    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        into: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         if !self.peeked.is_empty() {
             let count = self.peeked.len().min(into.remaining());
             into.put_slice(&self.peeked[..count]);
@@ -197,7 +230,11 @@ impl AsyncRead for Connection {
         let read = Pin::new(&mut self.stream).poll_read(context, into);
         let Some(preface) = &mut self.preface else { return read };
         if read.is_pending() {
-            return preface.timeout.as_mut().poll(context).map(|()| Err(ErrorKind::TimedOut.into()));
+            return preface
+                .timeout
+                .as_mut()
+                .poll(context)
+                .map(|()| Err(ErrorKind::TimedOut.into()));
         }
         preface.bytes_missing = preface.bytes_missing.saturating_sub(into.filled().len() - before);
         if preface.bytes_missing == 0 {
@@ -208,7 +245,11 @@ impl AsyncRead for Connection {
 }
 
 impl AsyncWrite for Connection {
-    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         let written = Pin::new(&mut self.stream).poll_write(context, bytes);
         self.watch_for_reset(&written, std::iter::once(bytes));
         written

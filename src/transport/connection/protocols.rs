@@ -61,7 +61,9 @@ where
 
 /// Yields each connection once it is known whether it speaks HTTP/2. Each waits in a task of its
 /// own, which also runs its TLS handshake.
-fn identified(incoming: impl Stream<Item = Connection> + Send + 'static) -> impl Stream<Item = (Connection, bool)> + Send {
+fn identified(
+    incoming: impl Stream<Item = Connection> + Send + 'static,
+) -> impl Stream<Item = (Connection, bool)> + Send {
     stream::unfold((incoming.boxed(), JoinSet::new()), async |(mut incoming, mut undecided)| {
         loop {
             tokio::select! {

@@ -48,11 +48,20 @@ pub(crate) struct Trace {
 
 impl Trace {
     pub(crate) fn new(method: &'static str, headers: &HeaderMap, remote: &Remote) -> Self {
-        Self { method, from: remote.address(), callers_id: headers.get(REQUEST_ID).cloned(), began: Instant::now() }
+        Self {
+            method,
+            from: remote.address(),
+            callers_id: headers.get(REQUEST_ID).cloned(),
+            began: Instant::now(),
+        }
     }
 
     pub(crate) fn of_call<B>(request: &Request<B>, remote: &Remote) -> Self {
-        Self::new(methods::find(request.uri().path()).map_or(UNKNOWN_METHOD, |method| method.name), request.headers(), remote)
+        Self::new(
+            methods::find(request.uri().path()).map_or(UNKNOWN_METHOD, |method| method.name),
+            request.headers(),
+            remote,
+        )
     }
 
     /// Adds the id to the response to a gRPC call.
@@ -96,7 +105,13 @@ impl Trace {
             Turn::Shared { id, number } => {
                 if number == 1 {
                     let request_id = text_of(id);
-                    tracing::info!(event = "requests", request_id, method, outcome, "these share one line for up to a minute");
+                    tracing::info!(
+                        event = "requests",
+                        request_id,
+                        method,
+                        outcome,
+                        "these share one line for up to a minute"
+                    );
                 }
                 format!("req_{id:016x}-{number}")
             }
@@ -112,7 +127,8 @@ impl Trace {
 fn outcome_of(headers: &HeaderMap) -> &'static str {
     match headers.get(Status::GRPC_STATUS) {
         Some(code) if code != "0" => {
-            let reason = headers.get(REASON_KEY).and_then(|name| Reason::from_name(name.to_str().ok()?));
+            let reason =
+                headers.get(REASON_KEY).and_then(|name| Reason::from_name(name.to_str().ok()?));
             reason.map_or("FAILED", Reason::name)
         }
         _ => OK,
@@ -130,9 +146,12 @@ fn text_of(id: u64) -> String {
 
 /// Returns a caller's id if it may be logged. An API key in the wrong header may not.
 fn well_formed(id: &HeaderValue) -> Option<&str> {
-    let is_plain = |text: &&str| text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._:/=+-".contains(&byte));
+    let is_plain = |text: &&str| {
+        text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._:/=+-".contains(&byte))
+    };
     let text = id.to_str().ok().filter(is_plain)?;
-    ((1..=limits::CALLER_REQUEST_ID_CHARS_MAX).contains(&text.len()) && !text.contains("stampede_")).then_some(text)
+    ((1..=limits::CALLER_REQUEST_ID_CHARS_MAX).contains(&text.len()) && !text.contains("stampede_"))
+        .then_some(text)
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -164,7 +183,10 @@ impl Window {
     const EMPTY: Self = Self { began: None, own_lines: 0, kinds: BTreeMap::new() };
 
     fn next(&mut self, (method, outcome): (&'static str, &'static str), now: Instant) -> Turn {
-        if self.began.is_none_or(|began| now.saturating_duration_since(began) >= limits::REQUEST_LOG_WINDOW) {
+        if self
+            .began
+            .is_none_or(|began| now.saturating_duration_since(began) >= limits::REQUEST_LOG_WINDOW)
+        {
             *self = Self { began: Some(now), ..Self::EMPTY };
         }
         let kind = self.kinds.entry((method, outcome)).or_default();
@@ -189,9 +211,16 @@ mod tests {
 
     const SHED: (&str, &str) = ("PlaceOrder", "OVERLOADED");
 
-    fn lines(window: &mut Window, kind: (&'static str, &'static str), requests: usize, now: Instant) -> u32 {
+    fn lines(
+        window: &mut Window,
+        kind: (&'static str, &'static str),
+        requests: usize,
+        now: Instant,
+    ) -> u32 {
         let turns = (0..requests).map(|_| window.next(kind, now));
-        turns.map(|turn| u32::from(matches!(turn, Turn::OwnLine | Turn::Shared { number: 1, .. }))).sum()
+        turns
+            .map(|turn| u32::from(matches!(turn, Turn::OwnLine | Turn::Shared { number: 1, .. })))
+            .sum()
     }
 
     #[test]
@@ -208,15 +237,25 @@ mod tests {
     fn many_outcomes_together_are_bounded_and_each_keeps_a_line() {
         let mut window = Window::EMPTY;
         let now = Instant::now();
-        let logged: Vec<_> =
-            Reason::ALL.iter().map(|reason| lines(&mut window, ("PlaceOrder", reason.name()), 500, now)).collect();
+        let logged: Vec<_> = Reason::ALL
+            .iter()
+            .map(|reason| lines(&mut window, ("PlaceOrder", reason.name()), 500, now))
+            .collect();
         assert_eq!(logged.iter().map(|lines| lines - 1).sum::<u32>(), limits::REQUEST_LINES_MAX);
     }
 
     #[test]
     fn only_a_plain_id_of_the_caller_is_logged() {
         let is_logged = |text: &str| well_formed(&text.parse().unwrap()).is_some();
-        assert!(["0192f0c1-2345-7abc-8def-0123456789ab", "Root=1-67891233-abcdef", "web:7/a.b_c"].into_iter().all(is_logged));
-        assert!(!["", "a b", "\"quoted\"", "stampede_0123", &"a".repeat(129)].into_iter().any(is_logged));
+        assert!(
+            ["0192f0c1-2345-7abc-8def-0123456789ab", "Root=1-67891233-abcdef", "web:7/a.b_c"]
+                .into_iter()
+                .all(is_logged)
+        );
+        assert!(
+            !["", "a b", "\"quoted\"", "stampede_0123", &"a".repeat(129)]
+                .into_iter()
+                .any(is_logged)
+        );
     }
 }

@@ -32,7 +32,9 @@ impl ResetWatch {
     pub(super) fn sent(&mut self, bytes: impl Iterator<Item = u8>) -> Option<bool> {
         for byte in bytes {
             self.0.push(byte);
-            let Some((&[high, middle, low, kind, ..], payload)) = self.0.split_first_chunk::<FRAME_HEADER_BYTES>() else {
+            let Some((&[high, middle, low, kind, ..], payload)) =
+                self.0.split_first_chunk::<FRAME_HEADER_BYTES>()
+            else {
                 continue;
             };
             if ![RST_STREAM, SETTINGS, PING, WINDOW_UPDATE].contains(&kind) {
@@ -55,8 +57,9 @@ pub(super) fn log_malformed(remote: &Remote) {
         tracing::warn!(
             event = "request_malformed",
             from,
-            "reset a request with malformed HTTP/2 headers; if the client's target lists several nodes, as in \
-             ipv4:A,B,C, set its channel option grpc.default_authority to one host name"
+            "reset a request with malformed HTTP/2 headers; if the client's target lists several \
+             nodes, as in ipv4:A,B,C, set its channel option grpc.default_authority to one host \
+             name"
         );
     }
 }
@@ -71,8 +74,12 @@ mod tests {
 
     #[test]
     fn only_a_protocol_error_before_the_first_response_is_reported() {
-        let start =
-            [frame(SETTINGS, &[0, 3, 0, 0, 0, 1]), frame(SETTINGS, &[]), frame(WINDOW_UPDATE, &PROTOCOL_ERROR)].concat();
+        let start = [
+            frame(SETTINGS, &[0, 3, 0, 0, 0, 1]),
+            frame(SETTINGS, &[]),
+            frame(WINDOW_UPDATE, &PROTOCOL_ERROR),
+        ]
+        .concat();
         let reset = frame(RST_STREAM, &PROTOCOL_ERROR);
         let response = frame(1, b"headers");
         let rows = [
@@ -85,7 +92,11 @@ mod tests {
         for (sent, outcome) in rows {
             for size in [1, 7, sent.len()] {
                 let mut watch = ResetWatch::default();
-                assert_eq!(sent.chunks(size).find_map(|chunk| watch.sent(chunk.iter().copied())), outcome, "{sent:?}");
+                assert_eq!(
+                    sent.chunks(size).find_map(|chunk| watch.sent(chunk.iter().copied())),
+                    outcome,
+                    "{sent:?}"
+                );
             }
         }
     }

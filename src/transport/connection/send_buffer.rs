@@ -52,14 +52,20 @@ struct ChargedChunk {
 impl SendBufferPool {
     fn evict_stalled(&self) {
         let mut connections = self.connections.lock();
-        let open = || connections.iter().enumerate().filter_map(|(at, buffer)| Some((at, buffer.upgrade()?)));
+        let open = || {
+            connections.iter().enumerate().filter_map(|(at, buffer)| Some((at, buffer.upgrade()?)))
+        };
         // Ignore connections that are closing: their memory is about to be freed.
-        if open().map(|(_, buffer)| buffer.bytes.load(Relaxed)).sum::<usize>() <= limits::UNREAD_BYTES_MAX {
+        if open().map(|(_, buffer)| buffer.bytes.load(Relaxed)).sum::<usize>()
+            <= limits::UNREAD_BYTES_MAX
+        {
             return;
         }
         let share = limits::UNREAD_BYTES_MAX / limits::CLIENT_CONNECTIONS_MAX;
         let greedy = open().filter(|(_, buffer)| buffer.bytes.load(Relaxed) > share);
-        if let Some((at, stalled)) = greedy.min_by_key(|(_, buffer)| buffer.progressed_at.load(Relaxed)) {
+        if let Some((at, stalled)) =
+            greedy.min_by_key(|(_, buffer)| buffer.progressed_at.load(Relaxed))
+        {
             connections.remove(at);
             stalled.evicted.notify_one();
         }
@@ -69,7 +75,12 @@ impl SendBufferPool {
 impl SendBuffer {
     pub(crate) fn new(all: &Arc<SendBufferPool>) -> Arc<Self> {
         let progressed_at = all.clock.load(Relaxed).into();
-        let buffer = Arc::new(Self { all: all.clone(), bytes: 0.into(), progressed_at, evicted: Notify::new() });
+        let buffer = Arc::new(Self {
+            all: all.clone(),
+            bytes: 0.into(),
+            progressed_at,
+            evicted: Notify::new(),
+        });
         let mut connections = all.connections.lock();
         connections.retain(|other| other.strong_count() > 0);
         connections.push(Arc::downgrade(&buffer));
@@ -136,13 +147,18 @@ mod tests {
     fn closes_the_stalled_connection_and_not_the_busy_one() {
         let all = Arc::default();
         let [idle, busy, stalled] = [(); 3].map(|()| SendBuffer::new(&all));
-        let closed = || [&idle, &busy, &stalled].map(|buffer| buffer.evicted().now_or_never().is_some());
+        let closed =
+            || [&idle, &busy, &stalled].map(|buffer| buffer.evicted().now_or_never().is_some());
         let quarter = limits::UNREAD_BYTES_MAX / 4;
         let mut held = vec![idle.charge_call(), stalled.charge(quarter), busy.charge(2 * quarter)];
         drop(busy.charge_call());
         assert_eq!(closed(), [false; 3]);
         held.extend([busy.charge(quarter), busy.charge_call()]);
-        assert_eq!(closed(), [false, false, true], "no other is closed while its memory is being freed");
+        assert_eq!(
+            closed(),
+            [false, false, true],
+            "no other is closed while its memory is being freed"
+        );
         drop(held);
         assert_eq!(all.bytes.load(Relaxed), 0);
     }

@@ -31,7 +31,8 @@ impl Slots {
 
     pub(super) fn try_acquire(&self, address: Option<IpAddr>) -> Option<Slot> {
         let mut open = self.open.lock();
-        let is_below_ceiling = open.total() < self.connections_max.saturating_add(limits::CONNECTIONS_OVERDRAFT_MAX);
+        let is_below_ceiling =
+            open.total() < self.connections_max.saturating_add(limits::CONNECTIONS_OVERDRAFT_MAX);
         (is_below_ceiling && open.has_room(address, self.connections_max)).then(|| {
             open.add(address, 1);
             Slot { open: self.open.clone(), address }
@@ -52,10 +53,16 @@ mod tests {
     #[test]
     fn other_addresses_can_connect_up_to_the_ceiling() {
         let slots = Slots::new(10);
-        let all_of = |host: u8| std::iter::from_fn(|| slots.try_acquire(Some([192, 0, 2, host].into()))).collect::<Vec<_>>();
+        let all_of = |host: u8| {
+            std::iter::from_fn(|| slots.try_acquire(Some([192, 0, 2, host].into())))
+                .collect::<Vec<_>>()
+        };
         let open: Vec<_> = (0..=u8::MAX).map(all_of).collect();
         assert_eq!([open[0].len(), open[1].len()], [10, 5]);
-        assert_eq!(open.iter().map(Vec::len).sum::<usize>(), 10 + limits::CONNECTIONS_OVERDRAFT_MAX);
+        assert_eq!(
+            open.iter().map(Vec::len).sum::<usize>(),
+            10 + limits::CONNECTIONS_OVERDRAFT_MAX
+        );
         drop(open);
         assert_eq!(all_of(1).len(), 10);
     }

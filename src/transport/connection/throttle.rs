@@ -34,8 +34,10 @@ impl Throttle {
 
     fn reserve(&mut self, bytes: u64, now: Instant) -> Instant {
         let start = self.next.max(now);
-        self.next =
-            start + Duration::from_micros(bytes.saturating_mul(1_000_000).checked_div(self.bytes_per_second).unwrap_or(0));
+        self.next = start
+            + Duration::from_micros(
+                bytes.saturating_mul(1_000_000).checked_div(self.bytes_per_second).unwrap_or(0),
+            );
         start
     }
 }
@@ -49,9 +51,15 @@ mod tests {
         let mut throttle = Throttle::new(1_000);
         let begun = throttle.next;
         let second = Duration::from_secs(1);
-        assert_eq!([2_000, 1_000, 1].map(|bytes| throttle.reserve(bytes, begun) - begun), [0, 2, 3].map(|n| second * n));
+        assert_eq!(
+            [2_000, 1_000, 1].map(|bytes| throttle.reserve(bytes, begun) - begun),
+            [0, 2, 3].map(|n| second * n)
+        );
         let later = begun + second * 60;
-        assert_eq!([1_000, 1_000].map(|bytes| throttle.reserve(bytes, later) - later), [Duration::ZERO, second]);
+        assert_eq!(
+            [1_000, 1_000].map(|bytes| throttle.reserve(bytes, later) - later),
+            [Duration::ZERO, second]
+        );
     }
 
     #[test]

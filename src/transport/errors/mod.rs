@@ -259,13 +259,21 @@ impl Failure {
     #[must_use]
     pub fn invalid(field: impl Into<String>, limit: impl std::fmt::Display) -> Self {
         let field = field.into();
-        Self { field: Some(field.clone()), ..Self::new(Reason::InvalidField, format!("{field} {limit}")) }
+        Self {
+            field: Some(field.clone()),
+            ..Self::new(Reason::InvalidField, format!("{field} {limit}"))
+        }
     }
 
     #[must_use]
     pub fn refused(refusal: Refusal, receipt: Option<v1::Receipt>) -> Self {
-        let reason = Reason::from_name(refusal.reason()).expect("`refusal_keeps_its_name_and_has_no_effect` finds every row");
-        Self { field: refusal.field().map(str::to_owned), receipt, ..Self::new(reason, refusal.to_string()) }
+        let reason = Reason::from_name(refusal.reason())
+            .expect("`refusal_keeps_its_name_and_has_no_effect` finds every row");
+        Self {
+            field: refusal.field().map(str::to_owned),
+            receipt,
+            ..Self::new(reason, refusal.to_string())
+        }
     }
 
     /// Names the leader, as far as it is known, so that the client can go straight to it.
@@ -304,7 +312,8 @@ impl Failure {
 
     /// Returns the `metadata` of `google.rpc.ErrorInfo`.
     fn metadata(&self) -> HashMap<String, String> {
-        let mut metadata = HashMap::from([("effect".to_owned(), self.reason.effect().name().to_owned())]);
+        let mut metadata =
+            HashMap::from([("effect".to_owned(), self.reason.effect().name().to_owned())]);
         let mut tell = |key: &str, value: String| drop(metadata.insert(key.to_owned(), value));
         if let Some(field) = &self.field {
             tell("field", field.clone());
@@ -327,7 +336,8 @@ impl Failure {
     /// Converts the error to the status of a whole call.
     #[must_use]
     pub fn status(self) -> Status {
-        let mut details = ErrorDetails::with_error_info(self.reason.name(), ERROR_DOMAIN, self.metadata());
+        let mut details =
+            ErrorDetails::with_error_info(self.reason.name(), ERROR_DOMAIN, self.metadata());
         if let Some(delay) = self.retry_delay {
             details.set_retry_info(Some(delay));
         }
@@ -338,11 +348,16 @@ impl Failure {
             && self.reason == Reason::InvalidField
         {
             // The violation names the field itself, and clients print the two together.
-            let limit = self.message.strip_prefix(field.as_str()).map_or(self.message.as_str(), str::trim_start);
+            let limit = self
+                .message
+                .strip_prefix(field.as_str())
+                .map_or(self.message.as_str(), str::trim_start);
             details.add_bad_request_violation(field, limit);
         }
         let mut status = Status::with_error_details(self.reason.code(), self.message, details);
-        status.metadata_mut().insert(REASON_KEY, tonic::metadata::MetadataValue::from_static(self.reason.name()));
+        status
+            .metadata_mut()
+            .insert(REASON_KEY, tonic::metadata::MetadataValue::from_static(self.reason.name()));
         status
     }
 
@@ -367,9 +382,15 @@ impl Failure {
             effect: effect.into(),
             field: self.field.clone().unwrap_or_default(),
             receipt: self.receipt,
-            retry_after_ms: self.retry_delay.map_or(0, |delay| u32::try_from(delay.as_millis()).unwrap_or(u32::MAX)),
+            retry_after_ms: self
+                .retry_delay
+                .map_or(0, |delay| u32::try_from(delay.as_millis()).unwrap_or(u32::MAX)),
             leader_id: self.leader.as_ref().map_or(0, |leader| leader.0),
-            leader_address: self.leader.as_ref().and_then(|leader| leader.1.clone()).unwrap_or_default(),
+            leader_address: self
+                .leader
+                .as_ref()
+                .and_then(|leader| leader.1.clone())
+                .unwrap_or_default(),
         }
     }
 }
@@ -409,8 +430,11 @@ mod tests {
             let reason = words.next()?;
             let effect = words.next().unwrap_or("none");
             let reason = reason.trim_end_matches([':', '.']);
-            let is_name = |word: &str| word.len() > 3 && word.chars().all(|c| c.is_ascii_uppercase() || c == '_');
-            let effect = if ["none", "retry", "unknown"].contains(&effect) { effect } else { "none" };
+            let is_name = |word: &str| {
+                word.len() > 3 && word.chars().all(|c| c.is_ascii_uppercase() || c == '_')
+            };
+            let effect =
+                if ["none", "retry", "unknown"].contains(&effect) { effect } else { "none" };
             (is_name(code) && is_name(reason)).then_some((code, reason, effect))
         };
         PROTO.lines().filter_map(row).collect()
@@ -435,11 +459,19 @@ mod tests {
             let rows: Vec<_> = documented.iter().filter(|row| row.1 == reason.name()).collect();
             assert!(!rows.is_empty(), "{} is not in any table of the proto files", reason.name());
             for (code, _, effect) in rows {
-                assert_eq!((*code, *effect), (written(reason.code()).as_str(), reason.effect().name()), "{}", reason.name());
+                assert_eq!(
+                    (*code, *effect),
+                    (written(reason.code()).as_str(), reason.effect().name()),
+                    "{}",
+                    reason.name()
+                );
             }
         }
         for (_, name, _) in documented {
-            assert!(Reason::ALL.iter().any(|reason| reason.name() == name), "{name} is documented but never returned");
+            assert!(
+                Reason::ALL.iter().any(|reason| reason.name() == name),
+                "{name} is documented but never returned"
+            );
         }
     }
 
@@ -450,10 +482,16 @@ mod tests {
             // These two end without the caller's help.
             let is_retried = matches!(refusal, Refusal::TrafficHeld | Refusal::LeaseExhausted);
             let effect = if is_retried { Effect::Retry } else { Effect::None };
-            assert_eq!((failure.reason.name(), failure.reason.effect()), (refusal.reason(), effect));
+            assert_eq!(
+                (failure.reason.name(), failure.reason.effect()),
+                (refusal.reason(), effect)
+            );
             assert_eq!(failure.command_error().field, refusal.field().unwrap_or_default());
             let info = failure.status().get_details_error_info().expect("every error has its info");
-            assert_eq!((info.reason.as_str(), info.domain.as_str()), (refusal.reason(), ERROR_DOMAIN));
+            assert_eq!(
+                (info.reason.as_str(), info.domain.as_str()),
+                (refusal.reason(), ERROR_DOMAIN)
+            );
             assert_eq!(info.metadata["effect"], effect.name());
         }
     }

@@ -2,7 +2,8 @@
 
 use super::{Failure, Reason};
 use crate::consensus::{
-    InitError, MemberError, PeerError, ReadError, RetryReason, SnapshotError, SubmitError, TransferError, UnknownReason,
+    InitError, MemberError, PeerError, ReadError, RetryReason, SnapshotError, SubmitError,
+    TransferError, UnknownReason,
 };
 use crate::storage::access::AccessRefusal;
 use crate::storage::cluster::ClusterRefusal;
@@ -26,7 +27,9 @@ impl From<&SubmitError> for Failure {
         let reason = match error {
             SubmitError::Retry { reason, .. } => (*reason).into(),
             SubmitError::Unknown { reason: UnknownReason::Deadline, .. } => Reason::OutcomeUnknown,
-            SubmitError::Unknown { reason: UnknownReason::LeaderChanged, .. } => Reason::LeaderChanged,
+            SubmitError::Unknown { reason: UnknownReason::LeaderChanged, .. } => {
+                Reason::LeaderChanged
+            }
             SubmitError::LevelTooLow(_) => Reason::LevelTooLow,
             SubmitError::Stopped(_) => Reason::NodeStopped,
         };
@@ -74,14 +77,20 @@ impl From<MemberError> for Failure {
             MemberError::NotLeader { .. } => Reason::NotLeader,
             MemberError::InProgress(_) => Reason::ChangeInProgress,
             MemberError::Unknown(_) => Reason::MemberUnknown,
-            MemberError::Full(_) | MemberError::Token(ClusterRefusal::TokensFull) => Reason::MembersFull,
+            MemberError::Full(_) | MemberError::Token(ClusterRefusal::TokensFull) => {
+                Reason::MembersFull
+            }
             MemberError::Behind { .. } | MemberError::Silent(_) => Reason::MemberBehind,
             MemberError::QuorumAtRisk(_) => Reason::QuorumAtRisk,
             MemberError::AddressInUse { .. } => Reason::AddressInUse,
             MemberError::Running { .. } => Reason::MemberRunning,
             MemberError::LevelTooLow(_) => Reason::LevelTooLow,
-            MemberError::Token(ClusterRefusal::Access(AccessRefusal::KeyUnknown)) => Reason::KeyUnknown,
-            MemberError::Token(ClusterRefusal::Access(AccessRefusal::KeyIdReused)) => Reason::KeyIdReused,
+            MemberError::Token(ClusterRefusal::Access(AccessRefusal::KeyUnknown)) => {
+                Reason::KeyUnknown
+            }
+            MemberError::Token(ClusterRefusal::Access(AccessRefusal::KeyIdReused)) => {
+                Reason::KeyIdReused
+            }
             MemberError::Token(ClusterRefusal::Access(AccessRefusal::KeysFull)) => Reason::KeysFull,
             MemberError::Token(_) => Reason::TokenRefused,
             MemberError::LedgersDisagree => Reason::LedgersDisagree,

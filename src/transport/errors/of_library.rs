@@ -33,6 +33,7 @@ pub(crate) fn of_unread_request(status: Status) -> Status {
         Code::OutOfRange | Code::ResourceExhausted => Reason::MessageTooLarge,
         _ => return status,
     };
-    let message = if status.message().is_empty() { "this port has no such method" } else { status.message() };
+    let message =
+        if status.message().is_empty() { "this port has no such method" } else { status.message() };
     Failure::new(reason, message).status()
 }

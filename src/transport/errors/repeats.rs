@@ -33,6 +33,9 @@ mod tests {
     #[test]
     fn alternating_messages_are_each_logged_once() {
         let mut repeats = Repeats::default();
-        assert_eq!(["a", "b", "a", "b"].map(|message| repeats.is_new(message)), [true, true, false, false]);
+        assert_eq!(
+            ["a", "b", "a", "b"].map(|message| repeats.is_new(message)),
+            [true, true, false, false]
+        );
     }
 }

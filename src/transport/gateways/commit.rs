@@ -9,7 +9,9 @@ use super::response::WebhookResponse;
 use super::{Outcome, Source};
 use crate::consensus::admission::PriorityClass;
 use crate::domain::payment::refund_command::{RefundCommand, RefundOutcome};
-use crate::domain::{self, Caller, Command, Credential, FeatureLevel, PaymentName, Refusal, Reply, Role};
+use crate::domain::{
+    self, Caller, Command, Credential, FeatureLevel, PaymentName, Refusal, Reply, Role,
+};
 use crate::planted::Bug;
 use crate::transport::errors::{Failure, Reason};
 use crate::transport::ledger_node::LedgerNode;
@@ -41,19 +43,38 @@ impl<N: LedgerNode> WebhookServer<N> {
     }
 
     /// Commits the commands of one notification in one log entry.
-    pub(super) async fn record(&self, commands: Vec<Command>, deadline: &Deadline) -> WebhookResponse {
-        self.admit(commands.into_iter().map(|command| self.signed(command)).collect(), deadline).await
+    pub(super) async fn record(
+        &self,
+        commands: Vec<Command>,
+        deadline: &Deadline,
+    ) -> WebhookResponse {
+        self.admit(commands.into_iter().map(|command| self.signed(command)).collect(), deadline)
+            .await
     }
 
     /// Like [`Self::record`], for commands that may be about another gateway's payment. No gateway
     /// has that right, so the node gives those itself.
-    pub(super) async fn record_from(&self, source: Source, commands: Vec<Command>, deadline: &Deadline) -> WebhookResponse {
-        let is_own = commands.iter().filter_map(payment_of).all(|payment| payment.gateway.as_str() == source.name());
-        if is_own { self.record(commands, deadline).await } else { self.admit(commands, deadline).await }
+    pub(super) async fn record_from(
+        &self,
+        source: Source,
+        commands: Vec<Command>,
+        deadline: &Deadline,
+    ) -> WebhookResponse {
+        let is_own = commands
+            .iter()
+            .filter_map(payment_of)
+            .all(|payment| payment.gateway.as_str() == source.name());
+        if is_own {
+            self.record(commands, deadline).await
+        } else {
+            self.admit(commands, deadline).await
+        }
     }
 
     async fn admit(&self, commands: Vec<Command>, deadline: &Deadline) -> WebhookResponse {
-        let Some(_permit) = self.handler.limiter().try_acquire(CallKind::Webhook) else { return self.shed() };
+        let Some(_permit) = self.handler.limiter().try_acquire(CallKind::Webhook) else {
+            return self.shed();
+        };
         let committed = self.commit(commands, deadline);
         if Bug::AcknowledgeWebhookBeforeCommit.is_active() {
             // Respond with 2xx before the commit. Dropping the future does not cancel the proposal.
@@ -67,20 +88,29 @@ impl<N: LedgerNode> WebhookServer<N> {
     fn shed(&self) -> WebhookResponse {
         self.metrics.turned_away.add(1);
         self.handler.node().shed(PriorityClass::Confirmation);
-        unavailable(Failure::new(Reason::Overloaded, self.handler.limiter().shed_message(CallKind::Webhook)))
+        unavailable(Failure::new(
+            Reason::Overloaded,
+            self.handler.limiter().shed_message(CallKind::Webhook),
+        ))
     }
 
     /// Marks a command as coming from a signed notice, once the log has room for that.
     fn signed(&self, command: Command) -> Command {
         let role = if self.handler.drill().is_some() { Role::Drill } else { Role::Gateway };
-        match payment_of(&command).map(|payment| Caller::new(role, payment.gateway.as_str(), Credential::SignedNotice)) {
+        match payment_of(&command)
+            .map(|payment| Caller::new(role, payment.gateway.as_str(), Credential::SignedNotice))
+        {
             Some(Ok(gateway)) if self.has_level_one() => command.given_by(gateway),
             _ => command,
         }
     }
 
     /// Responds with the first refusal, else with the last result that is new, else with the last.
-    pub(super) async fn commit(&self, commands: Vec<Command>, deadline: &Deadline) -> WebhookResponse {
+    pub(super) async fn commit(
+        &self,
+        commands: Vec<Command>,
+        deadline: &Deadline,
+    ) -> WebhookResponse {
         let (replies, term) = match self.handler.submit(commands, deadline.left()).await {
             Ok(submitted) => (submitted.replies, submitted.term),
             Err(failure) => return unavailable(failure),
@@ -90,25 +120,38 @@ impl<N: LedgerNode> WebhookServer<N> {
             deadline.mark_written();
         }
         let refused = replies.iter().find(|reply| is_refused(reply));
-        let reply = refused.or_else(|| replies.iter().rfind(|reply| !reply.replayed)).or(replies.last());
+        let reply =
+            refused.or_else(|| replies.iter().rfind(|reply| !reply.replayed)).or(replies.last());
         reply.and_then(|reply| respond(reply, term)).unwrap_or_else(|| {
-            WebhookResponse::new(Outcome::Unavailable, Some("the ledger's reply does not match the command".to_owned()))
+            WebhookResponse::new(
+                Outcome::Unavailable,
+                Some("the ledger's reply does not match the command".to_owned()),
+            )
         })
     }
 }
 
 fn respond(reply: &Reply, term: u64) -> Option<WebhookResponse> {
     Some(match &reply.outcome {
-        domain::Outcome::PaymentRecorded(payment) => WebhookResponse::from_payment(payment, reply, term),
-        domain::Outcome::PaymentReversed(reversed) => WebhookResponse::from_reversal(reversed, reply, term),
+        domain::Outcome::PaymentRecorded(payment) => {
+            WebhookResponse::from_payment(payment, reply, term)
+        }
+        domain::Outcome::PaymentReversed(reversed) => {
+            WebhookResponse::from_reversal(reversed, reply, term)
+        }
         domain::Outcome::Refund(outcome) => match &**outcome {
             RefundOutcome::Done => WebhookResponse::from_hold(reply, term),
-            RefundOutcome::TransferFailed(failed) => WebhookResponse::from_failed_transfer(failed, reply, term),
+            RefundOutcome::TransferFailed(failed) => {
+                WebhookResponse::from_failed_transfer(failed, reply, term)
+            }
         },
         domain::Outcome::Refused(refusal) => {
             let receipt = wire::receipt(reply.place, reply.replayed, term);
             // These say nothing against the notification, so the gateway must send it again.
-            let is_not_now = matches!(refusal, Refusal::TrafficHeld | Refusal::LeaseExhausted | Refusal::Rehearsal);
+            let is_not_now = matches!(
+                refusal,
+                Refusal::TrafficHeld | Refusal::LeaseExhausted | Refusal::Rehearsal
+            );
             let outcome = if is_not_now { Outcome::Unavailable } else { Outcome::Conflict };
             WebhookResponse::from_failure(outcome, Failure::refused(*refusal, Some(receipt)))
         }

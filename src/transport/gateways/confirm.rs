@@ -9,7 +9,9 @@ use super::subject::{Recorded, Subject};
 use super::{Notification, Outcome, ReportedStatus};
 use crate::consensus::Consistency;
 use crate::domain::ledger::payment_ids;
-use crate::domain::{Command, LedgerView, OrderId, Payment, PaymentDetails, PaymentId, PaymentName, Rupiah};
+use crate::domain::{
+    Command, LedgerView, OrderId, Payment, PaymentDetails, PaymentId, PaymentName, Rupiah,
+};
 use crate::limits::{SESSION_FEE_IDR_MAX, SESSION_FEE_PERCENT_MAX};
 use crate::transport::errors::Failure;
 use crate::transport::ledger_node::LedgerNode;
@@ -26,25 +28,40 @@ impl<N: LedgerNode> WebhookServer<N> {
         notification: &mut Notification,
         deadline: &Deadline,
     ) -> Result<(), WebhookResponse> {
-        let Some(ours) = notification.extends.filter(|_| notification.told != ReportedStatus::NotYet) else { return Ok(()) };
+        let Some(ours) =
+            notification.extends.filter(|_| notification.told != ReportedStatus::NotYet)
+        else {
+            return Ok(());
+        };
         // A clerk records a Midtrans payment under the merchant's id itself.
         let by_hand = notification.charge.as_ref().zip(notification.about.payment.as_ref());
-        let by_hand = by_hand.and_then(|(charge, name)| Some(name.with_id(PaymentId::new(&charge.order_id).ok()?)));
+        let by_hand = by_hand
+            .and_then(|(charge, name)| Some(name.with_id(PaymentId::new(&charge.order_id).ok()?)));
         let names = [notification.about.payment.clone(), by_hand];
         let look_up = move |view: &N::View| {
-            let recorded = names.iter().flatten().find_map(|name| view.payment(name).transpose()).transpose()?;
+            let recorded = names
+                .iter()
+                .flatten()
+                .find_map(|name| view.payment(name).transpose())
+                .transpose()?;
             // A restore may have lost the order. The payment then waits until it is placed again.
             Ok((recorded, view.order(ours)?.is_some() || view.totals()?.recovery.open.is_some()))
         };
-        let (_, (recorded, exists)) =
-            self.handler.read(Consistency::Linearizable, deadline.left(), look_up).await.map_err(unavailable)?;
+        let (_, (recorded, exists)) = self
+            .handler
+            .read(Consistency::Linearizable, deadline.left(), look_up)
+            .await
+            .map_err(unavailable)?;
         if !recorded.as_ref().map_or(exists, |payment| payment.order == ours) {
             return Ok(());
         }
         let about = &mut notification.about;
         about.order = Some(ours);
-        about.payment = recorded.as_ref().map(|payment| payment.name.clone()).or(about.payment.take());
-        if let ReportedStatus::Paid(Command::RecordPayment { order, payment, .. }) = &mut notification.told {
+        about.payment =
+            recorded.as_ref().map(|payment| payment.name.clone()).or(about.payment.take());
+        if let ReportedStatus::Paid(Command::RecordPayment { order, payment, .. }) =
+            &mut notification.told
+        {
             *order = ours;
             *payment = about.payment.clone().unwrap_or_else(|| payment.clone());
         } else if notification.reversal.is_none() {
@@ -52,8 +69,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         }
         let is_ambiguous = notification.charge.as_ref().is_some_and(|charge| charge.is_ambiguous);
         if is_ambiguous && recorded.is_none() && self.midtrans.status.is_none() {
-            let why = "its signature also fits another order_id, status and amount, so only GET Status can confirm it: set \
-                       gateways.midtrans_status_url, or check it at Midtrans and record it by hand";
+            let why = "its signature also fits another order_id, status and amount, so only GET \
+                       Status can confirm it: set gateways.midtrans_status_url, or check it at \
+                       Midtrans and record it by hand";
             return Err(unknown(why.to_owned()));
         }
         Ok(())
@@ -72,19 +90,35 @@ impl<N: LedgerNode> WebhookServer<N> {
         }
         let client = self.midtrans.status.as_ref()?;
         let secrets = self.secrets.load_full();
-        Some(match deadline.at_gateway(|until| client.query(charge, &secrets.midtrans, until)).await {
-            // Without aliases, nothing would keep that transaction from confirming a second
-            // payment.
-            Ok(ChargeStatus::Paid(Confirmed { is_sole_link: true, .. })) if !self.has_level_one() => Ok(ChargeStatus::NotFound),
-            current => current.map_err(|why| WebhookResponse::new(Outcome::Unavailable, Some(why))),
-        })
+        Some(
+            match deadline.at_gateway(|until| client.query(charge, &secrets.midtrans, until)).await
+            {
+                // Without aliases, nothing would keep that transaction from confirming a second
+                // payment.
+                Ok(ChargeStatus::Paid(Confirmed { is_sole_link: true, .. }))
+                    if !self.has_level_one() =>
+                {
+                    Ok(ChargeStatus::NotFound)
+                }
+                current => {
+                    current.map_err(|why| WebhookResponse::new(Outcome::Unavailable, Some(why)))
+                }
+            },
+        )
     }
 
     /// Returns an order's price. It never changes, so this node's own state will do if it has the
     /// order.
-    async fn price_of(&self, order: OrderId, deadline: &Deadline) -> Result<Option<Rupiah>, WebhookResponse> {
+    async fn price_of(
+        &self,
+        order: OrderId,
+        deadline: &Deadline,
+    ) -> Result<Option<Rupiah>, WebhookResponse> {
         for consistency in [Consistency::Stale, Consistency::Linearizable] {
-            let read = self.handler.read(consistency, deadline.left(), move |view| view.order(order)).await;
+            let read = self
+                .handler
+                .read(consistency, deadline.left(), move |view| view.order(order))
+                .await;
             if let (_, Some(found)) = read.map_err(unavailable)? {
                 return Ok(Some(found.amount));
             }
@@ -99,7 +133,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         mut details: PaymentDetails,
         deadline: &Deadline,
     ) -> Result<Command, WebhookResponse> {
-        let (Command::RecordPayment { payment, order, amount }, true) = (command.clone(), self.has_level_one()) else {
+        let (Command::RecordPayment { payment, order, amount }, true) =
+            (command.clone(), self.has_level_one())
+        else {
             return Ok(command);
         };
         // A seller may list a fee without adding it to the price.
@@ -112,9 +148,21 @@ impl<N: LedgerNode> WebhookServer<N> {
 
     /// Takes what the capture of a Xendit session pays above the price as the session's fee. More
     /// than a fee is left to the session's own notification, which lists its items.
-    pub(super) async fn infer_fee(&self, notification: &mut Notification, deadline: &Deadline) -> Result<(), WebhookResponse> {
-        let ReportedStatus::Paid(Command::RecordPayment { payment, order, amount }) = &notification.told else { return Ok(()) };
-        let Some(price) = self.price_of(*order, deadline).await?.filter(|price| price < amount && self.has_level_one()) else {
+    pub(super) async fn infer_fee(
+        &self,
+        notification: &mut Notification,
+        deadline: &Deadline,
+    ) -> Result<(), WebhookResponse> {
+        let ReportedStatus::Paid(Command::RecordPayment { payment, order, amount }) =
+            &notification.told
+        else {
+            return Ok(());
+        };
+        let Some(price) = self
+            .price_of(*order, deadline)
+            .await?
+            .filter(|price| price < amount && self.has_level_one())
+        else {
             return Ok(());
         };
         if self.find_payment(std::slice::from_ref(payment), deadline).await?.is_some() {
@@ -123,7 +171,9 @@ impl<N: LedgerNode> WebhookServer<N> {
         let fee = amount.minus(price);
         if fee.as_idr() > SESSION_FEE_IDR_MAX + price.as_idr() * SESSION_FEE_PERCENT_MAX / 100 {
             let idr = fee.as_idr();
-            return Err(unknown(format!("Rp{idr} above the price may be a fee, which only payment_session.completed lists")));
+            return Err(unknown(format!(
+                "Rp{idr} above the price may be a fee, which only payment_session.completed lists"
+            )));
         }
         notification.details.fee = fee;
         Ok(())
@@ -131,22 +181,50 @@ impl<N: LedgerNode> WebhookServer<N> {
 
     /// Records a payment unless Midtrans says that it is not paid. A payment that is already in the
     /// ledger needs no confirmation, because it is only replayed.
-    pub(super) async fn handle_paid(&self, command: Command, notification: &Notification, deadline: &mut Deadline) -> Handled {
-        let (Some(subject), Command::RecordPayment { amount, .. }) = (Subject::of(notification), &command) else {
-            let command = self.with_details(command, notification.details.clone(), deadline).await?;
+    pub(super) async fn handle_paid(
+        &self,
+        command: Command,
+        notification: &Notification,
+        deadline: &mut Deadline,
+    ) -> Handled {
+        let (Some(subject), Command::RecordPayment { amount, .. }) =
+            (Subject::of(notification), &command)
+        else {
+            let command =
+                self.with_details(command, notification.details.clone(), deadline).await?;
             return Ok(self.record(vec![command], deadline).await);
         };
         let unconfirmed = match self.current_status(notification, deadline).await {
             None => return self.record_unconfirmed(subject, *amount, deadline).await,
             Some(Ok(ChargeStatus::Paid(confirmed))) => {
-                return self.follow("notified as paid, but the money has gone back", notification, confirmed, deadline).await;
+                return self
+                    .follow(
+                        "notified as paid, but the money has gone back",
+                        notification,
+                        confirmed,
+                        deadline,
+                    )
+                    .await;
             }
             Some(Ok(status @ ChargeStatus::Superseded(_))) => {
-                return self.reverse_if_ended("notified as paid, but now ended", notification, Some(status), deadline).await;
+                return self
+                    .reverse_if_ended(
+                        "notified as paid, but now ended",
+                        notification,
+                        Some(status),
+                        deadline,
+                    )
+                    .await;
             }
-            Some(Ok(ChargeStatus::Ended(words, _))) => return Err(reversed(&format!("notified as paid, but now {words}"))),
-            Some(Ok(ChargeStatus::NotPaid(words))) => unknown(format!("notified as paid, but GET Status reports {words}")),
-            Some(Ok(ChargeStatus::NotFound)) => unknown("notified as paid, but GET Status finds no such charge".to_owned()),
+            Some(Ok(ChargeStatus::Ended(words, _))) => {
+                return Err(reversed(&format!("notified as paid, but now {words}")));
+            }
+            Some(Ok(ChargeStatus::NotPaid(words))) => {
+                unknown(format!("notified as paid, but GET Status reports {words}"))
+            }
+            Some(Ok(ChargeStatus::NotFound)) => {
+                unknown("notified as paid, but GET Status finds no such charge".to_owned())
+            }
             Some(Err(failed)) => failed,
         };
         let found = match self.find_notified(subject, deadline).await {
@@ -154,21 +232,33 @@ impl<N: LedgerNode> WebhookServer<N> {
             found => found.ok().flatten().map(|recorded| recorded.payment),
         };
         // Only the status could show that a reversal is gone.
-        let Some(payment) = found.filter(|payment| payment.reversals.is_empty() && subject.doubt(payment).is_none()) else {
+        let Some(payment) = found
+            .filter(|payment| payment.reversals.is_empty() && subject.doubt(payment).is_none())
+        else {
             return Err(unconfirmed);
         };
-        let command = self.payment_command(subject, payment.name.clone(), *amount, None, deadline).await?;
+        let command =
+            self.payment_command(subject, payment.name.clone(), *amount, None, deadline).await?;
         Ok(self.record(vec![command], deadline).await.naming(payment.name))
     }
 
     /// Records a Midtrans payment on its signature alone, which cannot prove a second transaction.
-    async fn record_unconfirmed(&self, subject: Subject<'_>, amount: Rupiah, deadline: &Deadline) -> Handled {
-        let command = self.payment_command(subject, subject.name.clone(), amount, None, deadline).await?;
+    async fn record_unconfirmed(
+        &self,
+        subject: Subject<'_>,
+        amount: Rupiah,
+        deadline: &Deadline,
+    ) -> Handled {
+        let command =
+            self.payment_command(subject, subject.name.clone(), amount, None, deadline).await?;
         let response = self.record(vec![command], deadline).await;
         if response.outcome != Outcome::Replayed {
             return Ok(response);
         }
-        let doubt = self.find_notified(subject, deadline).await?.and_then(|recorded| subject.doubt(&recorded.payment));
+        let doubt = self
+            .find_notified(subject, deadline)
+            .await?
+            .and_then(|recorded| subject.doubt(&recorded.payment));
         Ok(doubt.into_iter().fold(response, WebhookResponse::needing_review))
     }
 
@@ -178,7 +268,8 @@ impl<N: LedgerNode> WebhookServer<N> {
         subject: Subject<'_>,
         deadline: &Deadline,
     ) -> Result<Option<Recorded>, WebhookResponse> {
-        let [by_transaction, by_name] = self.find_charge(subject, subject.charge.transaction.as_ref(), deadline).await?;
+        let [by_transaction, by_name] =
+            self.find_charge(subject, subject.charge.transaction.as_ref(), deadline).await?;
         Ok(by_transaction.filter(|recorded| recorded.payment.order == subject.order).or(by_name))
     }
 
@@ -189,13 +280,23 @@ impl<N: LedgerNode> WebhookServer<N> {
         deadline: &Deadline,
     ) -> Result<Option<Payment>, WebhookResponse> {
         let names = names.to_vec();
-        let look_up = move |view: &N::View| names.iter().find_map(|name| payment_ids::find(view, name).transpose()).transpose();
-        Ok(self.handler.read(Consistency::Linearizable, deadline.left(), look_up).await.map_err(unavailable)?.1)
+        let look_up = move |view: &N::View| {
+            names.iter().find_map(|name| payment_ids::find(view, name).transpose()).transpose()
+        };
+        Ok(self
+            .handler
+            .read(Consistency::Linearizable, deadline.left(), look_up)
+            .await
+            .map_err(unavailable)?
+            .1)
     }
 }
 
 pub(super) fn reversed(words: &str) -> WebhookResponse {
-    WebhookResponse::new(Outcome::Reversed, Some(format!("{words}: nothing was recorded, so check it at the gateway")))
+    WebhookResponse::new(
+        Outcome::Reversed,
+        Some(format!("{words}: nothing was recorded, so check it at the gateway")),
+    )
 }
 
 pub(super) fn unknown(why: String) -> WebhookResponse {

@@ -68,7 +68,12 @@ mod tests {
 
     /// Limits whose timeouts never fire.
     fn bounds(connections_max: usize) -> ConnectionLimits {
-        ConnectionLimits { connections_max, grace_period: LONG, head_timeout: LONG, response_timeout: LONG }
+        ConnectionLimits {
+            connections_max,
+            grace_period: LONG,
+            head_timeout: LONG,
+            response_timeout: LONG,
+        }
     }
 
     struct Port {
@@ -98,7 +103,9 @@ mod tests {
         Port {
             address,
             stop,
-            served: tokio::spawn(async move { serve(listener, router, bounds, Arc::default(), stopped).await }),
+            served: tokio::spawn(async move {
+                serve(listener, router, bounds, Arc::default(), stopped).await
+            }),
             begun,
             go_on,
         }
@@ -129,7 +136,11 @@ mod tests {
         let port = port(ConnectionLimits { response_timeout: SHORT, ..bounds(2) }).await;
         let mut deaf = connection(&port, "");
         let many = "GET / HTTP/1.1\r\nhost: node\r\n\r\n".repeat(1_000);
-        while timeout(LONG, deaf.write_all(many.as_bytes())).await.expect("the server closes the connection").is_ok() {}
+        while timeout(LONG, deaf.write_all(many.as_bytes()))
+            .await
+            .expect("the server closes the connection")
+            .is_ok()
+        {}
         assert!(answer(connection(&port, &request("/"))).await.ends_with("done"));
     }
 
@@ -174,7 +185,11 @@ mod tests {
         for _ in 0..3 {
             assert!(answer(connection(&port, &request("/"))).await.ends_with("done"));
         }
-        assert_eq!(timeout(LONG, silent.read(&mut [0; 1])).await.unwrap().unwrap(), 0, "it is closed");
+        assert_eq!(
+            timeout(LONG, silent.read(&mut [0; 1])).await.unwrap().unwrap(),
+            0,
+            "it is closed"
+        );
     }
 
     #[tokio::test]

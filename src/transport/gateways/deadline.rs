@@ -35,7 +35,10 @@ impl Deadline {
     }
 
     /// Runs a call to a gateway, which must end by the instant that it is given.
-    pub(super) async fn at_gateway<F: Future>(&mut self, call: impl FnOnce(Instant) -> F) -> F::Output {
+    pub(super) async fn at_gateway<F: Future>(
+        &mut self,
+        call: impl FnOnce(Instant) -> F,
+    ) -> F::Output {
         let begun = Instant::now();
         let result = call(begun + self.gateway_left).await;
         self.at += begun.elapsed();

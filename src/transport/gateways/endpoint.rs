@@ -28,7 +28,8 @@ pub(crate) struct Endpoint {
 impl Endpoint {
     /// Calls a proxy at `host:port` over plain HTTP.
     pub(crate) fn through_proxy(address: &str) -> Self {
-        let client = builder().tls_certs_only([]).build().expect("a client without CAs loads nothing");
+        let client =
+            builder().tls_certs_only([]).build().expect("a client without CAs loads nothing");
         Self { client, base: format!("http://{address}") }
     }
 
@@ -46,19 +47,30 @@ impl Endpoint {
             }
             builder = builder.tls_certs_only(cas);
         }
-        Ok(Self { client: builder.build().map_err(describe)?, base: url.trim_end_matches('/').to_owned() })
+        Ok(Self {
+            client: builder.build().map_err(describe)?,
+            base: url.trim_end_matches('/').to_owned(),
+        })
     }
 
     pub(super) fn get(&self, path: &str, key: &Secret) -> RequestBuilder {
         self.request(Method::GET, path, key)
     }
 
-    pub(super) fn post(&self, path: &str, key: &Secret, body: &serde_json::Value) -> RequestBuilder {
+    pub(super) fn post(
+        &self,
+        path: &str,
+        key: &Secret,
+        body: &serde_json::Value,
+    ) -> RequestBuilder {
         self.request(Method::POST, path, key).header(CONTENT_TYPE, JSON).body(body.to_string())
     }
 
     fn request(&self, method: Method, path: &str, key: &Secret) -> RequestBuilder {
-        self.client.request(method, format!("{}{path}", self.base)).header(ACCEPT, JSON).basic_auth(key.as_str(), Some(""))
+        self.client
+            .request(method, format!("{}{path}", self.base))
+            .header(ACCEPT, JSON)
+            .basic_auth(key.as_str(), Some(""))
     }
 }
 
@@ -88,7 +100,10 @@ pub(super) async fn exchange(request: RequestBuilder) -> Result<(StatusCode, Vec
 
 fn builder() -> ClientBuilder {
     crate::transport::security::install_provider();
-    Client::builder().no_proxy().redirect(redirect::Policy::none()).pool_idle_timeout(MIDTRANS_IDLE_TIMEOUT)
+    Client::builder()
+        .no_proxy()
+        .redirect(redirect::Policy::none())
+        .pool_idle_timeout(MIDTRANS_IDLE_TIMEOUT)
 }
 
 /// Joins an error's causes. The URL is left out, because a foreign order id may be personal data.

@@ -52,8 +52,9 @@ use super::midtrans::snap;
 use super::refunds::Refunder;
 use super::response::WebhookResponse;
 use super::{
-    ForeignIds, MidtransSettings, OTHER_GATEWAY, Outcome, Received, Rejected, ReportedStatus, Secret, Secrets, SharedSecrets,
-    SharedSnapKeys, Source, WebhookMetrics, connections, midtrans, xendit,
+    ForeignIds, MidtransSettings, OTHER_GATEWAY, Outcome, Received, Rejected, ReportedStatus,
+    Secret, Secrets, SharedSecrets, SharedSnapKeys, Source, WebhookMetrics, connections, midtrans,
+    xendit,
 };
 use crate::domain::serial_code::SerialKey;
 use crate::domain::{DrillId, Rupiah};
@@ -88,11 +89,20 @@ pub async fn serve_with_shared_secrets<N: LedgerNode>(
     stop: watch::Receiver<bool>,
 ) {
     let snap_keys = SharedSnapKeys::default();
-    serve(listener, WebhookServer { handler, secrets, snap_keys, midtrans, links: None, metrics }, stop).await;
+    serve(
+        listener,
+        WebhookServer { handler, secrets, snap_keys, midtrans, links: None, metrics },
+        stop,
+    )
+    .await;
 }
 
 /// Like [`serve_with_shared_secrets`], also for SNAP notifications and payout links.
-pub(crate) async fn serve<N: LedgerNode>(listener: impl Into<Listener>, server: WebhookServer<N>, stop: watch::Receiver<bool>) {
+pub(crate) async fn serve<N: LedgerNode>(
+    listener: impl Into<Listener>,
+    server: WebhookServer<N>,
+    stop: watch::Receiver<bool>,
+) {
     let counted = Arc::clone(&server.metrics);
     let mut bounds = connections::LIMITS;
     if server.midtrans.status.is_some() || server.links.is_some() {
@@ -103,7 +113,9 @@ pub(crate) async fn serve<N: LedgerNode>(listener: impl Into<Listener>, server: 
         .route("/v1/webhooks/xendit", post(xendit_webhook::<N>))
         .route("/v1/webhooks/drill/{drill}/{gateway}", post(drill_webhook::<N>));
     for (path, service) in SnapService::PATHS {
-        let webhook = move |State(port), headers: HeaderMap, body: Body| snap_webhook::<N>(port, path, service, headers, body);
+        let webhook = move |State(port), headers: HeaderMap, body: Body| {
+            snap_webhook::<N>(port, path, service, headers, body)
+        };
         router = router.route(path, post(webhook));
     }
     let server = Arc::new(server);
@@ -114,12 +126,17 @@ pub(crate) async fn serve<N: LedgerNode>(listener: impl Into<Listener>, server: 
     }
 }
 
-async fn midtrans_webhook<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>>>, body: Body) -> Response {
+async fn midtrans_webhook<N: LedgerNode>(
+    State(port): State<Arc<WebhookServer<N>>>,
+    body: Body,
+) -> Response {
     let secrets = port.secrets.load_full();
     if secrets.midtrans.is_empty() {
         return port.not_configured(Source::Midtrans, "gateways.midtrans_keys_file").into_http();
     }
-    let read = |body: &Bytes, foreign: &ForeignIds| midtrans::read(body, &secrets.midtrans, foreign).map(Received::from);
+    let read = |body: &Bytes, foreign: &ForeignIds| {
+        midtrans::read(body, &secrets.midtrans, foreign).map(Received::from)
+    };
     port.handle(Source::Midtrans, body, read).await.into_http()
 }
 
@@ -141,18 +158,26 @@ async fn snap_webhook<N: LedgerNode>(
     } else {
         port.handle(Source::Midtrans, body, read).await
     };
-    let now = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(crate::clock::unix_ms()));
-    let response = response.into_http_with(|status| snap::response_members(service, status, &signed));
+    let now = humantime::format_rfc3339_seconds(
+        UNIX_EPOCH + Duration::from_millis(crate::clock::unix_ms()),
+    );
+    let response =
+        response.into_http_with(|status| snap::response_members(service, status, &signed));
     ([(snap::TIMESTAMP_HEADER, now.to_string())], response).into_response()
 }
 
-async fn xendit_webhook<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>>>, headers: HeaderMap, body: Body) -> Response {
+async fn xendit_webhook<N: LedgerNode>(
+    State(port): State<Arc<WebhookServer<N>>>,
+    headers: HeaderMap,
+    body: Body,
+) -> Response {
     let secrets = port.secrets.load_full();
     if secrets.xendit.is_empty() {
         return port.not_configured(Source::Xendit, "gateways.xendit_tokens_file").into_http();
     }
     let token = headers.get(xendit::TOKEN_HEADER).map(HeaderValue::as_bytes);
-    let read = |body: &Bytes, foreign: &ForeignIds| xendit::receive(token, body, &secrets.xendit, foreign);
+    let read =
+        |body: &Bytes, foreign: &ForeignIds| xendit::receive(token, body, &secrets.xendit, foreign);
     port.handle(Source::Xendit, body, read).await.into_http()
 }
 
@@ -163,13 +188,19 @@ async fn drill_webhook<N: LedgerNode>(
     headers: HeaderMap,
     body: Body,
 ) -> Response {
-    let (Some(drill), Some(source)) = (DrillId::parse(&drill), Source::ALL.into_iter().find(|it| it.name() == gateway)) else {
+    let (Some(drill), Some(source)) =
+        (DrillId::parse(&drill), Source::ALL.into_iter().find(|it| it.name() == gateway))
+    else {
         return StatusCode::NOT_FOUND.into_response();
     };
-    let secrets = drill_ledger::webhook_secrets(port.handler.presumed_original_key(), drill).map(Secret::new).to_vec();
+    let secrets = drill_ledger::webhook_secrets(port.handler.presumed_original_key(), drill)
+        .map(Secret::new)
+        .to_vec();
     let port = State(Arc::new(WebhookServer {
         handler: port.handler.of_ledger(Some(drill)),
-        secrets: SharedSecrets::new(Arc::new(Secrets { midtrans: secrets.clone(), xendit: secrets }).into()),
+        secrets: SharedSecrets::new(
+            Arc::new(Secrets { midtrans: secrets.clone(), xendit: secrets }).into(),
+        ),
         midtrans: MidtransSettings {
             status: None,
             unconfirmed_fee_max: Rupiah::from_idr(limits::UNCONFIRMED_FEE_IDR_DEFAULT),
@@ -186,7 +217,10 @@ async fn drill_webhook<N: LedgerNode>(
 }
 
 /// Handles an unknown path: an unsupported gateway, or a mistyped webhook URL.
-async fn unknown_path<N: LedgerNode>(State(port): State<Arc<WebhookServer<N>>>, method: Method) -> Response {
+async fn unknown_path<N: LedgerNode>(
+    State(port): State<Arc<WebhookServer<N>>>,
+    method: Method,
+) -> Response {
     if method != Method::POST {
         return StatusCode::NOT_FOUND.into_response();
     }
@@ -206,19 +240,23 @@ impl<N: LedgerNode> WebhookServer<N> {
     ) -> WebhookResponse {
         let mut deadline = Deadline::start();
         let key = self.handler.presumed_original_key();
-        let response = match receive(body, deadline.at, |body| read(body, &ForeignIds::of(key))).await {
-            Ok(mut received) => {
-                let (Ok(response) | Err(response)) = self.process(&mut received, key, &mut deadline).await;
-                let response = if deadline.has_written() { response.after_write() } else { response };
-                response.about(received.notification.about)
-            }
-            Err(response) => response,
-        };
+        let response =
+            match receive(body, deadline.at, |body| read(body, &ForeignIds::of(key))).await {
+                Ok(mut received) => {
+                    let (Ok(response) | Err(response)) =
+                        self.process(&mut received, key, &mut deadline).await;
+                    let response =
+                        if deadline.has_written() { response.after_write() } else { response };
+                    response.about(received.notification.about)
+                }
+                Err(response) => response,
+            };
         self.counted(source, response)
     }
 
     fn not_configured(&self, source: Source, key: &str) -> WebhookResponse {
-        let why = format!("this node does not accept notifications from this gateway: {key} is not set");
+        let why =
+            format!("this node does not accept notifications from this gateway: {key} is not set");
         self.counted(source, WebhookResponse::new(Outcome::NotConfigured, Some(why)))
     }
 
@@ -231,24 +269,36 @@ impl<N: LedgerNode> WebhookServer<N> {
         response
     }
 
-    async fn process(&self, received: &mut Received, key: &SerialKey, deadline: &mut Deadline) -> Handled {
+    async fn process(
+        &self,
+        received: &mut Received,
+        key: &SerialKey,
+        deadline: &mut Deadline,
+    ) -> Handled {
         let Received { notification, transfer, may_hide_fee } = received;
         if let Some(transfer) = transfer {
             return self.handle_transfer(transfer, deadline).await;
         }
         // With the wrong key, this node would derive a different id and record the payment twice.
         if notification.about.order.is_some_and(ForeignIds::may_include) {
-            self.handler.check_original_key(key, deadline.at.into_std()).await.map_err(unavailable)?;
+            self.handler
+                .check_original_key(key, deadline.at.into_std())
+                .await
+                .map_err(unavailable)?;
         }
         self.find_extended_order(notification, deadline).await?;
         if *may_hide_fee {
             self.infer_fee(notification, deadline).await?;
         }
         match notification.told.clone() {
-            ReportedStatus::Paid(command) => self.handle_paid(command, notification, deadline).await,
+            ReportedStatus::Paid(command) => {
+                self.handle_paid(command, notification, deadline).await
+            }
             ReportedStatus::NotYet => Ok(WebhookResponse::new(Outcome::Ignored, None)),
             ReportedStatus::Ended(words) => self.handle_ended(&words, notification, deadline).await,
-            ReportedStatus::Reversed(words) => self.handle_reversed(&words, notification, deadline).await,
+            ReportedStatus::Reversed(words) => {
+                self.handle_reversed(&words, notification, deadline).await
+            }
             ReportedStatus::Unknown(words) => Err(unknown(format!("{words} is not recognised"))),
         }
     }
@@ -264,28 +314,46 @@ async fn receive(
         Ok(Ok(body)) => body,
         Ok(Err(error)) if is_too_long(&error) => {
             let limit = limits::WEBHOOK_BODY_BYTES_MAX;
-            return Err(WebhookResponse::new(Outcome::Oversized, Some(format!("body must have at most {limit} bytes"))));
+            return Err(WebhookResponse::new(
+                Outcome::Oversized,
+                Some(format!("body must have at most {limit} bytes")),
+            ));
         }
         Ok(Err(error)) if !is_timeout(&error) => {
-            return Err(WebhookResponse::new(Outcome::Malformed, Some(format!("body ended early: {error}"))));
+            return Err(WebhookResponse::new(
+                Outcome::Malformed,
+                Some(format!("body ended early: {error}")),
+            ));
         }
-        _ => return Err(WebhookResponse::new(Outcome::Unavailable, Some("body was not received in time".to_owned()))),
+        _ => {
+            return Err(WebhookResponse::new(
+                Outcome::Unavailable,
+                Some("body was not received in time".to_owned()),
+            ));
+        }
     };
     read(&body).map_err(|why| match why {
         Rejected::Forged(why) => WebhookResponse::new(Outcome::Forged, Some(why.to_owned())),
-        Rejected::Malformed(failure) => WebhookResponse::new(Outcome::Malformed, Some(failure.message)),
-        Rejected::Unusable(failure, about) => WebhookResponse::new(Outcome::Unusable, Some(failure.message)).about(*about),
+        Rejected::Malformed(failure) => {
+            WebhookResponse::new(Outcome::Malformed, Some(failure.message))
+        }
+        Rejected::Unusable(failure, about) => {
+            WebhookResponse::new(Outcome::Unusable, Some(failure.message)).about(*about)
+        }
     })
 }
 
 fn is_too_long(error: &axum::Error) -> bool {
-    std::error::Error::source(error).is_some_and(|source| source.is::<http_body_util::LengthLimitError>())
+    std::error::Error::source(error)
+        .is_some_and(|source| source.is::<http_body_util::LengthLimitError>())
 }
 
 /// Returns whether [`connections`] stopped waiting for the body.
 fn is_timeout(error: &axum::Error) -> bool {
     let causes = std::iter::successors(std::error::Error::source(error), |error| error.source());
-    causes.filter_map(|error| error.downcast_ref::<io::Error>()).any(|error| error.kind() == io::ErrorKind::TimedOut)
+    causes
+        .filter_map(|error| error.downcast_ref::<io::Error>())
+        .any(|error| error.kind() == io::ErrorKind::TimedOut)
 }
 
 #[cfg(test)]
@@ -317,7 +385,11 @@ mod tests {
     impl LedgerNode for AcceptingNode {
         type View = <ClusterNode as LedgerNode>::View;
 
-        async fn submit(&self, _: Vec<Command>, within: Duration) -> Result<Submitted, SubmitError> {
+        async fn submit(
+            &self,
+            _: Vec<Command>,
+            within: Duration,
+        ) -> Result<Submitted, SubmitError> {
             self.timeouts.lock().push(within);
             Ok(Submitted { term: 1, replies: Vec::new() })
         }
@@ -341,8 +413,10 @@ mod tests {
     }
 
     fn notice() -> String {
-        let body = format!(r#"{{"id":"inv-1","external_id":"{ORDER}","status":"PAID","amount":10000}}"#);
-        let head = "POST /v1/webhooks/xendit HTTP/1.1\r\nhost: node\r\nconnection: close\r\nx-callback-token: token";
+        let body =
+            format!(r#"{{"id":"inv-1","external_id":"{ORDER}","status":"PAID","amount":10000}}"#);
+        let head = "POST /v1/webhooks/xendit HTTP/1.1\r\nhost: node\r\nconnection: \
+                    close\r\nx-callback-token: token";
         format!("{head}\r\ncontent-length: {}\r\n\r\n{body}", body.len())
     }
 
@@ -350,7 +424,12 @@ mod tests {
     async fn orders_shed(handler: &Handler<AcceptingNode>) -> [bool; 3] {
         let account_id = "portal-1".to_owned();
         let series_code = "AAA".to_owned();
-        let order = v1::PlaceOrderRequest { order_id: ORDER.to_owned(), account_id, series_code, quantity: 1 };
+        let order = v1::PlaceOrderRequest {
+            order_id: ORDER.to_owned(),
+            account_id,
+            series_code,
+            quantity: 1,
+        };
         let orders = |count| vec![wire::validate::place_order(&order).unwrap(); count];
         [
             handler.submit(orders(1), LONG).await,
@@ -361,16 +440,27 @@ mod tests {
     }
 
     /// Serves webhooks until the sender is dropped.
-    async fn serve(node: AcceptingNode, metrics: Arc<WebhookMetrics>) -> (String, Handler<AcceptingNode>, watch::Sender<bool>) {
+    async fn serve(
+        node: AcceptingNode,
+        metrics: Arc<WebhookMetrics>,
+    ) -> (String, Handler<AcceptingNode>, watch::Sender<bool>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let keys = KeyRing::new(SerialKey::from_bytes([7; 32]));
         let handler = Handler::start_with_keys(node, keys, Arc::new(|_| ())).unwrap();
         let secrets = Secrets { midtrans: Vec::new(), xendit: vec![Secret::new("token")] };
         let secrets = SharedSecrets::new(Arc::new(secrets).into());
-        let midtrans = MidtransSettings { status: None, unconfirmed_fee_max: Rupiah::ZERO, polling: None };
+        let midtrans =
+            MidtransSettings { status: None, unconfirmed_fee_max: Rupiah::ZERO, polling: None };
         let (port, stop) = watch::channel(false);
-        tokio::spawn(serve_with_shared_secrets(listener, handler.clone(), secrets, midtrans, metrics, stop));
+        tokio::spawn(serve_with_shared_secrets(
+            listener,
+            handler.clone(),
+            secrets,
+            midtrans,
+            metrics,
+            stop,
+        ));
         (address, handler, port)
     }
 
@@ -380,21 +470,33 @@ mod tests {
         let (address, _handler, _port) = serve(node.clone(), Arc::default()).await;
         answer(&address, &notice()).await;
         let timeouts = node.timeouts.lock();
-        assert!(matches!(timeouts[..], [within] if within <= limits::WEBHOOK_RESPONSE_TIMEOUT), "{timeouts:?}");
+        assert!(
+            matches!(timeouts[..], [within] if within <= limits::WEBHOOK_RESPONSE_TIMEOUT),
+            "{timeouts:?}"
+        );
     }
 
     #[tokio::test]
     async fn shedding_notifications_also_sheds_new_orders() {
         let metrics = Arc::<WebhookMetrics>::default();
         let (address, handler, _port) = serve(AcceptingNode::default(), metrics.clone()).await;
-        let mut permits: Vec<_> = std::iter::from_fn(|| handler.limiter().try_acquire(CallKind::Webhook)).collect();
+        let mut permits: Vec<_> =
+            std::iter::from_fn(|| handler.limiter().try_acquire(CallKind::Webhook)).collect();
         assert_eq!(permits.len(), limits::WEBHOOKS_IN_FLIGHT_MAX);
 
         let response = answer(&address, &notice()).await;
-        assert!(response.starts_with("HTTP/1.1 503 ") && response.contains("retry-after: 1"), "{response}");
-        let response: serde_json::Value = serde_json::from_str(response.split_once("\r\n\r\n").unwrap().1).unwrap();
+        assert!(
+            response.starts_with("HTTP/1.1 503 ") && response.contains("retry-after: 1"),
+            "{response}"
+        );
+        let response: serde_json::Value =
+            serde_json::from_str(response.split_once("\r\n\r\n").unwrap().1).unwrap();
         let error = &response["error"];
-        assert_eq!((&error["reason"], &error["metadata"]["effect"]), (&"OVERLOADED".into(), &"retry".into()), "{response}");
+        assert_eq!(
+            (&error["reason"], &error["metadata"]["effect"]),
+            (&"OVERLOADED".into(), &"retry".into()),
+            "{response}"
+        );
         assert_eq!(metrics.turned_away.get(), 1);
         assert_eq!(orders_shed(&handler).await, [true; 3]);
 
@@ -408,7 +510,8 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let take = |body: Body| async {
-            let taken = receive(body, Instant::now() + LONG, |_| panic!("a partial body was parsed")).await;
+            let taken =
+                receive(body, Instant::now() + LONG, |_| panic!("a partial body was parsed")).await;
             taken.expect_err("the body is incomplete").into_http()
         };
         let bounds = connections::ConnectionLimits {
@@ -417,8 +520,18 @@ mod tests {
             ..connections::LIMITS
         };
         let (_port, stop) = watch::channel(false);
-        tokio::spawn(connections::serve(listener, Router::new().fallback(take), bounds, Arc::default(), stop));
-        let response = answer(&address, "POST / HTTP/1.1\r\nhost: node\r\ncontent-length: 100\r\n\r\n{").await;
-        assert!(response.starts_with("HTTP/1.1 503 ") && response.contains("retry-after: 1"), "{response}");
+        tokio::spawn(connections::serve(
+            listener,
+            Router::new().fallback(take),
+            bounds,
+            Arc::default(),
+            stop,
+        ));
+        let response =
+            answer(&address, "POST / HTTP/1.1\r\nhost: node\r\ncontent-length: 100\r\n\r\n{").await;
+        assert!(
+            response.starts_with("HTTP/1.1 503 ") && response.contains("retry-after: 1"),
+            "{response}"
+        );
     }
 }

@@ -33,7 +33,10 @@ use std::sync::Arc;
 use arc_swap::ArcSwap;
 
 use crate::counters::Counter;
-use crate::domain::{Command, OrderId, PaymentDetails, PaymentName, ReversalKind, ReversedAmount, Rupiah, SettlementReference};
+use crate::domain::{
+    Command, OrderId, PaymentDetails, PaymentName, ReversalKind, ReversedAmount, Rupiah,
+    SettlementReference,
+};
 use crate::transport::errors::Failure;
 
 pub use crate::input::gateway::Source;
@@ -298,6 +301,9 @@ mod tests {
 
     #[test]
     fn debug_output_redacts_secrets() {
-        assert!(!format!("{:?}", Secrets { midtrans: vec![Secret::new("hush")], xendit: Vec::new() }).contains("hush"));
+        assert!(
+            !format!("{:?}", Secrets { midtrans: vec![Secret::new("hush")], xendit: Vec::new() })
+                .contains("hush")
+        );
     }
 }

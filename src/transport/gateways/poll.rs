@@ -16,7 +16,10 @@ use super::http::WebhookServer;
 use super::midtrans::{Charge, ChargeStatus, StatusClient};
 use super::{Notification, NotificationIds, Outcome, ReportedStatus, Source};
 use crate::consensus::Consistency;
-use crate::domain::{Command, Gateway, LedgerTime, LedgerView, Order, OrderId, PaymentDetails, PaymentId, PaymentName};
+use crate::domain::{
+    Command, Gateway, LedgerTime, LedgerView, Order, OrderId, PaymentDetails, PaymentId,
+    PaymentName,
+};
 use crate::limits::{MIDTRANS_POLL_INTERVAL, MIDTRANS_POLL_LEAD_MS, MIDTRANS_STATUS_TIMEOUT};
 use crate::transport::ledger_node::LedgerNode;
 
@@ -33,7 +36,9 @@ fn is_due(order: &Order, now: LedgerTime) -> bool {
 impl<N: LedgerNode> WebhookServer<N> {
     /// Never returns.
     pub(super) async fn poll(&self) {
-        let Some((polling, client)) = self.midtrans.polling.as_ref().zip(self.midtrans.status.as_ref()) else {
+        let Some((polling, client)) =
+            self.midtrans.polling.as_ref().zip(self.midtrans.status.as_ref())
+        else {
             return std::future::pending().await;
         };
         let per_round = polling.per_second.get();
@@ -49,13 +54,17 @@ impl<N: LedgerNode> WebhookServer<N> {
             let until = LedgerTime(now.0.saturating_add(MIDTRANS_POLL_LEAD_MS));
             let limit = asked.len() + per_round;
             let look_up = move |view: &N::View| view.expiring(until, limit);
-            let Ok((_, expiring)) = self.handler.read(Consistency::Stale, Duration::from_secs(1), look_up).await else {
+            let Ok((_, expiring)) =
+                self.handler.read(Consistency::Stale, Duration::from_secs(1), look_up).await
+            else {
                 continue;
             };
             asked = expiring.iter().map(|order| order.id).filter(|id| asked.contains(id)).collect();
-            let due = expiring.iter().filter(|order| is_due(order, now) && !asked.contains(&order.id));
+            let due =
+                expiring.iter().filter(|order| is_due(order, now) && !asked.contains(&order.id));
             let due: Vec<OrderId> = due.map(|order| order.id).take(per_round).collect();
-            let answered = stream::iter(due).map(|order| self.ask(client, order)).buffer_unordered(per_round);
+            let answered =
+                stream::iter(due).map(|order| self.ask(client, order)).buffer_unordered(per_round);
             asked.extend(answered.collect::<Vec<_>>().await.into_iter().flatten());
         }
     }
@@ -81,11 +90,27 @@ impl<N: LedgerNode> WebhookServer<N> {
             gateway: Gateway::new(Source::Midtrans.name()).expect("gateway names are valid"),
             payment_id: PaymentId::new(&order.to_string()).expect("a UUID is a valid id"),
         };
-        let about = NotificationIds { payment: Some(payment.clone()), order: Some(order), transaction: None };
-        let paid = ReportedStatus::Paid(Command::RecordPayment { payment, order, amount: confirmed.amount });
+        let about = NotificationIds {
+            payment: Some(payment.clone()),
+            order: Some(order),
+            transaction: None,
+        };
+        let paid = ReportedStatus::Paid(Command::RecordPayment {
+            payment,
+            order,
+            amount: confirmed.amount,
+        });
         let details = PaymentDetails::default();
-        let polled = Notification { about, told: paid, charge: Some(charge), extends: None, details, reversal: None };
-        let (Ok(response) | Err(response)) = self.follow("polled as paid", &polled, confirmed, &mut Deadline::start()).await;
+        let polled = Notification {
+            about,
+            told: paid,
+            charge: Some(charge),
+            extends: None,
+            details,
+            reversal: None,
+        };
+        let (Ok(response) | Err(response)) =
+            self.follow("polled as paid", &polled, confirmed, &mut Deadline::start()).await;
         let outcome = response.outcome;
         if outcome == Outcome::Unavailable {
             self.metrics.polls_failed.add(1);

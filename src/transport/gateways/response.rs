@@ -25,7 +25,8 @@ pub(super) struct WebhookResponse {
 
 impl WebhookResponse {
     pub(super) fn new(outcome: Outcome, message: Option<String>) -> Self {
-        let message = message.map(|message| message.chars().take(limits::WEBHOOK_MESSAGE_CHARS_MAX).collect());
+        let message = message
+            .map(|message| message.chars().take(limits::WEBHOOK_MESSAGE_CHARS_MAX).collect());
         Self { outcome, message, about: NotificationIds::default(), extra: None }
     }
 
@@ -45,15 +46,19 @@ impl WebhookResponse {
             "outcome": wire::payment_outcome(payment).as_str_name(),
             "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed, "term": term,
         });
-        let name = wire::payment_outcome(payment).as_str_name().trim_start_matches("PAYMENT_OUTCOME_REFUND_DUE_");
-        let why = (outcome == Outcome::RefundDue).then(|| format!("no stamps were issued: {}", name.to_ascii_lowercase()));
+        let name = wire::payment_outcome(payment)
+            .as_str_name()
+            .trim_start_matches("PAYMENT_OUTCOME_REFUND_DUE_");
+        let why = (outcome == Outcome::RefundDue)
+            .then(|| format!("no stamps were issued: {}", name.to_ascii_lowercase()));
         Self { extra: Some(("payment", details)), ..Self::new(outcome, why) }
     }
 
     /// Builds the response for a reversal that is in the ledger.
     pub(super) fn from_reversal(reversed: &ReversedPayment, reply: &Reply, term: u64) -> Self {
         let ReversedPayment { payment, order, reversal } = reversed;
-        let [amount, refund_part, loss] = [reversal.amount, reversal.refund_part, reversal.loss].map(wire::idr);
+        let [amount, refund_part, loss] =
+            [reversal.amount, reversal.refund_part, reversal.loss].map(wire::idr);
         let details = json!({
             "kind": reversal.kind.name(), "amount_idr": amount, "refund_part_idr": refund_part,
             "stamps_voided": reversal.stamps_voided, "loss_idr": loss,
@@ -61,10 +66,25 @@ impl WebhookResponse {
         });
         let kind = reversal.kind.name();
         let stamps = reversal.stamps_voided;
-        let void = if stamps == 1 { "1 stamp is void".to_owned() } else { format!("{stamps} stamps are void") };
-        let what = format!("{kind} of Rp{amount} recorded: Rp{refund_part} paid a refund, {void}, Rp{loss} is lost");
-        let about = NotificationIds { payment: Some(payment.clone()), order: Some(*order), transaction: None };
-        Self { about, extra: Some(("reversal", details)), ..Self::new(Outcome::ReversalRecorded, Some(what)) }
+        let void = if stamps == 1 {
+            "1 stamp is void".to_owned()
+        } else {
+            format!("{stamps} stamps are void")
+        };
+        let what = format!(
+            "{kind} of Rp{amount} recorded: Rp{refund_part} paid a refund, {void}, Rp{loss} is \
+             lost"
+        );
+        let about = NotificationIds {
+            payment: Some(payment.clone()),
+            order: Some(*order),
+            transaction: None,
+        };
+        Self {
+            about,
+            extra: Some(("reversal", details)),
+            ..Self::new(Outcome::ReversalRecorded, Some(what))
+        }
     }
 
     /// Builds the response for a dispute, or an unconfirmed refund, that holds the refund due.
@@ -72,13 +92,18 @@ impl WebhookResponse {
         let details = json!({
             "log_index": reply.place.log_index, "offset": reply.place.offset, "replayed": reply.replayed, "term": term,
         });
-        let what = (!reply.replayed).then(|| "no refund of this payment is paid until the gateway has decided".to_owned());
+        let what = (!reply.replayed)
+            .then(|| "no refund of this payment is paid until the gateway has decided".to_owned());
         let outcome = if reply.replayed { Outcome::Replayed } else { Outcome::Recorded };
         Self { extra: Some(("dispute", details)), ..Self::new(outcome, what) }
     }
 
     /// Builds the response for a failed transfer that is in the ledger.
-    pub(super) fn from_failed_transfer(failed: &FailedTransferOf, reply: &Reply, term: u64) -> Self {
+    pub(super) fn from_failed_transfer(
+        failed: &FailedTransferOf,
+        reply: &Reply,
+        term: u64,
+    ) -> Self {
         let [amount, made_due] = [failed.failure.amount, failed.failure.made_due].map(wire::idr);
         let details = json!({
             "amount_idr": amount, "made_due_idr": made_due,
@@ -90,7 +115,11 @@ impl WebhookResponse {
             _ => Outcome::RefundDue,
         };
         let what = format!("Rp{amount} came back, and Rp{made_due} fell due");
-        let about = NotificationIds { payment: Some(failed.payment.clone()), order: Some(failed.order), transaction: None };
+        let about = NotificationIds {
+            payment: Some(failed.payment.clone()),
+            order: Some(failed.order),
+            transaction: None,
+        };
         Self { about, extra: Some(("failure", details)), ..Self::new(outcome, Some(what)) }
     }
 
@@ -101,13 +130,18 @@ impl WebhookResponse {
             return self;
         }
         let cause = self.message.unwrap_or_default();
-        let message = format!("it may be recorded, but a later step failed, so send it again: {cause}");
-        Self { about: self.about, ..Self::from_failure(self.outcome, Failure::new(Reason::OutcomeUnknown, message)) }
+        let message =
+            format!("it may be recorded, but a later step failed, so send it again: {cause}");
+        Self {
+            about: self.about,
+            ..Self::from_failure(self.outcome, Failure::new(Reason::OutcomeUnknown, message))
+        }
     }
 
     /// Puts the gateway's words, or a reason, before the message.
     pub(super) fn explained(self, words: &str) -> Self {
-        let message = self.message.map_or_else(|| words.to_owned(), |message| format!("{words}: {message}"));
+        let message =
+            self.message.map_or_else(|| words.to_owned(), |message| format!("{words}: {message}"));
         Self { about: self.about, extra: self.extra, ..Self::new(self.outcome, Some(message)) }
     }
 
@@ -116,12 +150,16 @@ impl WebhookResponse {
         if matches!(self.outcome, Outcome::Conflict | Outcome::Unavailable) {
             return self;
         }
-        Self { outcome: Outcome::Reversed, ..self }.explained(&format!("{why}, so check it at the gateway"))
+        Self { outcome: Outcome::Reversed, ..self }
+            .explained(&format!("{why}, so check it at the gateway"))
     }
 
     /// Acknowledges a late success of a refund that is recorded as failed.
     pub(super) fn ignoring_failed_transfer(self) -> Self {
-        let is_late = self.extra.as_ref().is_some_and(|(_, error)| error["reason"] == Refusal::TransferFailed.reason());
+        let is_late = self
+            .extra
+            .as_ref()
+            .is_some_and(|(_, error)| error["reason"] == Refusal::TransferFailed.reason());
         if is_late { Self { outcome: Outcome::Ignored, ..self } } else { self }
     }
 
@@ -153,9 +191,17 @@ impl WebhookResponse {
             (Outcome::Recorded, _) if self.message.is_none() => {}
             // Any sender can cause these, including by a partial request. The metric counts them,
             // and debug level keeps them from flooding the log.
-            (Outcome::Forged | Outcome::Malformed | Outcome::Oversized | Outcome::NotConfigured, _)
+            (
+                Outcome::Forged | Outcome::Malformed | Outcome::Oversized | Outcome::NotConfigured,
+                _,
+            )
             | (Outcome::Unavailable, true) => {
-                tracing::debug!(event = "webhook_notice", gateway, outcome, "webhook notification: {message}");
+                tracing::debug!(
+                    event = "webhook_notice",
+                    gateway,
+                    outcome,
+                    "webhook notification: {message}"
+                );
             }
             _ => {
                 let NotificationIds { payment, order, transaction } = &self.about;
@@ -179,7 +225,11 @@ impl WebhookResponse {
     /// `members` returns the JSON object to which the response's own members are added.
     pub(super) fn into_http_with(self, members: impl FnOnce(StatusCode) -> Value) -> Response {
         let status = status_of(self.outcome);
-        let outcome = if self.outcome == Outcome::ReversalRecorded { Outcome::Reversed } else { self.outcome };
+        let outcome = if self.outcome == Outcome::ReversalRecorded {
+            Outcome::Reversed
+        } else {
+            self.outcome
+        };
         let mut body = members(status);
         body["outcome"] = outcome.name().into();
         if let Some(message) = self.message {
@@ -209,7 +259,9 @@ impl WebhookResponse {
 
 fn status_of(outcome: Outcome) -> StatusCode {
     match outcome {
-        Outcome::Recorded | Outcome::RefundDue | Outcome::Replayed | Outcome::Ignored => StatusCode::OK,
+        Outcome::Recorded | Outcome::RefundDue | Outcome::Replayed | Outcome::Ignored => {
+            StatusCode::OK
+        }
         Outcome::Reversed | Outcome::ReversalRecorded => StatusCode::OK,
         Outcome::Malformed | Outcome::Unusable => StatusCode::BAD_REQUEST,
         Outcome::Forged => StatusCode::UNAUTHORIZED,

@@ -21,43 +21,76 @@ fn ignored() -> WebhookResponse {
 
 impl ReportedReversal {
     pub(super) fn command(&self, payment: PaymentName) -> Command {
-        Command::ReversePayment { payment, reference: self.reference.clone(), kind: self.kind, amount: self.amount }
+        Command::ReversePayment {
+            payment,
+            reference: self.reference.clone(),
+            kind: self.kind,
+            amount: self.amount,
+        }
     }
 }
 
 impl<N: LedgerNode> WebhookServer<N> {
-    pub(super) async fn handle_reversed(&self, words: &str, notification: &Notification, deadline: &mut Deadline) -> Handled {
+    pub(super) async fn handle_reversed(
+        &self,
+        words: &str,
+        notification: &Notification,
+        deadline: &mut Deadline,
+    ) -> Handled {
         if !self.has_level_one() {
             return Ok(reversed(words));
         }
-        match (self.current_status(notification, deadline).await.transpose()?, &notification.reversal) {
+        match (
+            self.current_status(notification, deadline).await.transpose()?,
+            &notification.reversal,
+        ) {
             (None, None) => Ok(reversed(words)),
-            (None, Some(_)) if notification.charge.is_some() => self.reverse_unconfirmed(words, notification, deadline).await,
+            (None, Some(_)) if notification.charge.is_some() => {
+                self.reverse_unconfirmed(words, notification, deadline).await
+            }
             (None, Some(reversal)) => {
                 // The gateway resends it, by when its payment may have arrived.
                 let payment = self.find_payment(&reversal.names, deadline).await?;
-                let payment = payment.ok_or_else(|| unknown(format!("{words} names no recorded payment")))?;
-                Ok(self.record(vec![reversal.command(payment.name)], deadline).await.ignoring_failed_transfer())
+                let payment =
+                    payment.ok_or_else(|| unknown(format!("{words} names no recorded payment")))?;
+                Ok(self
+                    .record(vec![reversal.command(payment.name)], deadline)
+                    .await
+                    .ignoring_failed_transfer())
             }
             (Some(ChargeStatus::Paid(confirmed)), _) if confirmed.returned.is_some() => {
                 self.follow(words, notification, confirmed, deadline).await
             }
-            (Some(ChargeStatus::Paid(_)), _) if words.starts_with("cancel") || words.starts_with("deny") => Ok(ignored()),
-            (Some(ChargeStatus::Paid(_)), _) => Err(unknown(format!("notified as {words}, but GET Status reports it as paid"))),
+            (Some(ChargeStatus::Paid(_)), _)
+                if words.starts_with("cancel") || words.starts_with("deny") =>
+            {
+                Ok(ignored())
+            }
+            (Some(ChargeStatus::Paid(_)), _) => {
+                Err(unknown(format!("notified as {words}, but GET Status reports it as paid")))
+            }
             (status, _) => self.reverse_if_ended(words, notification, status, deadline).await,
         }
     }
 
     /// Handles a charge that has ended. It is a reversal if the ledger has it, unless the gateway
     /// says that it is paid: then only an earlier attempt has ended.
-    pub(super) async fn handle_ended(&self, words: &str, notification: &Notification, deadline: &mut Deadline) -> Handled {
+    pub(super) async fn handle_ended(
+        &self,
+        words: &str,
+        notification: &Notification,
+        deadline: &mut Deadline,
+    ) -> Handled {
         let Some(name) = &notification.about.payment else {
             return Err(unknown(format!("{words} does not identify a payment")));
         };
         let is_recorded = match Subject::of(notification) {
             Some(subject) => self.find_notified(subject, deadline).await?.is_some(),
             // Only its own name counts: a failed attempt may share an alias with the one that paid.
-            None => self.find_payment(std::slice::from_ref(name), deadline).await?.is_some_and(|payment| payment.name == *name),
+            None => self
+                .find_payment(std::slice::from_ref(name), deadline)
+                .await?
+                .is_some_and(|payment| payment.name == *name),
         };
         if !is_recorded {
             return Ok(ignored());
@@ -84,30 +117,52 @@ impl<N: LedgerNode> WebhookServer<N> {
             Some(ChargeStatus::Ended(_, None)) if subject.charge.is_snap() => (None, false),
             _ => return Ok(reversed(words)),
         };
-        let [by_transaction, by_name] = self.find_charge(subject, transaction.as_ref(), deadline).await?;
-        let ids = by_name.map(|recorded| subject.transactions(&recorded.payment)).unwrap_or_default();
+        let [by_transaction, by_name] =
+            self.find_charge(subject, transaction.as_ref(), deadline).await?;
+        let ids =
+            by_name.map(|recorded| subject.transactions(&recorded.payment)).unwrap_or_default();
         let ended = transaction.as_ref().or(subject.charge.transaction.as_ref());
-        match by_transaction.map(|recorded| recorded.payment).filter(|payment| payment.order == subject.order) {
-            Some(payment) if self.has_level_one() => {
-                Ok(self.record(vec![Returned::WHOLE.of(None).command(payment.name)], deadline).await)
-            }
+        match by_transaction
+            .map(|recorded| recorded.payment)
+            .filter(|payment| payment.order == subject.order)
+        {
+            Some(payment) if self.has_level_one() => Ok(self
+                .record(vec![Returned::WHOLE.of(None).command(payment.name)], deadline)
+                .await),
             // Another transaction paid it.
-            None if is_superseded || (!ids.is_empty() && ended.is_some_and(|id| !ids.contains(id))) => Ok(ignored()),
+            None if is_superseded
+                || (!ids.is_empty() && ended.is_some_and(|id| !ids.contains(id))) =>
+            {
+                Ok(ignored())
+            }
             _ => Ok(reversed(words)),
         }
     }
 
     /// Reverses a Midtrans charge on its signature alone. If its payment is not recorded yet, both
     /// take effect in one log entry, so that a late notification of the payment issues no stamps.
-    async fn reverse_unconfirmed(&self, words: &str, notification: &Notification, deadline: &Deadline) -> Handled {
-        let stated = Subject::of(notification).and_then(|it| Some((it, it.charge.amount?, it.charge.returned.as_ref()?)));
+    async fn reverse_unconfirmed(
+        &self,
+        words: &str,
+        notification: &Notification,
+        deadline: &Deadline,
+    ) -> Handled {
+        let stated = Subject::of(notification)
+            .and_then(|it| Some((it, it.charge.amount?, it.charge.returned.as_ref()?)));
         let Some((subject, gross, returned)) = stated else { return Ok(reversed(words)) };
         let commands = if let Some(recorded) = self.find_notified(subject, deadline).await? {
             self.check_same_charge(words, subject, gross, None, &recorded.payment)?;
             self.reversals(returned, &recorded.books(gross), false)?
         } else {
-            let books = Books { name: subject.name, address: subject.name, payment: None, gross, has_refund_due: false };
-            let payment = self.payment_command(subject, subject.name.clone(), gross, None, deadline).await?;
+            let books = Books {
+                name: subject.name,
+                address: subject.name,
+                payment: None,
+                gross,
+                has_refund_due: false,
+            };
+            let payment =
+                self.payment_command(subject, subject.name.clone(), gross, None, deadline).await?;
             [vec![payment], self.reversals(returned, &books, false)?].concat()
         };
         Ok(self.submit_for(subject, commands, deadline).await)

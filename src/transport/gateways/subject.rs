@@ -24,8 +24,15 @@ impl<'a> Subject<'a> {
 
     /// The ids of `payment` that may be transactions.
     pub(super) fn transactions(self, payment: &Payment) -> Vec<PaymentId> {
-        let is_order_id = |id: &PaymentId| *id == self.name.payment_id || id.as_str() == self.charge.order_id;
-        payment.aliases.iter().chain([&payment.name.payment_id]).filter(|id| !is_order_id(id)).cloned().collect()
+        let is_order_id =
+            |id: &PaymentId| *id == self.name.payment_id || id.as_str() == self.charge.order_id;
+        payment
+            .aliases
+            .iter()
+            .chain([&payment.name.payment_id])
+            .filter(|id| !is_order_id(id))
+            .cloned()
+            .collect()
     }
 
     /// Returns why a paid notification that nothing current confirms may not be about `payment`.
@@ -33,16 +40,22 @@ impl<'a> Subject<'a> {
         let known = self.transactions(payment);
         let notified = self.charge.transaction.as_ref();
         let is_same = notified.is_some_and(|id| known.contains(id));
-        let is_other_method = payment.method.zip(self.notification.details.method).is_some_and(|(first, now)| first != now);
+        let is_other_method = payment
+            .method
+            .zip(self.notification.details.method)
+            .is_some_and(|(first, now)| first != now);
         if !is_same && (is_other_method || (notified.is_some() && !known.is_empty())) {
             return Some("notified as paid by another transaction than the recorded one");
         }
         let is_late = |reversal: &Reversal| {
             // A refund that came first was recorded together with the payment that is now notified.
-            reversal.place.log_index == payment.recorded.log_index || (is_same && reversal.kind == ReversalKind::Refund)
+            reversal.place.log_index == payment.recorded.log_index
+                || (is_same && reversal.kind == ReversalKind::Refund)
         };
-        let may_have_come_back = payment.reversed_at_gateway() >= payment.amount && !payment.gateway_reversals().all(is_late);
-        may_have_come_back.then_some("notified as paid, but the payment is recorded as wholly reversed")
+        let may_have_come_back = payment.reversed_at_gateway() >= payment.amount
+            && !payment.gateway_reversals().all(is_late);
+        may_have_come_back
+            .then_some("notified as paid, but the payment is recorded as wholly reversed")
     }
 
     pub(super) fn is_notified_as_paid(self) -> bool {

@@ -22,6 +22,13 @@ pub async fn serve_with_snap_keys<N: LedgerNode>(
     metrics: Arc<WebhookMetrics>,
     stop: watch::Receiver<bool>,
 ) {
-    let snap_keys = SharedSnapKeys::new(Arc::new(SnapKey::from_pem(&snap_pem).expect("public RSA keys")).into());
-    serve(listener, WebhookServer { handler, secrets, snap_keys, midtrans, links: None, metrics }, stop).await;
+    let snap_keys = SharedSnapKeys::new(
+        Arc::new(SnapKey::from_pem(&snap_pem).expect("public RSA keys")).into(),
+    );
+    serve(
+        listener,
+        WebhookServer { handler, secrets, snap_keys, midtrans, links: None, metrics },
+        stop,
+    )
+    .await;
 }

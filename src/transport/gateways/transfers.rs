@@ -15,7 +15,9 @@ use super::{Outcome, Source};
 use crate::consensus::Consistency;
 use crate::domain::payment::key::attempt_of_key;
 use crate::domain::payment::refund_command::RefundStep;
-use crate::domain::{Command, LedgerView, Payment, ReversalKind, ReversedAmount, SettlementReference};
+use crate::domain::{
+    Command, LedgerView, Payment, ReversalKind, ReversedAmount, SettlementReference,
+};
 use crate::transport::ledger_node::LedgerNode;
 
 fn is_automatic(payment: &Payment, reference: &SettlementReference) -> bool {
@@ -23,23 +25,34 @@ fn is_automatic(payment: &Payment, reference: &SettlementReference) -> bool {
 }
 
 impl<N: LedgerNode> WebhookServer<N> {
-    pub(super) async fn handle_transfer(&self, transfer: &Transfer, deadline: &mut Deadline) -> Handled {
+    pub(super) async fn handle_transfer(
+        &self,
+        transfer: &Transfer,
+        deadline: &mut Deadline,
+    ) -> Handled {
         let words = transfer.words.as_str();
         let reference = transfer.reference.clone();
         let ignored = || WebhookResponse::new(Outcome::Ignored, Some(words.to_owned()));
         if transfer.kind == TransferKind::PayoutLink {
             return self.handle_link(transfer, deadline).await;
         }
-        let is_dispute =
-            matches!(transfer.kind, TransferKind::DisputeOpened | TransferKind::DisputeWon | TransferKind::DisputeLost(_));
+        let is_dispute = matches!(
+            transfer.kind,
+            TransferKind::DisputeOpened | TransferKind::DisputeWon | TransferKind::DisputeLost(_)
+        );
         let Some(payment) = self.find_payment(&transfer.names, deadline).await? else {
             // Xendit resends a dispute, by when its payment may have arrived.
-            return if is_dispute { Err(unknown(format!("{words} names no recorded payment"))) } else { Ok(ignored()) };
+            return if is_dispute {
+                Err(unknown(format!("{words} names no recorded payment")))
+            } else {
+                Ok(ignored())
+            };
         };
         if payment.paid_links.contains(&reference) {
             return self.handle_link(transfer, deadline).await;
         }
-        let (is_known, is_paid_otherwise) = self.find_transfer(&payment, transfer, deadline).await?;
+        let (is_known, is_paid_otherwise) =
+            self.find_transfer(&payment, transfer, deadline).await?;
         let name = payment.name.clone();
         let command = match transfer.kind {
             _ if !self.has_level_two() => {
@@ -53,16 +66,25 @@ impl<N: LedgerNode> WebhookServer<N> {
                 Command::ReversePayment { payment: name, reference, kind, amount }
             }
             // A payout cannot undo what a gateway's own books show as refunded.
-            TransferKind::PayoutFailed | TransferKind::PayoutReversed if is_automatic(&payment, &reference) => {
+            TransferKind::PayoutFailed | TransferKind::PayoutReversed
+                if is_automatic(&payment, &reference) =>
+            {
                 return Ok(reversed(words).of_payment(&payment));
             }
             // It had reached the buyer's bank, so a clerk may have settled with the bank's number.
             TransferKind::PayoutReversed if is_paid_otherwise && !is_known => {
-                return Ok(reversed(&format!("{words}, but the refund is settled with another reference")).of_payment(&payment));
+                return Ok(reversed(&format!(
+                    "{words}, but the refund is settled with another reference"
+                ))
+                .of_payment(&payment));
             }
             _ => RefundStep::FailTransfer { reference }.of(name),
         };
-        Ok(self.record_from(Source::Xendit, vec![command], deadline).await.explained(words).of_payment(&payment))
+        Ok(self
+            .record_from(Source::Xendit, vec![command], deadline)
+            .await
+            .explained(words)
+            .of_payment(&payment))
     }
 
     /// Returns whether the ledger has the transfer, and whether the payment's refund is settled.
@@ -74,9 +96,13 @@ impl<N: LedgerNode> WebhookServer<N> {
     ) -> Result<(bool, bool), WebhookResponse> {
         let name = payment.name.clone();
         let reference = &transfer.reference;
-        let read = self.handler.read(Consistency::Linearizable, deadline.left(), move |view| view.refund(&name)).await;
+        let read = self
+            .handler
+            .read(Consistency::Linearizable, deadline.left(), move |view| view.refund(&name))
+            .await;
         let (_, refund) = read.map_err(unavailable)?;
-        let payouts = refund.as_ref().map(|refund| refund.payouts_by_hand(payment)).unwrap_or_default();
+        let payouts =
+            refund.as_ref().map(|refund| refund.payouts_by_hand(payment)).unwrap_or_default();
         let is_known = payment.has_reversal(reference)
             || payment.failure(reference).is_some()
             || payouts.iter().any(|part| part.settlement.reference == *reference);
@@ -86,10 +112,13 @@ impl<N: LedgerNode> WebhookServer<N> {
     /// The notification only prompts a look at the link, because its token proves nothing about it.
     async fn handle_link(&self, transfer: &Transfer, deadline: &mut Deadline) -> Handled {
         let Some(links) = self.links.as_ref().filter(|_| self.has_level_two()) else {
-            let why = "a payout link is checked at Xendit, which needs gateways.xendit_api_key_file and feature level 2";
+            let why = "a payout link is checked at Xendit, which needs \
+                       gateways.xendit_api_key_file and feature level 2";
             return Err(WebhookResponse::new(Outcome::Unavailable, Some(why.to_owned())));
         };
-        let check = |until: Instant| links.link_notified(transfer.reference.as_str(), until.duration_since(Instant::now()));
+        let check = |until: Instant| {
+            links.link_notified(transfer.reference.as_str(), until.duration_since(Instant::now()))
+        };
         match deadline.at_gateway(check).await.map_err(unavailable)? {
             LinkNotice::Recorded => Ok(WebhookResponse::new(Outcome::Recorded, None)),
             LinkNotice::Replayed => Ok(WebhookResponse::new(Outcome::Replayed, None)),

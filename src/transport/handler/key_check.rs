@@ -31,7 +31,11 @@ impl Keys {
 
     /// Every series of every drill has the same key, so one cache serves them all.
     pub(super) fn of_drills() -> Self {
-        let known = KnownKeys { series: BTreeMap::new(), ledger: vec![drill::SERIAL_KEY.key_check()], is_confirmed: true };
+        let known = KnownKeys {
+            series: BTreeMap::new(),
+            ledger: vec![drill::SERIAL_KEY.key_check()],
+            is_confirmed: true,
+        };
         Self { held: KeyRing::new(drill::SERIAL_KEY), known: known.into() }
     }
 }
@@ -50,7 +54,11 @@ struct KnownKeys {
 
 impl<N: LedgerNode> Handler<N> {
     /// Caches the ledger's keys, as a read of that `consistency` returned them.
-    pub(in crate::transport) fn cache_ledger_keys(&self, keys: &[KeyCheck], consistency: Consistency) {
+    pub(in crate::transport) fn cache_ledger_keys(
+        &self,
+        keys: &[KeyCheck],
+        consistency: Consistency,
+    ) {
         let mut known = self.key_state().known.write();
         known.is_confirmed |= consistency == Consistency::Linearizable && !keys.is_empty();
         if keys.len() > known.ledger.len() {
@@ -62,7 +70,10 @@ impl<N: LedgerNode> Handler<N> {
     ///
     /// # Errors
     /// `SERIAL_KEY_MISMATCH`.
-    pub(in crate::transport) fn cache_key_check(&self, series: &Series) -> Result<&SerialKey, Failure> {
+    pub(in crate::transport) fn cache_key_check(
+        &self,
+        series: &Series,
+    ) -> Result<&SerialKey, Failure> {
         self.key_state().known.write().series.insert(series.code, series.key_check);
         self.held_key(series.code, series.key_check)
     }
@@ -71,7 +82,12 @@ impl<N: LedgerNode> Handler<N> {
     #[must_use]
     pub fn series_of_other_keys(&self) -> Vec<SeriesCode> {
         let known = self.key_state().known.read();
-        known.series.iter().filter(|(_, check)| !self.keys().holds(**check)).map(|(code, _)| *code).collect()
+        known
+            .series
+            .iter()
+            .filter(|(_, check)| !self.keys().holds(**check))
+            .map(|(code, _)| *code)
+            .collect()
     }
 
     /// Returns the cached keys of the ledger that this node lacks.
@@ -86,7 +102,10 @@ impl<N: LedgerNode> Handler<N> {
 
     fn held_key(&self, series: SeriesCode, check: KeyCheck) -> Result<&SerialKey, Failure> {
         self.keys().get(check).ok_or_else(|| {
-            let message = format!("series {series} was opened with another key, {}, which this node lacks", hex::encode(check));
+            let message = format!(
+                "series {series} was opened with another key, {}, which this node lacks",
+                hex::encode(check)
+            );
             Failure::new(Reason::SerialKeyMismatch, message).about("series", series.to_string())
         })
     }
@@ -109,11 +128,16 @@ impl<N: LedgerNode> Handler<N> {
             let within = deadline.saturating_duration_since(Instant::now());
             let looked_up = self.read(consistency, within, move |view| view.series(series)).await;
             // The command was executed, so any failure here is an unknown outcome for the client.
-            if let (_, Some(found)) = looked_up.map_err(|failure| Failure::new(Reason::OutcomeUnknown, failure.message))? {
+            if let (_, Some(found)) = looked_up
+                .map_err(|failure| Failure::new(Reason::OutcomeUnknown, failure.message))?
+            {
                 return self.cache_key_check(&found);
             }
         }
-        Err(Failure::new(Reason::OutcomeUnknown, format!("series {series} is not known on this node")))
+        Err(Failure::new(
+            Reason::OutcomeUnknown,
+            format!("series {series} is not known on this node"),
+        ))
     }
 
     /// Returns the key of a series that a request names, or `None` if there is no such series.
@@ -128,13 +152,15 @@ impl<N: LedgerNode> Handler<N> {
         if let Some(check) = self.cached_key_check(series) {
             return self.held_key(series, check).map(Some);
         }
-        let (_, found) = self.read(Consistency::Linearizable, within, move |view| view.series(series)).await?;
+        let (_, found) =
+            self.read(Consistency::Linearizable, within, move |view| view.series(series)).await?;
         found.map(|found| self.cache_key_check(&found)).transpose()
     }
 
     async fn confirm_ledger_keys(&self, deadline: Instant) -> Result<(), Failure> {
         let within = deadline.saturating_duration_since(Instant::now());
-        let (_, keys) = self.read(Consistency::Linearizable, within, serial_keys::of_ledger).await?;
+        let (_, keys) =
+            self.read(Consistency::Linearizable, within, serial_keys::of_ledger).await?;
         self.cache_ledger_keys(&keys, Consistency::Linearizable);
         Ok(())
     }
@@ -147,7 +173,11 @@ impl<N: LedgerNode> Handler<N> {
     ///
     /// # Errors
     /// `SERIAL_KEY_MISMATCH`, or the error of the read.
-    pub(in crate::transport) async fn check_all_keys(&self, series: SeriesCode, deadline: Instant) -> Result<(), Failure> {
+    pub(in crate::transport) async fn check_all_keys(
+        &self,
+        series: SeriesCode,
+        deadline: Instant,
+    ) -> Result<(), Failure> {
         let is_confirmed = self.key_state().known.read().is_confirmed;
         match self.cached_key_check(series) {
             Some(check) => _ = self.held_key(series, check)?,
@@ -166,7 +196,11 @@ impl<N: LedgerNode> Handler<N> {
 
     /// # Errors
     /// `SERIAL_KEY_MISMATCH` unless `key` is the ledger's original key, or the error of the read.
-    pub(in crate::transport) async fn check_original_key(&self, key: &SerialKey, deadline: Instant) -> Result<(), Failure> {
+    pub(in crate::transport) async fn check_original_key(
+        &self,
+        key: &SerialKey,
+        deadline: Instant,
+    ) -> Result<(), Failure> {
         let original = || self.key_state().known.read().ledger.first().copied();
         if original().is_none() {
             self.confirm_ledger_keys(deadline).await?;
@@ -177,14 +211,20 @@ impl<N: LedgerNode> Handler<N> {
             Some(_) => "this node has only now learnt the ledger's original serial key",
             // The first series will be opened with the only key.
             None if self.keys().keys().count() == 1 => return Ok(()),
-            None => "this node holds several serial keys, and no series shows yet which is the original one",
+            None => {
+                "this node holds several serial keys, and no series shows yet which is the \
+                 original one"
+            }
         };
         Err(Failure::new(Reason::SerialKeyMismatch, message))
     }
 }
 
 fn lacks(check: KeyCheck) -> Failure {
-    Failure::new(Reason::SerialKeyMismatch, format!("this node lacks the ledger's serial key {}", hex::encode(check)))
+    Failure::new(
+        Reason::SerialKeyMismatch,
+        format!("this node lacks the ledger's serial key {}", hex::encode(check)),
+    )
 }
 
 impl Handler<ClusterNode> {
@@ -199,7 +239,11 @@ impl Handler<ClusterNode> {
                 Ok((view.all_series()?, serial_keys::of_ledger(view)?))
             })
             .await?;
-        self.key_state().known.write().series.extend(all.iter().map(|series| (series.code, series.key_check)));
+        self.key_state()
+            .known
+            .write()
+            .series
+            .extend(all.iter().map(|series| (series.code, series.key_check)));
         self.cache_ledger_keys(&keys, Consistency::Stale);
         Ok(())
     }

@@ -73,11 +73,16 @@ impl<N> Clone for Handler<N> {
 impl<N: LedgerNode> Handler<N> {
     /// # Errors
     /// The read threads could not be spawned.
-    pub fn start_with_keys(node: N, keys: KeyRing, on_storage_error: OnStorageError) -> std::io::Result<Self> {
+    pub fn start_with_keys(
+        node: N,
+        keys: KeyRing,
+        on_storage_error: OnStorageError,
+    ) -> std::io::Result<Self> {
         let reads = ReadPool::start()?;
         let real_keys = Keys::new(keys);
         let drill_keys = Keys::of_drills();
-        let inner = Inner { node, real_keys, drill_keys, reads, limiter: Arc::default(), on_storage_error };
+        let inner =
+            Inner { node, real_keys, drill_keys, reads, limiter: Arc::default(), on_storage_error };
         Ok(Self { inner: Arc::new(inner), drill: None, caller: None })
     }
 
@@ -89,7 +94,11 @@ impl<N: LedgerNode> Handler<N> {
 
     /// Returns the handler for the writes of one call to the client port.
     #[must_use]
-    pub(super) fn of_caller<T>(&self, request: &tonic::Request<T>, calls: &Arc<CallMetrics>) -> Self {
+    pub(super) fn of_caller<T>(
+        &self,
+        request: &tonic::Request<T>,
+        calls: &Arc<CallMetrics>,
+    ) -> Self {
         Self { caller: Some((Sharer::of(request.extensions()), calls.clone())), ..self.clone() }
     }
 
@@ -122,7 +131,11 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     /// Submits one command. Its outcome may be a refusal.
-    pub(super) async fn execute(&self, command: Command, within: Duration) -> Result<(v1::Receipt, Outcome), Failure> {
+    pub(super) async fn execute(
+        &self,
+        command: Command,
+        within: Duration,
+    ) -> Result<(v1::Receipt, Outcome), Failure> {
         let submitted = self.submit(vec![command], within).await?;
         let reply = submitted.replies.into_iter().next().ok_or_else(unexpected_reply)?;
         Ok((wire::receipt(reply.place, reply.replayed, submitted.term), reply.outcome))
@@ -144,7 +157,10 @@ impl<N: LedgerNode> Handler<N> {
         for number in range.numbers() {
             let number = StampNumber::new(number).map_err(|error| {
                 let cause = format!("serial number {error}");
-                self.stop_for(StorageError::Corrupt { what: format!("range of series {}", range.series), cause })
+                self.stop_for(StorageError::Corrupt {
+                    what: format!("range of series {}", range.series),
+                    cause,
+                })
             })?;
             codes.push(serial_code::encode(key, range.series, number).as_str().to_owned());
             budget.0 -= 1;
@@ -174,7 +190,8 @@ impl<N: LedgerNode> Handler<N> {
         let view = read.view;
         let drill = self.view_of_drill(&view)?;
         // The view holds a store snapshot, so it is dropped on the read thread too.
-        let both = move || Ok((view.totals()?.ledger_time, look_up(drill.as_ref().unwrap_or(&view))?));
+        let both =
+            move || Ok((view.totals()?.ledger_time, look_up(drill.as_ref().unwrap_or(&view))?));
         let (ledger_time, found) = self.look_up(deadline, both).await?;
         Ok((v1::ReadMark { read_index: index, ledger_time_ms: wire::ms(ledger_time.0) }, found))
     }
@@ -199,15 +216,20 @@ impl<N: LedgerNode> Handler<N> {
         look_up: impl FnOnce(&N::View) -> Result<T, StorageError> + Send + 'static,
     ) -> Result<(u64, T), Failure> {
         let unknown = |message: String| Failure::new(Reason::OutcomeUnknown, message);
-        let read = |consistency| self.inner.node.read(consistency, deadline.saturating_duration_since(Instant::now()));
+        let read = |consistency| {
+            self.inner.node.read(consistency, deadline.saturating_duration_since(Instant::now()))
+        };
         // A forwarded command may be answered before this node has applied it.
         let crate::consensus::Read { view, index, .. } = match read(Consistency::Stale).await {
             Ok(applied) if applied.index >= log_index => applied,
-            _ => read(Consistency::Linearizable).await.map_err(|error| unknown(error.to_string()))?,
+            _ => {
+                read(Consistency::Linearizable).await.map_err(|error| unknown(error.to_string()))?
+            }
         };
         let drill = self.view_of_drill(&view).map_err(|failure| unknown(failure.message))?;
         let look_up = move || look_up(drill.as_ref().unwrap_or(&view));
-        let looked_up = self.await_read(deadline.into(), self.inner.reads.run_unshed(look_up)).await;
+        let looked_up =
+            self.await_read(deadline.into(), self.inner.reads.run_unshed(look_up)).await;
         looked_up.map(|found| (index, found)).map_err(|failure| unknown(failure.message))
     }
 
@@ -252,8 +274,13 @@ impl<N: LedgerNode> Handler<N> {
     ) -> Result<T, Failure> {
         let is_short = deadline < tokio::time::Instant::now() + limits::READ_SLOW_AFTER;
         let slow = |_| match is_short {
-            true => Failure::new(Reason::NotInTime, "the deadline passed before the ledger was read"),
-            false => Failure::new(Reason::Overloaded, "the ledger was not read within the deadline: the disk may be slow"),
+            true => {
+                Failure::new(Reason::NotInTime, "the deadline passed before the ledger was read")
+            }
+            false => Failure::new(
+                Reason::Overloaded,
+                "the ledger was not read within the deadline: the disk may be slow",
+            ),
         };
         let looked_up = tokio::time::timeout_at(deadline, read).await.map_err(slow)?;
         looked_up.map_err(|error| self.pool_failure(error))?.map_err(|error| self.stop_for(error))
@@ -264,7 +291,10 @@ impl<N: LedgerNode> Handler<N> {
             ReadPoolError::Overloaded => Failure::new(Reason::Overloaded, error.to_string()),
             ReadPoolError::Panicked => {
                 let cause = error.to_string();
-                (self.inner.on_storage_error)(&StorageError::Io { operation: "read the ledger", cause: cause.clone() });
+                (self.inner.on_storage_error)(&StorageError::Io {
+                    operation: "read the ledger",
+                    cause: cause.clone(),
+                });
                 Failure::new(Reason::NodeStopped, cause)
             }
         }

@@ -58,7 +58,9 @@ impl ReadPool {
         let waiting = Arc::new(Mutex::new(waiting));
         for number in 0..limits::READ_THREADS {
             let waiting = waiting.clone();
-            std::thread::Builder::new().name(format!("ledger-read-{number}")).spawn(move || work(&waiting))?;
+            std::thread::Builder::new()
+                .name(format!("ledger-read-{number}"))
+                .spawn(move || work(&waiting))?;
         }
         Ok(Self {
             jobs,
@@ -79,8 +81,12 @@ impl ReadPool {
     ///
     /// # Errors
     /// See [`ReadPoolError`].
-    pub async fn run<T: Send + 'static>(&self, read: impl FnOnce() -> T + Send + 'static) -> Result<T, ReadPoolError> {
-        let slot = self.queue_slots.clone().try_acquire_owned().map_err(|_| ReadPoolError::Overloaded)?;
+    pub async fn run<T: Send + 'static>(
+        &self,
+        read: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, ReadPoolError> {
+        let slot =
+            self.queue_slots.clone().try_acquire_owned().map_err(|_| ReadPoolError::Overloaded)?;
         self.run_in(slot, read).await
     }
 
@@ -90,7 +96,11 @@ impl ReadPool {
         &self,
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ReadPoolError> {
-        self.run_in(self.queue_slots.clone().acquire_owned().await.expect("the semaphore is never closed"), read).await
+        self.run_in(
+            self.queue_slots.clone().acquire_owned().await.expect("the semaphore is never closed"),
+            read,
+        )
+        .await
     }
 
     async fn run_in<T: Send + 'static>(
@@ -115,7 +125,10 @@ impl ReadPool {
     ///
     /// # Errors
     /// See [`ReadPoolError`].
-    pub async fn run_page<T: Send + 'static>(&self, read: impl FnOnce() -> T + Send + 'static) -> Result<T, ReadPoolError> {
+    pub async fn run_page<T: Send + 'static>(
+        &self,
+        read: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, ReadPoolError> {
         self.run_page_in(Lane::Lists, read).await
     }
 
@@ -125,9 +138,15 @@ impl ReadPool {
         lane: Lane,
         read: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, ReadPoolError> {
-        let own = self.gate((lane as usize, Sharer::current())).acquire_owned().await.expect("the semaphore is never closed");
-        let first = self.lanes[lane as usize].acquire().await.expect("the semaphore is never closed");
-        let turn = self.history.clone().acquire_owned().await.expect("the semaphore is never closed");
+        let own = self
+            .gate((lane as usize, Sharer::current()))
+            .acquire_owned()
+            .await
+            .expect("the semaphore is never closed");
+        let first =
+            self.lanes[lane as usize].acquire().await.expect("the semaphore is never closed");
+        let turn =
+            self.history.clone().acquire_owned().await.expect("the semaphore is never closed");
         drop((first, own));
         // Hold the permit until the page has been read, even if the caller stops waiting.
         self.run(move || (read(), turn).0).await
@@ -168,7 +187,10 @@ mod tests {
         let threads = ReadPool::start().unwrap();
         // More panics than there are threads.
         for _ in 0..=limits::READ_THREADS {
-            assert_eq!(threads.run(|| panic!("intentional test panic")).await, Err::<(), _>(ReadPoolError::Panicked));
+            assert_eq!(
+                threads.run(|| panic!("intentional test panic")).await,
+                Err::<(), _>(ReadPoolError::Panicked)
+            );
         }
         assert_eq!(threads.run(|| 7).await, Ok(7));
     }
@@ -180,9 +202,14 @@ mod tests {
         let busy = threads.history.clone().try_acquire_owned().unwrap();
         let pages = [1_u8, 1, 1, 2].map(|host| {
             let order = order.clone();
-            Sharer::Address([192, 0, 2, host].into()).scope(threads.run_page(move || order.lock().push(host)))
+            Sharer::Address([192, 0, 2, host].into())
+                .scope(threads.run_page(move || order.lock().push(host)))
         });
-        futures_util::future::join(futures_util::future::join_all(pages), async move { drop(busy) }).await;
+        futures_util::future::join(
+            futures_util::future::join_all(pages),
+            async move { drop(busy) },
+        )
+        .await;
         assert_eq!(*order.lock(), [1, 2, 1, 1]);
     }
 
@@ -206,13 +233,18 @@ mod tests {
         let threads = ReadPool::start().unwrap();
         let order = Arc::new(Mutex::new(Vec::new()));
         let busy = threads.history.acquire().await.unwrap();
-        let pages = [Lane::Lists; 20].into_iter().chain([Lane::Feed, Lane::Deliveries]).map(|lane| {
-            let order = order.clone();
-            threads.run_page_in(lane, move || order.lock().push(lane as usize))
-        });
+        let pages =
+            [Lane::Lists; 20].into_iter().chain([Lane::Feed, Lane::Deliveries]).map(|lane| {
+                let order = order.clone();
+                threads.run_page_in(lane, move || order.lock().push(lane as usize))
+            });
         // The pages are polled first, so all of them wait when the thread becomes free.
-        futures_util::future::join(futures_util::future::join_all(pages), async { drop(busy) }).await;
-        assert_eq!(order.lock()[..4], [Lane::Lists, Lane::Feed, Lane::Deliveries, Lane::Lists].map(|lane| lane as usize));
+        futures_util::future::join(futures_util::future::join_all(pages), async { drop(busy) })
+            .await;
+        assert_eq!(
+            order.lock()[..4],
+            [Lane::Lists, Lane::Feed, Lane::Deliveries, Lane::Lists].map(|lane| lane as usize)
+        );
     }
 
     #[tokio::test]
@@ -230,8 +262,13 @@ mod tests {
             drop(release);
             read
         };
-        let (pages, read) = futures_util::future::join(futures_util::future::join_all(pages), others).await;
+        let (pages, read) =
+            futures_util::future::join(futures_util::future::join_all(pages), others).await;
         assert_eq!(read, Ok(Ok(7)), "read while the pages were being read");
-        assert_eq!(pages, vec![Ok(true); limits::READ_THREADS], "and each page was read in the end");
+        assert_eq!(
+            pages,
+            vec![Ok(true); limits::READ_THREADS],
+            "and each page was read in the end"
+        );
     }
 }

@@ -16,7 +16,11 @@ use crate::transport::methods::by_portal::OrderCounts;
 impl<N: LedgerNode> Handler<N> {
     /// Proposes commands and waits for the ledger's replies. A new order must already hold the
     /// permit of its unary call.
-    pub(in crate::transport) async fn submit(&self, commands: Vec<Command>, within: Duration) -> Result<Submitted, Failure> {
+    pub(in crate::transport) async fn submit(
+        &self,
+        commands: Vec<Command>,
+        within: Duration,
+    ) -> Result<Submitted, Failure> {
         let orders = orders_in(&commands);
         self.counted(orders, self.propose(None, commands, within).await)
     }
@@ -34,10 +38,14 @@ impl<N: LedgerNode> Handler<N> {
         let sharer = self.caller.as_ref().map_or(Sharer::Others, |(sharer, _)| *sharer);
         // Cancelling or stamping in a batch costs the log as much as ordering does.
         let charged = commands.iter().filter(|command| !command.is_confirmation()).count();
-        let acquire = || self.inner.limiter.try_acquire_orders(sharer, charged, charged < commands.len());
+        let acquire =
+            || self.inner.limiter.try_acquire_orders(sharer, charged, charged < commands.len());
         let permit = class.is_shed_with_reads().then(acquire);
         let submitted = match &permit {
-            Some(None) => Err(self.shed(class, "this caller has its share of the orders, reads or batches in flight")),
+            Some(None) => Err(self.shed(
+                class,
+                "this caller has its share of the orders, reads or batches in flight",
+            )),
             _ => self.propose(stream, commands, within).await,
         };
         self.counted(orders, submitted)
@@ -49,13 +57,15 @@ impl<N: LedgerNode> Handler<N> {
         commands: Vec<Command>,
         within: Duration,
     ) -> Result<Submitted, Failure> {
-        let commands: Vec<_> = commands.into_iter().map(|command| command.in_drill(self.drill)).collect();
+        let commands: Vec<_> =
+            commands.into_iter().map(|command| command.in_drill(self.drill)).collect();
         let class = PriorityClass::of(&commands);
         if class.is_shed_with_reads() && self.inner.reads.is_full() {
             return Err(self.shed(class, "reads are being shed, so new orders are shed too"));
         }
         if class.is_shed_with_reads() && !self.inner.limiter.would_admit(CallKind::Webhook) {
-            return Err(self.shed(class, "webhook notifications are being shed, so new orders are shed too"));
+            return Err(self
+                .shed(class, "webhook notifications are being shed, so new orders are shed too"));
         }
         let submitted = match stream {
             Some(stream) => self.inner.node.submit_on(stream, commands, within).await,
@@ -76,15 +86,23 @@ impl<N: LedgerNode> Handler<N> {
     }
 
     /// Counts the fate of a request's `orders` for its caller.
-    fn counted(&self, orders: u64, submitted: Result<Submitted, Failure>) -> Result<Submitted, Failure> {
-        let Some((sharer, calls)) = self.caller.as_ref().filter(|_| orders > 0) else { return submitted };
+    fn counted(
+        &self,
+        orders: u64,
+        submitted: Result<Submitted, Failure>,
+    ) -> Result<Submitted, Failure> {
+        let Some((sharer, calls)) = self.caller.as_ref().filter(|_| orders > 0) else {
+            return submitted;
+        };
         let mut counts = OrderCounts::default();
         match &submitted {
             Ok(Submitted { replies, .. }) => {
                 counts.admitted = orders;
                 for reply in replies {
-                    counts.over_portal_limit += u64::from(reply.outcome == Outcome::Refused(Refusal::PortalQuotaExceeded));
-                    counts.over_account_limit += u64::from(reply.outcome == Outcome::Refused(Refusal::AccountQuotaExceeded));
+                    counts.over_portal_limit +=
+                        u64::from(reply.outcome == Outcome::Refused(Refusal::PortalQuotaExceeded));
+                    counts.over_account_limit +=
+                        u64::from(reply.outcome == Outcome::Refused(Refusal::AccountQuotaExceeded));
                 }
             }
             Err(failure) if failure.reason == Reason::Overloaded => counts.shed = orders,

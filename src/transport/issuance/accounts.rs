@@ -40,7 +40,9 @@ impl<N: LedgerNode> Issuance<N> {
         Ok(v1::ListAccountOrdersResponse {
             mark: Some(mark),
             orders: orders.iter().map(|order| wire::order(order, Vec::new())).collect(),
-            next_page_token: next.map(|next| format!("{}.{}", next.log_index, next.offset)).unwrap_or_default(),
+            next_page_token: next
+                .map(|next| format!("{}.{}", next.log_index, next.offset))
+                .unwrap_or_default(),
         })
     }
 
@@ -59,15 +61,22 @@ impl<N: LedgerNode> Issuance<N> {
         loop {
             let view = view.clone();
             let account = account.clone();
-            let page = self.handler.look_up_page(deadline, move || view.balance_page(&account, from)).await?;
-            page.unused.into_iter().for_each(|(series, stamps)| *unused.entry(series).or_default() += stamps);
+            let page = self
+                .handler
+                .look_up_page(deadline, move || view.balance_page(&account, from))
+                .await?;
+            page.unused
+                .into_iter()
+                .for_each(|(series, stamps)| *unused.entry(series).or_default() += stamps);
             from = page.next;
             if from.is_none() {
                 break;
             }
         }
-        let of_series =
-            |(series, unused): (&SeriesCode, &u64)| v1::SeriesBalance { series_code: series.to_string(), unused: *unused };
+        let of_series = |(series, unused): (&SeriesCode, &u64)| v1::SeriesBalance {
+            series_code: series.to_string(),
+            unused: *unused,
+        };
         Ok(v1::GetBalanceResponse {
             mark: Some(mark),
             unused: unused.values().sum(),
@@ -75,18 +84,30 @@ impl<N: LedgerNode> Issuance<N> {
         })
     }
 
-    pub(super) async fn stock(&self, request: v1::GetStockRequest, within: Duration) -> Result<v1::GetStockResponse, Failure> {
+    pub(super) async fn stock(
+        &self,
+        request: v1::GetStockRequest,
+        within: Duration,
+    ) -> Result<v1::GetStockResponse, Failure> {
         let all_series = |view: &N::View| N::indexed(view).map(RocksView::all_series).transpose();
-        let (mark, series) = self.handler.read(validate::consistency(request.consistency)?, within, all_series).await?;
+        let (mark, series) = self
+            .handler
+            .read(validate::consistency(request.consistency)?, within, all_series)
+            .await?;
         Ok(v1::GetStockResponse {
             mark: Some(mark),
             series: series.ok_or_else(no_lists)?.iter().map(wire::series_stock).collect(),
         })
     }
 
-    pub(super) async fn indexed_view(&self, consistency: i32, within: Duration) -> Result<(v1::ReadMark, RocksView), Failure> {
+    pub(super) async fn indexed_view(
+        &self,
+        consistency: i32,
+        within: Duration,
+    ) -> Result<(v1::ReadMark, RocksView), Failure> {
         let indexed = |view: &N::View| Ok(N::indexed(view).cloned());
-        let (mark, view) = self.handler.read(validate::consistency(consistency)?, within, indexed).await?;
+        let (mark, view) =
+            self.handler.read(validate::consistency(consistency)?, within, indexed).await?;
         Ok((mark, view.ok_or_else(no_lists)?))
     }
 }

@@ -22,17 +22,29 @@ pub(super) struct CheckedBatch {
 
 impl<N: LedgerNode> Handler<N> {
     /// This may wait for a read, so a stream must finish it before it takes the next batch.
-    pub(super) async fn check_batch(&self, batch: v1::SubmitBatchRequest, rights: &Rights, within: Duration) -> CheckedBatch {
+    pub(super) async fn check_batch(
+        &self,
+        batch: v1::SubmitBatchRequest,
+        rights: &Rights,
+        within: Duration,
+    ) -> CheckedBatch {
         let deadline = Instant::now() + within;
         let check = |(index, command)| rights.attribute(validate::batch_command(index, command)?);
         let mut commands: Vec<_> = batch.commands.iter().enumerate().map(check).collect();
-        let doubt = |(index, command): (usize, &Result<Command, _>)| Some((index, Doubt::of(command.as_ref().ok()?, rights)?));
-        let (doubted, doubts): (Vec<_>, Vec<_>) = commands.iter().enumerate().filter_map(doubt).unzip();
+        let doubt = |(index, command): (usize, &Result<Command, _>)| {
+            Some((index, Doubt::of(command.as_ref().ok()?, rights)?))
+        };
+        let (doubted, doubts): (Vec<_>, Vec<_>) =
+            commands.iter().enumerate().filter_map(doubt).unzip();
         match self.resolve(doubts, deadline).await {
             Ok(resolved) => (doubted.into_iter().zip(resolved))
                 .filter_map(|(index, bad)| Some((index, bad?)))
-                .for_each(|(index, bad)| commands[index] = Err(bad.in_batch(index, &batch.commands[index]))),
-            Err(failure) => doubted.into_iter().for_each(|index| commands[index] = Err(failure.clone())),
+                .for_each(|(index, bad)| {
+                    commands[index] = Err(bad.in_batch(index, &batch.commands[index]))
+                }),
+            Err(failure) => {
+                doubted.into_iter().for_each(|index| commands[index] = Err(failure.clone()))
+            }
         }
         CheckedBatch { batch_id: batch.batch_id, commands, deadline }
     }
@@ -49,8 +61,11 @@ impl<N: LedgerNode> Handler<N> {
         let deadline = batch.deadline;
         let within = batch.deadline.saturating_duration_since(Instant::now());
         let mut commands = Vec::with_capacity(batch.commands.len());
-        let bad: Vec<_> =
-            batch.commands.into_iter().map(|checked| checked.map(|command| commands.push(command)).err()).collect();
+        let bad: Vec<_> = batch
+            .commands
+            .into_iter()
+            .map(|checked| checked.map(|command| commands.push(command)).err())
+            .collect();
         let submitted = if commands.is_empty() {
             Ok(Submitted { term: 0, replies: Vec::new() })
         } else {
@@ -59,9 +74,12 @@ impl<N: LedgerNode> Handler<N> {
         let executed: Vec<_> = (submitted.iter())
             .flat_map(|submitted| submitted.replies.iter().map(|reply| (reply, submitted.term)))
             .zip(&commands)
-            .map(|((reply, term), command)| (command, wire::receipt(reply.place, reply.replayed, term), &reply.outcome))
+            .map(|((reply, term), command)| {
+                (command, wire::receipt(reply.place, reply.replayed, term), &reply.outcome)
+            })
             .collect();
-        let mut replies = self.present_states(&executed, rights, deadline).await.into_iter().zip(executed);
+        let mut replies =
+            self.present_states(&executed, rights, deadline).await.into_iter().zip(executed);
         let mut budget = CodeBudget::per_response(rights);
         let mut results = Vec::with_capacity(bad.len());
         for bad in bad {
@@ -70,13 +88,20 @@ impl<N: LedgerNode> Handler<N> {
                 (None, Err(failure)) => Err(failure.clone()),
                 (None, Ok(_)) => match replies.next() {
                     Some((Ok(present), (command, receipt, outcome))) => {
-                        self.command_response(command, (receipt, outcome.clone(), present), deadline, &mut budget).await
+                        self.command_response(
+                            command,
+                            (receipt, outcome.clone(), present),
+                            deadline,
+                            &mut budget,
+                        )
+                        .await
                     }
                     Some((Err(failure), _)) => Err(failure),
                     None => Err(unexpected_reply()),
                 },
             };
-            let answer = answer.unwrap_or_else(|failure| CommandResponse::Error(failure.command_error()));
+            let answer =
+                answer.unwrap_or_else(|failure| CommandResponse::Error(failure.command_error()));
             results.push(v1::CommandResult { result: Some(answer) });
         }
         v1::SubmitBatchResponse { batch_id: batch.batch_id, results }

@@ -19,7 +19,10 @@ use crate::transport::methods;
 use crate::transport::security::Rights;
 use crate::transport::wire::{deadline, documents};
 
-const _: () = assert!(limits::PAGE_SIZE_MAX <= limits::RESPONSE_CODES_MAX, "the codes of a page must fit in one response");
+const _: () = assert!(
+    limits::PAGE_SIZE_MAX <= limits::RESPONSE_CODES_MAX,
+    "the codes of a page must fit in one response"
+);
 
 impl<N: LedgerNode> Issuance<N> {
     pub(in crate::transport) async fn account_stamps(
@@ -33,7 +36,8 @@ impl<N: LedgerNode> Issuance<N> {
         rights.check_account(&query.account)?;
         let (mark, view) = self.indexed_view(request.consistency, within).await?;
         let asked = query.clone();
-        let page = self.handler.look_up_page(deadline.into(), move || view.stamps_page(&asked)).await?;
+        let page =
+            self.handler.look_up_page(deadline.into(), move || view.stamps_page(&asked)).await?;
         // The console does not show a clerk digests or references either.
         let shows_documents = rights.caller().is_none_or(|caller| caller.role != Role::Clerk);
         let mut stamps = Vec::with_capacity(page.stamps.len());
@@ -45,19 +49,29 @@ impl<N: LedgerNode> Issuance<N> {
             };
             stamps.push(documents::used_stamp(stamp, code, shows_documents));
         }
-        let next_page_token = page.next.map(|next| documents::page_token(&query, next)).unwrap_or_default();
+        let next_page_token =
+            page.next.map(|next| documents::page_token(&query, next)).unwrap_or_default();
         Ok(v1::ListAccountStampsResponse { mark: Some(mark), stamps, next_page_token })
     }
 
-    async fn sealing(&self, rights: &Rights, within: Duration) -> Result<v1::CheckSealingResponse, Failure> {
+    async fn sealing(
+        &self,
+        rights: &Rights,
+        within: Duration,
+    ) -> Result<v1::CheckSealingResponse, Failure> {
         let node = self.handler.node();
         if node.level() < FeatureLevel::TWO {
             // This node may not have applied a rise that was already acknowledged.
             self.handler.read(Consistency::Linearizable, within, |_| Ok(())).await?;
-            node.level().require(FeatureLevel::TWO).map_err(|low| Failure::new(Reason::LevelTooLow, low.to_string()))?;
+            node.level()
+                .require(FeatureLevel::TWO)
+                .map_err(|low| Failure::new(Reason::LevelTooLow, low.to_string()))?;
         }
-        let may_call =
-            |path| rights.caller().is_none_or(|caller| methods::find(path).is_some_and(|it| it.allowed.includes(caller.role)));
+        let may_call = |path| {
+            rights.caller().is_none_or(|caller| {
+                methods::find(path).is_some_and(|it| it.allowed.includes(caller.role))
+            })
+        };
         Ok(v1::CheckSealingResponse {
             may_stamp: may_call("/stampede.v1.IssuanceService/StampFromAccount"),
             may_record_seals: may_call("/stampede.v1.DocumentService/RecordSeal"),
@@ -76,7 +90,8 @@ impl<N: LedgerNode> Issuance<N> {
         let sealed = SealedFile { series, number, document, file };
         let command = DocumentCommand::RecordSeal(sealed).into();
         let within = deadline.saturating_duration_since(Instant::now());
-        let (receipt, outcome, present) = self.handler.execute_with_state(command, rights, within).await?;
+        let (receipt, outcome, present) =
+            self.handler.execute_with_state(command, rights, within).await?;
         let count = match outcome {
             Outcome::SealRecorded { count } => count,
             Outcome::Refused(refusal) => return Err(Failure::refused(refusal, Some(receipt))),
@@ -93,9 +108,16 @@ impl<N: LedgerNode> Issuance<N> {
     }
 
     /// Returns the serial of a code that was made with the key of its own series.
-    async fn genuine_serial(&self, code: &SerialCode, within: Duration) -> Result<(SeriesCode, StampNumber), Failure> {
+    async fn genuine_serial(
+        &self,
+        code: &SerialCode,
+        within: Duration,
+    ) -> Result<(SeriesCode, StampNumber), Failure> {
         if serial_code::verify(&drill::SERIAL_KEY, code.as_str()).is_ok() {
-            return Err(Failure::invalid("code", "is that of a drill's test stamp, which is never sealed"));
+            return Err(Failure::invalid(
+                "code",
+                "is that of a drill's test stamp, which is never sealed",
+            ));
         }
         let key = match super::verify::series_of(code) {
             Some(series) => self.handler.key_if_opened(series, within).await?,
@@ -114,7 +136,9 @@ impl<N: LedgerNode> DocumentService for Issuance<N> {
     ) -> Result<Response<v1::ListAccountStampsResponse>, Status> {
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
-        let listed = async { Ok(Response::new(self.account_stamps(request.get_ref(), &rights, within).await?)) };
+        let listed = async {
+            Ok(Response::new(self.account_stamps(request.get_ref(), &rights, within).await?))
+        };
         self.calls.list_account_stamps.count(listed).await
     }
 
@@ -124,12 +148,23 @@ impl<N: LedgerNode> DocumentService for Issuance<N> {
     ) -> Result<Response<v1::CheckSealingResponse>, Status> {
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
-        self.calls.check_sealing.count(async { Ok(Response::new(self.sealing(&rights, within).await?)) }).await
+        self.calls
+            .check_sealing
+            .count(async { Ok(Response::new(self.sealing(&rights, within).await?)) })
+            .await
     }
 
-    async fn record_seal(&self, request: Request<v1::RecordSealRequest>) -> Result<Response<v1::RecordSealResponse>, Status> {
+    async fn record_seal(
+        &self,
+        request: Request<v1::RecordSealRequest>,
+    ) -> Result<Response<v1::RecordSealResponse>, Status> {
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
-        self.calls.record_seal.count(async { Ok(Response::new(self.seal(request.get_ref(), &rights, within).await?)) }).await
+        self.calls
+            .record_seal
+            .count(async {
+                Ok(Response::new(self.seal(request.get_ref(), &rights, within).await?))
+            })
+            .await
     }
 }

@@ -28,11 +28,18 @@ impl<N: LedgerNode> Issuance<N> {
         let consistency = validate::consistency(request.consistency)?;
         // A caller that may see an order may see its payments, as in `visible_payment`.
         let look_up = move |view: &N::View| {
-            let Some(order) = view.order(id)?.filter(|order| rights.sees_account(&order.account)) else { return Ok(None) };
-            let payments =
-                N::indexed(view).map(|view| view.payments_naming(id, Some(&order), limits::ORDER_PAYMENTS_SHOWN_MAX));
+            let Some(order) = view.order(id)?.filter(|order| rights.sees_account(&order.account))
+            else {
+                return Ok(None);
+            };
+            let payments = N::indexed(view).map(|view| {
+                view.payments_naming(id, Some(&order), limits::ORDER_PAYMENTS_SHOWN_MAX)
+            });
             let payments = payments.transpose()?.unwrap_or_default();
-            let paid = payments.payments.iter().find(|(it, _)| order.issue().is_some_and(|issue| issue.place == it.recorded));
+            let paid = payments
+                .payments
+                .iter()
+                .find(|(it, _)| order.issue().is_some_and(|issue| issue.place == it.recorded));
             let sale = match paid {
                 Some((payment, _)) => LostSale::of(&order, Some(payment)),
                 None => receipts::sale_of(view, &order)?,
@@ -44,7 +51,11 @@ impl<N: LedgerNode> Issuance<N> {
             let context = wire::refund_context(&totals);
             let series = if recovery.has_begun() { view.series(order.series)? } else { None };
             let unconfirmed = series.is_some_and(|series| recovery.is_unconfirmed(&order, &series));
-            let shown: Vec<_> = payments.payments.iter().map(|it| with_refund(it, &context, rights.caller())).collect();
+            let shown: Vec<_> = payments
+                .payments
+                .iter()
+                .map(|it| with_refund(it, &context, rights.caller()))
+                .collect();
             Ok(Some((order, (shown, payments.has_more), sale, unconfirmed)))
         };
         let (mark, found) = self.handler.read(consistency, within, look_up).await?;
@@ -60,7 +71,10 @@ impl<N: LedgerNode> Issuance<N> {
         };
         Ok(v1::GetOrderResponse {
             mark: Some(mark),
-            recovery_receipt: self.handler.receipt_of_sale(sale.filter(|_| !codes.is_empty()), until).await?,
+            recovery_receipt: self
+                .handler
+                .receipt_of_sale(sale.filter(|_| !codes.is_empty()), until)
+                .await?,
             unconfirmed,
             order: Some(wire::order(&order, codes)),
             payments,
@@ -78,7 +92,9 @@ impl<N: LedgerNode> Issuance<N> {
         let asked = name.clone();
         let consistency = validate::consistency(request.consistency)?;
         let look_up = move |view: &N::View| {
-            let Some(payment) = visible_payment(view, &asked, rights.caller())? else { return Ok(None) };
+            let Some(payment) = visible_payment(view, &asked, rights.caller())? else {
+                return Ok(None);
+            };
             let refund = view.refund(&payment.name)?;
             let context = wire::refund_context(&view.totals()?);
             Ok(Some(with_refund(&(payment, refund), &context, rights.caller())))
@@ -86,7 +102,8 @@ impl<N: LedgerNode> Issuance<N> {
         let (mark, found) = self.handler.read(consistency, within, look_up).await?;
         let Some(found) = found else {
             let message = format!("no payment {name} as of index {}", mark.read_index);
-            let failure = Failure::new(Reason::PaymentUnknown, message).about("payment", name.to_string());
+            let failure =
+                Failure::new(Reason::PaymentUnknown, message).about("payment", name.to_string());
             return Err(failure.with("read_index", mark.read_index));
         };
         Ok(v1::GetPaymentResponse { mark: Some(mark), payment: Some(found) })
@@ -94,7 +111,11 @@ impl<N: LedgerNode> Issuance<N> {
 }
 
 /// A claim names one of the seller's staff, so callers from outside do not get it.
-fn with_refund(found: &(Payment, Option<Refund>), context: &RefundContext, caller: Option<Caller>) -> v1::Payment {
+fn with_refund(
+    found: &(Payment, Option<Refund>),
+    context: &RefundContext,
+    caller: Option<Caller>,
+) -> v1::Payment {
     let mut payment = wire::payment_with_refund(found, context);
     if let Some(refund) = &mut payment.refund
         && caller.is_some_and(|caller| matches!(caller.role, Role::Portal | Role::Gateway))
@@ -106,7 +127,11 @@ fn with_refund(found: &(Payment, Option<Refund>), context: &RefundContext, calle
 
 /// Reads a payment, if the caller may know of it: a gateway its own, and a portal those of its
 /// orders.
-fn visible_payment<V: LedgerView>(view: &V, name: &PaymentName, caller: Option<Caller>) -> Result<Option<Payment>, V::Error> {
+fn visible_payment<V: LedgerView>(
+    view: &V,
+    name: &PaymentName,
+    caller: Option<Caller>,
+) -> Result<Option<Payment>, V::Error> {
     let Some(payment) = payment_ids::find(view, name)? else { return Ok(None) };
     let is_visible = match caller {
         Some(caller) if caller.role == Role::Gateway => caller.name() == name.gateway.as_str(),

@@ -23,7 +23,9 @@ use tokio::sync::watch;
 use tonic::{Request, Response, Status, Streaming};
 
 use crate::domain::stamping::StampSource;
-use crate::domain::{Command, OrderId, Outcome, PaymentOutcome, Refusal, SeriesCode, StampNumber, serial_code};
+use crate::domain::{
+    Command, OrderId, Outcome, PaymentOutcome, Refusal, SeriesCode, StampNumber, serial_code,
+};
 use crate::proto::v1;
 use crate::proto::v1::command_result::Result as CommandResponse;
 use crate::proto::v1::issuance_service_server::IssuanceService;
@@ -66,16 +68,28 @@ impl<N: LedgerNode> Issuance<N> {
         let responded = async {
             let command = rights.attribute(command)?;
             self.handler.check_new_ids(&command, &rights, deadline).await?;
-            let (receipt, outcome) =
-                handler.execute(command.clone(), deadline.saturating_duration_since(Instant::now())).await?;
-            let present = self.handler.present_state((&command, receipt, &outcome), &rights, deadline).await?;
+            let (receipt, outcome) = handler
+                .execute(command.clone(), deadline.saturating_duration_since(Instant::now()))
+                .await?;
+            let present = self
+                .handler
+                .present_state((&command, receipt, &outcome), &rights, deadline)
+                .await?;
             let mut budget = CodeBudget::per_response(&rights);
-            Ok((self.handler.command_response(&command, (receipt, outcome, present), deadline, &mut budget).await?, receipt))
+            Ok((
+                self.handler
+                    .command_response(&command, (receipt, outcome, present), deadline, &mut budget)
+                    .await?,
+                receipt,
+            ))
         };
         let (responded, receipt) = responded.await.map_err(|failure: Failure| {
             if failure.reason == Reason::StockExhausted {
                 self.calls.stock_exhausted.add(1);
-            } else if matches!(failure.reason, Reason::AccountQuotaExceeded | Reason::PortalQuotaExceeded) {
+            } else if matches!(
+                failure.reason,
+                Reason::AccountQuotaExceeded | Reason::PortalQuotaExceeded
+            ) {
                 self.calls.quota_exceeded.add(1);
             }
             let (kind, name) = about(request.get_ref());
@@ -100,34 +114,51 @@ impl<N: LedgerNode> Handler<N> {
         let executed = |failure: Failure| failure.of_executed(receipt);
         let present = Some(present);
         match outcome {
-            Outcome::OrderPlaced { amount, expires_at } => Ok(CommandResponse::PlaceOrder(v1::PlaceOrderResponse {
-                receipt: Some(receipt),
-                amount_idr: wire::idr(amount),
-                expires_at_ms: wire::ms(expires_at.0),
-                present,
-            })),
+            Outcome::OrderPlaced { amount, expires_at } => {
+                Ok(CommandResponse::PlaceOrder(v1::PlaceOrderResponse {
+                    receipt: Some(receipt),
+                    amount_idr: wire::idr(amount),
+                    expires_at_ms: wire::ms(expires_at.0),
+                    present,
+                }))
+            }
             Outcome::PaymentRecorded(outcome) => {
-                let mut response = v1::RecordPaymentResponse { receipt: Some(receipt), present, ..Default::default() };
+                let mut response = v1::RecordPaymentResponse {
+                    receipt: Some(receipt),
+                    present,
+                    ..Default::default()
+                };
                 response.set_outcome(wire::payment_outcome(&outcome));
                 if let PaymentOutcome::Applied(range) = outcome {
-                    let serials = self.range_with_codes(&range, deadline, budget).await.map_err(executed)?;
-                    let sale = receipts::sale_by(command, range).filter(|_| !serials.codes.is_empty());
-                    response.recovery_receipt = self.receipt_of_payment(sale, receipt, deadline).await.map_err(executed)?;
+                    let serials =
+                        self.range_with_codes(&range, deadline, budget).await.map_err(executed)?;
+                    let sale =
+                        receipts::sale_by(command, range).filter(|_| !serials.codes.is_empty());
+                    response.recovery_receipt =
+                        self.receipt_of_payment(sale, receipt, deadline).await.map_err(executed)?;
                     response.serials = Some(serials);
                 }
                 Ok(CommandResponse::RecordPayment(response))
             }
-            Outcome::OrderCancelled => {
-                Ok(CommandResponse::CancelOrder(v1::CancelOrderResponse { receipt: Some(receipt), present }))
-            }
-            Outcome::OrderVoided { refund } => Ok(CommandResponse::VoidOrder(v1::VoidOrderResponse {
+            Outcome::OrderCancelled => Ok(CommandResponse::CancelOrder(v1::CancelOrderResponse {
                 receipt: Some(receipt),
-                refund_idr: wire::idr(refund),
                 present,
             })),
+            Outcome::OrderVoided { refund } => {
+                Ok(CommandResponse::VoidOrder(v1::VoidOrderResponse {
+                    receipt: Some(receipt),
+                    refund_idr: wire::idr(refund),
+                    present,
+                }))
+            }
             Outcome::DocumentStamped { series, number } => {
-                let Some((StampSource::Order(order), ..)) = command.action().as_stamp() else { return Err(unexpected_reply()) };
-                let it = self.stamped(order, (series, number), receipt, deadline).await.map_err(executed)?;
+                let Some((StampSource::Order(order), ..)) = command.action().as_stamp() else {
+                    return Err(unexpected_reply());
+                };
+                let it = self
+                    .stamped(order, (series, number), receipt, deadline)
+                    .await
+                    .map_err(executed)?;
                 Ok(CommandResponse::StampDocument(v1::StampDocumentResponse {
                     receipt: it.receipt,
                     series_code: it.series_code,
@@ -142,11 +173,16 @@ impl<N: LedgerNode> Handler<N> {
             Outcome::StampedFromAccount { order, series, number } => self
                 .stamped(order, (series, number), receipt, deadline)
                 .await
-                .map(|stamped| CommandResponse::StampFromAccount(v1::StampFromAccountResponse { present, ..stamped }))
+                .map(|stamped| {
+                    CommandResponse::StampFromAccount(v1::StampFromAccountResponse {
+                        present,
+                        ..stamped
+                    })
+                })
                 .map_err(executed),
-            Outcome::Refused(refusal @ (Refusal::AccountQuotaExceeded | Refusal::PortalQuotaExceeded)) => {
-                Err(self.quota_failure(command, refusal, receipt, deadline).await)
-            }
+            Outcome::Refused(
+                refusal @ (Refusal::AccountQuotaExceeded | Refusal::PortalQuotaExceeded),
+            ) => Err(self.quota_failure(command, refusal, receipt, deadline).await),
             Outcome::Refused(refusal) => Err(Failure::refused(refusal, Some(receipt))),
             _ => Err(unexpected_reply()),
         }
@@ -164,7 +200,10 @@ impl<N: LedgerNode> Handler<N> {
         let code = self.code_of(series, number, deadline).await?;
         let look_up = move |view: &N::View| StampRecords::of(view, order, series, number);
         let log_index = receipt.position.unwrap_or_default().log_index;
-        let records = self.read_after_write(log_index, deadline, look_up).await?.ok_or_else(unexpected_reply)?;
+        let records = self
+            .read_after_write(log_index, deadline, look_up)
+            .await?
+            .ok_or_else(unexpected_reply)?;
         Ok(v1::StampFromAccountResponse {
             receipt: Some(receipt),
             order_id: order.to_string(),
@@ -178,22 +217,39 @@ impl<N: LedgerNode> Handler<N> {
         })
     }
 
-    async fn code_of(&self, series: SeriesCode, number: StampNumber, deadline: Instant) -> Result<String, Failure> {
-        Ok(serial_code::encode(self.key_of_series(series, deadline).await?, series, number).as_str().to_owned())
+    async fn code_of(
+        &self,
+        series: SeriesCode,
+        number: StampNumber,
+        deadline: Instant,
+    ) -> Result<String, Failure> {
+        Ok(serial_code::encode(self.key_of_series(series, deadline).await?, series, number)
+            .as_str()
+            .to_owned())
     }
 }
 
 /// Selects one kind of response.
 macro_rules! only {
     ($kind:ident) => {
-        |response| if let CommandResponse::$kind(response) = response { Some(response) } else { None }
+        |response| {
+            if let CommandResponse::$kind(response) = response { Some(response) } else { None }
+        }
     };
 }
 
 #[tonic::async_trait]
 impl<N: LedgerNode> IssuanceService for Issuance<N> {
-    async fn place_order(&self, request: Request<v1::PlaceOrderRequest>) -> Result<Response<v1::PlaceOrderResponse>, Status> {
-        let written = self.write(request, validate::place_order, |it| ("order", &it.order_id), only!(PlaceOrder));
+    async fn place_order(
+        &self,
+        request: Request<v1::PlaceOrderRequest>,
+    ) -> Result<Response<v1::PlaceOrderResponse>, Status> {
+        let written = self.write(
+            request,
+            validate::place_order,
+            |it| ("order", &it.order_id),
+            only!(PlaceOrder),
+        );
         self.calls.place_order.count(written).await
     }
 
@@ -201,7 +257,12 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         &self,
         request: Request<v1::RecordPaymentRequest>,
     ) -> Result<Response<v1::RecordPaymentResponse>, Status> {
-        let written = self.write(request, validate::record_payment, |it| ("payment", &it.payment_id), only!(RecordPayment));
+        let written = self.write(
+            request,
+            validate::record_payment,
+            |it| ("payment", &it.payment_id),
+            only!(RecordPayment),
+        );
         self.calls.record_payment.count(written).await
     }
 
@@ -209,12 +270,25 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         &self,
         request: Request<v1::CancelOrderRequest>,
     ) -> Result<Response<v1::CancelOrderResponse>, Status> {
-        let written = self.write(request, validate::cancel_order, |it| ("order", &it.order_id), only!(CancelOrder));
+        let written = self.write(
+            request,
+            validate::cancel_order,
+            |it| ("order", &it.order_id),
+            only!(CancelOrder),
+        );
         self.calls.cancel_order.count(written).await
     }
 
-    async fn void_order(&self, request: Request<v1::VoidOrderRequest>) -> Result<Response<v1::VoidOrderResponse>, Status> {
-        let written = self.write(request, validate::void_order, |it| ("order", &it.order_id), only!(VoidOrder));
+    async fn void_order(
+        &self,
+        request: Request<v1::VoidOrderRequest>,
+    ) -> Result<Response<v1::VoidOrderResponse>, Status> {
+        let written = self.write(
+            request,
+            validate::void_order,
+            |it| ("order", &it.order_id),
+            only!(VoidOrder),
+        );
         self.calls.void_order.count(written).await
     }
 
@@ -222,7 +296,12 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         &self,
         request: Request<v1::StampDocumentRequest>,
     ) -> Result<Response<v1::StampDocumentResponse>, Status> {
-        let written = self.write(request, validate::stamp_document, |it| ("order", &it.order_id), only!(StampDocument));
+        let written = self.write(
+            request,
+            validate::stamp_document,
+            |it| ("order", &it.order_id),
+            only!(StampDocument),
+        );
         self.calls.stamp_document.count(written).await
     }
 
@@ -230,21 +309,41 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
         &self,
         request: Request<v1::StampFromAccountRequest>,
     ) -> Result<Response<v1::StampFromAccountResponse>, Status> {
-        let written =
-            self.write(request, validate::stamp_from_account, |it| ("account", &it.account_id), only!(StampFromAccount));
+        let written = self.write(
+            request,
+            validate::stamp_from_account,
+            |it| ("account", &it.account_id),
+            only!(StampFromAccount),
+        );
         self.calls.stamp_from_account.count(written).await
     }
 
-    async fn get_order(&self, request: Request<v1::GetOrderRequest>) -> Result<Response<v1::GetOrderResponse>, Status> {
+    async fn get_order(
+        &self,
+        request: Request<v1::GetOrderRequest>,
+    ) -> Result<Response<v1::GetOrderResponse>, Status> {
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
-        self.calls.get_order.count(async { Ok(Response::new(self.order(request.get_ref(), rights, within).await?)) }).await
+        self.calls
+            .get_order
+            .count(async {
+                Ok(Response::new(self.order(request.get_ref(), rights, within).await?))
+            })
+            .await
     }
 
-    async fn get_payment(&self, request: Request<v1::GetPaymentRequest>) -> Result<Response<v1::GetPaymentResponse>, Status> {
+    async fn get_payment(
+        &self,
+        request: Request<v1::GetPaymentRequest>,
+    ) -> Result<Response<v1::GetPaymentResponse>, Status> {
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
-        self.calls.get_payment.count(async { Ok(Response::new(self.payment(request.get_ref(), rights, within).await?)) }).await
+        self.calls
+            .get_payment
+            .count(async {
+                Ok(Response::new(self.payment(request.get_ref(), rights, within).await?))
+            })
+            .await
     }
 
     async fn list_account_orders(
@@ -253,19 +352,35 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
     ) -> Result<Response<v1::ListAccountOrdersResponse>, Status> {
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
-        let listed = async { Ok(Response::new(self.account_orders(request.get_ref(), &rights, within).await?)) };
+        let listed = async {
+            Ok(Response::new(self.account_orders(request.get_ref(), &rights, within).await?))
+        };
         self.calls.list_account_orders.count(listed).await
     }
 
-    async fn get_balance(&self, request: Request<v1::GetBalanceRequest>) -> Result<Response<v1::GetBalanceResponse>, Status> {
+    async fn get_balance(
+        &self,
+        request: Request<v1::GetBalanceRequest>,
+    ) -> Result<Response<v1::GetBalanceResponse>, Status> {
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
-        self.calls.get_balance.count(async { Ok(Response::new(self.balance(request.get_ref(), &rights, within).await?)) }).await
+        self.calls
+            .get_balance
+            .count(async {
+                Ok(Response::new(self.balance(request.get_ref(), &rights, within).await?))
+            })
+            .await
     }
 
-    async fn get_stock(&self, request: Request<v1::GetStockRequest>) -> Result<Response<v1::GetStockResponse>, Status> {
+    async fn get_stock(
+        &self,
+        request: Request<v1::GetStockRequest>,
+    ) -> Result<Response<v1::GetStockResponse>, Status> {
         let within = deadline::budget(request.metadata());
-        self.calls.get_stock.count(async { Ok(Response::new(self.stock(*request.get_ref(), within).await?)) }).await
+        self.calls
+            .get_stock
+            .count(async { Ok(Response::new(self.stock(*request.get_ref(), within).await?)) })
+            .await
     }
 
     async fn verify_serial(
@@ -274,7 +389,8 @@ impl<N: LedgerNode> IssuanceService for Issuance<N> {
     ) -> Result<Response<v1::VerifySerialResponse>, Status> {
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
-        let verified = async { Ok(Response::new(self.verify(request.get_ref(), &rights, within).await?)) };
+        let verified =
+            async { Ok(Response::new(self.verify(request.get_ref(), &rights, within).await?)) };
         self.calls.verify_serial.count(verified).await
     }
 

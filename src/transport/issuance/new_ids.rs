@@ -18,8 +18,9 @@ use crate::transport::ledger_node::LedgerNode;
 use crate::transport::security::Rights;
 use crate::transport::wire::validate::BadField;
 
-const PERSONAL: &str = "must not end in a phone, identity or tax number, because it is stored permanently: use an opaque id (if \
-                        the number is none of those, put a letter directly before it)";
+const PERSONAL: &str = "must not end in a phone, identity or tax number, because it is stored \
+                        permanently: use an opaque id (if the number is none of those, put a \
+                        letter directly before it)";
 const DOTS: &str = "must not be . or .., which HTTP clients remove from a path";
 
 /// A broken rule. If it is about an account, it applies only while the ledger lacks that account.
@@ -35,7 +36,9 @@ impl Doubt {
         match command.action() {
             Command::PlaceOrder { account, .. } => Self::of_account(account, prefix),
             Command::Recovery(command) => match &**command {
-                RecoveryCommand::RestoreSale(sale) => Self::of_account(sale.account.as_ref()?, prefix),
+                RecoveryCommand::RestoreSale(sale) => {
+                    Self::of_account(sale.account.as_ref()?, prefix)
+                }
                 _ => None,
             },
             command => match command.as_stamp()? {
@@ -51,7 +54,9 @@ impl Doubt {
     fn of_account(account: &AccountId, prefix: Option<&str>) -> Option<Self> {
         let limit = match account.as_str() {
             "." | ".." => DOTS,
-            id if personal::has_personal_length(id) || personal::follows_prefix(id, prefix) => PERSONAL,
+            id if personal::has_personal_length(id) || personal::follows_prefix(id, prefix) => {
+                PERSONAL
+            }
             _ => return None,
         };
         Some(Self { account: Some(account.clone()), bad: BadField::new("account_id", limit) })
@@ -60,14 +65,24 @@ impl Doubt {
 
 impl<N: LedgerNode> Handler<N> {
     /// Checks the ids of a command that its caller may give.
-    pub(super) async fn check_new_ids(&self, command: &Command, rights: &Rights, deadline: Instant) -> Result<(), Failure> {
+    pub(super) async fn check_new_ids(
+        &self,
+        command: &Command,
+        rights: &Rights,
+        deadline: Instant,
+    ) -> Result<(), Failure> {
         let Some(doubt) = Doubt::of(command, rights) else { return Ok(()) };
         self.resolve(vec![doubt], deadline).await?.remove(0).map_or(Ok(()), |bad| Err(bad.into()))
     }
 
     /// Returns the error of each doubt that the ledger does not dispel.
-    pub(super) async fn resolve(&self, doubts: Vec<Doubt>, deadline: Instant) -> Result<Vec<Option<BadField>>, Failure> {
-        let mut unknown: BTreeSet<_> = doubts.iter().filter_map(|doubt| doubt.account.clone()).collect();
+    pub(super) async fn resolve(
+        &self,
+        doubts: Vec<Doubt>,
+        deadline: Instant,
+    ) -> Result<Vec<Option<BadField>>, Failure> {
+        let mut unknown: BTreeSet<_> =
+            doubts.iter().filter_map(|doubt| doubt.account.clone()).collect();
         // An account never goes away, so only a refusal needs a quorum.
         for consistency in [Consistency::Stale, Consistency::Linearizable] {
             if unknown.is_empty() {
@@ -83,8 +98,14 @@ impl<N: LedgerNode> Handler<N> {
                 }
                 Ok(rest)
             };
-            unknown = self.read(consistency, deadline.saturating_duration_since(Instant::now()), look_up).await?.1;
+            unknown = self
+                .read(consistency, deadline.saturating_duration_since(Instant::now()), look_up)
+                .await?
+                .1;
         }
-        Ok(doubts.into_iter().map(|it| it.account.is_none_or(|account| unknown.contains(&account)).then_some(it.bad)).collect())
+        Ok(doubts
+            .into_iter()
+            .map(|it| it.account.is_none_or(|account| unknown.contains(&account)).then_some(it.bad))
+            .collect())
     }
 }

@@ -11,7 +11,10 @@ use crate::domain::payment::refund_command::RefundCommand;
 use crate::domain::payment::status::RefundContext;
 use crate::domain::recovery::RecoveryCommand;
 use crate::domain::stamping::{DocumentCommand, StampSource};
-use crate::domain::{Command, LedgerView, OrderId, Outcome, Payment, PaymentName, PaymentOutcome, SeriesCode, StampNumber};
+use crate::domain::{
+    Command, LedgerView, OrderId, Outcome, Payment, PaymentName, PaymentOutcome, SeriesCode,
+    StampNumber,
+};
 use crate::proto::v1::{self, OrderState, PresentState};
 use crate::transport::errors::Failure;
 use crate::transport::handler::Handler;
@@ -36,12 +39,15 @@ struct Subject {
 impl Subject {
     fn of((command, receipt, outcome): Executed<'_>) -> Self {
         let of_order = |order: OrderId| Self { order: Some(order), ..Self::default() };
-        let of_payment = |payment: &PaymentName| Self { payment: vec![payment.clone()], ..Self::default() };
+        let of_payment =
+            |payment: &PaymentName| Self { payment: vec![payment.clone()], ..Self::default() };
         match (command.action(), outcome) {
             (_, Outcome::StampedFromAccount { order, series, number }) => {
                 Self { stamp: Some((*series, *number)), ..of_order(*order) }
             }
-            (command, Outcome::DocumentStamped { series, number }) if command.as_stamp().is_some() => {
+            (command, Outcome::DocumentStamped { series, number })
+                if command.as_stamp().is_some() =>
+            {
                 let order = command.as_stamp().and_then(|(source, ..)| match source {
                     StampSource::Order(order) => Some(order),
                     StampSource::Account(_) => None,
@@ -50,7 +56,11 @@ impl Subject {
             }
             (Command::RecordPayment { payment, .. }, _) => of_payment(payment),
             (Command::RecordDetailedPayment { payment, details, .. }, _) => {
-                let others = details.other_ids.iter().chain(&details.exclusive_id).map(|id| payment.with_id(id.clone()));
+                let others = details
+                    .other_ids
+                    .iter()
+                    .chain(&details.exclusive_id)
+                    .map(|id| payment.with_id(id.clone()));
                 let payment = [payment.clone()].into_iter().chain(others).collect();
                 Self { payment, recorded: receipt.position, ..Self::default() }
             }
@@ -72,13 +82,19 @@ impl Subject {
                 RefundCommand::SetPolicy(_) => Self::default(),
             },
             (Command::Document(command), _) => match &**command {
-                DocumentCommand::RecordSeal(seal) => Self { stamp: Some((seal.series, seal.number)), ..Self::default() },
+                DocumentCommand::RecordSeal(seal) => {
+                    Self { stamp: Some((seal.series, seal.number)), ..Self::default() }
+                }
                 DocumentCommand::Stamp { .. } => Self::default(),
             },
             (Command::Recovery(command), _) => match &**command {
                 RecoveryCommand::RestoreSale(sale) => of_order(sale.order),
-                RecoveryCommand::RestoreStamping(it) => Self { stamp: Some((it.series, it.number)), ..of_order(it.order) },
-                RecoveryCommand::RestoreSeal(seal) => Self { stamp: Some((seal.series, seal.number)), ..Self::default() },
+                RecoveryCommand::RestoreStamping(it) => {
+                    Self { stamp: Some((it.series, it.number)), ..of_order(it.order) }
+                }
+                RecoveryCommand::RestoreSeal(seal) => {
+                    Self { stamp: Some((seal.series, seal.number)), ..Self::default() }
+                }
                 RecoveryCommand::RecordLostPayout { payment, .. } => of_payment(payment),
                 _ => Self::default(),
             },
@@ -87,38 +103,61 @@ impl Subject {
     }
 
     fn named_payment<V: LedgerView>(&self, view: &V) -> Result<Option<Payment>, V::Error> {
-        let is_it = |payment: &Payment| self.recorded.is_none_or(|position| position == wire::position(payment.recorded));
-        let find = |name| payment_ids::find(view, name).map(|found| found.filter(is_it)).transpose();
+        let is_it = |payment: &Payment| {
+            self.recorded.is_none_or(|position| position == wire::position(payment.recorded))
+        };
+        let find =
+            |name| payment_ids::find(view, name).map(|found| found.filter(is_it)).transpose();
         self.payment.iter().find_map(find).transpose()
     }
 
     /// A caller that may give a command on a payment may read that payment. It gets an order, and
     /// the payment that issued it, only if it may read the order.
-    fn read<V: LedgerView>(&self, view: &V, rights: &Rights, context: &RefundContext) -> Result<PresentState, V::Error> {
+    fn read<V: LedgerView>(
+        &self,
+        view: &V,
+        rights: &Rights,
+        context: &RefundContext,
+    ) -> Result<PresentState, V::Error> {
         let named = self.named_payment(view)?;
         let holder = || self.stamp.map_or(Ok(None), |(series, number)| view.holder(series, number));
-        let order = self.order.or(named.as_ref().map(|payment| payment.order)).map_or_else(holder, |id| Ok(Some(id)))?;
-        let order = order.map_or(Ok(None), |id| view.order(id))?.filter(|order| rights.sees_account(&order.account));
+        let order = self
+            .order
+            .or(named.as_ref().map(|payment| payment.order))
+            .map_or_else(holder, |id| Ok(Some(id)))?;
+        let order = order
+            .map_or(Ok(None), |id| view.order(id))?
+            .filter(|order| rights.sees_account(&order.account));
         let payment = match order.as_ref().and_then(|order| order.issue()) {
             // After a correction, the name is free or belongs to a later payment.
-            Some(issue) if named.is_none() => view.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place),
+            Some(issue) if named.is_none() => {
+                view.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place)
+            }
             _ => named,
         };
         Ok(PresentState {
             read_index: 0,
-            order: order.map(|order| present_order(wire::order_state(&order.state), order.unused_stamps())),
+            order: order
+                .map(|order| present_order(wire::order_state(&order.state), order.unused_stamps())),
             payment: payment.map(|payment| read_payment(view, &payment, context)).transpose()?,
             stamp: self.stamp.map_or(Ok(None), |serial| read_stamp(view, serial))?,
         })
     }
 }
 
-fn read_payment<V: LedgerView>(view: &V, payment: &Payment, context: &RefundContext) -> Result<v1::PresentPayment, V::Error> {
-    let refund = view.refund(&payment.name)?.map(|refund| wire::refund_with_status(&refund, payment, context));
+fn read_payment<V: LedgerView>(
+    view: &V,
+    payment: &Payment,
+    context: &RefundContext,
+) -> Result<v1::PresentPayment, V::Error> {
+    let refund = view
+        .refund(&payment.name)?
+        .map(|refund| wire::refund_with_status(&refund, payment, context));
     Ok(v1::PresentPayment {
         reversed_idr: wire::idr(payment.reversed()),
         disputed: payment.is_disputed(),
-        refund: refund.map(|refund| v1::PresentRefund { state: refund.state, amount_idr: refund.amount_idr }),
+        refund: refund
+            .map(|refund| v1::PresentRefund { state: refund.state, amount_idr: refund.amount_idr }),
     })
 }
 
@@ -126,7 +165,9 @@ fn read_stamp<V: LedgerView>(
     view: &V,
     (series, number): (SeriesCode, StampNumber),
 ) -> Result<Option<v1::PresentStamp>, V::Error> {
-    let seals = view.seals(series, number)?.map_or(0, |seals| u32::try_from(seals.files.len()).unwrap_or(u32::MAX));
+    let seals = view
+        .seals(series, number)?
+        .map_or(0, |seals| u32::try_from(seals.files.len()).unwrap_or(u32::MAX));
     Ok(view.document(series, number)?.map(|_| on_document(seals)))
 }
 
@@ -141,15 +182,19 @@ fn on_document(seals: u32) -> v1::PresentStamp {
 
 /// Returns the state that a first execution has left, as far as its outcome shows it.
 fn left_by(outcome: &Outcome, rights: &Rights) -> PresentState {
-    let of_order = |state| PresentState { order: Some(present_order(state, 0)), ..PresentState::default() };
-    let of_stamp = |seals| PresentState { stamp: Some(on_document(seals)), ..PresentState::default() };
+    let of_order =
+        |state| PresentState { order: Some(present_order(state, 0)), ..PresentState::default() };
+    let of_stamp =
+        |seals| PresentState { stamp: Some(on_document(seals)), ..PresentState::default() };
     match outcome {
         Outcome::OrderPlaced { .. } => of_order(OrderState::AwaitingPayment),
         Outcome::OrderCancelled => of_order(OrderState::Cancelled),
         Outcome::OrderVoided { .. } => of_order(OrderState::Voided),
         Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)) => PresentState {
             // Of those who record payments, the same roles get codes and read orders.
-            order: rights.sees_codes().then(|| present_order(OrderState::Issued, serials.quantity.get())),
+            order: rights
+                .sees_codes()
+                .then(|| present_order(OrderState::Issued, serials.quantity.get())),
             payment: Some(v1::PresentPayment::default()),
             ..PresentState::default()
         },
@@ -181,20 +226,33 @@ impl<N: LedgerNode> Handler<N> {
         rights: &Rights,
         deadline: Instant,
     ) -> Vec<Result<PresentState, Failure>> {
-        let repeats: Vec<_> = executed.iter().filter(|(_, receipt, _)| receipt.replayed).copied().map(Subject::of).collect();
+        let repeats: Vec<_> = executed
+            .iter()
+            .filter(|(_, receipt, _)| receipt.replayed)
+            .copied()
+            .map(Subject::of)
+            .collect();
         let mut read = Ok((0, Vec::new().into_iter()));
         if !repeats.is_empty() {
             let rights = rights.clone();
             let look_up = move |view: &N::View| {
                 let context = wire::refund_context(&view.totals()?);
-                repeats.iter().map(|subject| subject.read(view, &rights, &context)).collect::<Result<Vec<_>, _>>()
+                repeats
+                    .iter()
+                    .map(|subject| subject.read(view, &rights, &context))
+                    .collect::<Result<Vec<_>, _>>()
             };
             // A reply has only the position of the first execution, so no stale state is enough.
-            read = self.read_from(u64::MAX, deadline, look_up).await.map(|(index, states)| (index, states.into_iter()));
+            read = self
+                .read_from(u64::MAX, deadline, look_up)
+                .await
+                .map(|(index, states)| (index, states.into_iter()));
         }
         let state_of = |(_, receipt, outcome): &Executed<'_>| match &mut read {
             _ if !receipt.replayed => Ok(left_by(outcome, rights)),
-            Ok((read_index, states)) => Ok(PresentState { read_index: *read_index, ..states.next().unwrap_or_default() }),
+            Ok((read_index, states)) => {
+                Ok(PresentState { read_index: *read_index, ..states.next().unwrap_or_default() })
+            }
             Err(failure) => Err(failure.clone().of_executed(*receipt)),
         };
         executed.iter().map(state_of).collect()

@@ -10,8 +10,8 @@ use crate::consensus::Consistency;
 use crate::domain::recovery::{LostSale, LostStamping, RecoveryCommand};
 use crate::domain::stamping::SealedFile;
 use crate::domain::{
-    Command, DocumentDigest, KeyCheck, LedgerView, Order, OrderId, Outcome, Payment, PaymentDetails, Refusal, Reply, Rupiah,
-    SerialRange, SeriesCode, StampNumber, Stamping,
+    Command, DocumentDigest, KeyCheck, LedgerView, Order, OrderId, Outcome, Payment,
+    PaymentDetails, Refusal, Reply, Rupiah, SerialRange, SeriesCode, StampNumber, Stamping,
 };
 use crate::proto::v1;
 use crate::proto::v1::receipt_service_server::ReceiptService;
@@ -26,10 +26,14 @@ use crate::transport::wire::{self, deadline, validate};
 const FIELD: &str = "recovery_receipt";
 
 /// Returns the sale of an order, if it has been issued.
-pub(super) fn sale_of<V: LedgerView>(view: &V, order: &Order) -> Result<Option<LostSale>, V::Error> {
+pub(super) fn sale_of<V: LedgerView>(
+    view: &V,
+    order: &Order,
+) -> Result<Option<LostSale>, V::Error> {
     let Some(issue) = order.issue() else { return Ok(None) };
     // After a correction, the name is free or belongs to a later payment.
-    let payment = view.payment(&issue.paid_by)?.filter(|payment: &Payment| payment.recorded == issue.place);
+    let payment =
+        view.payment(&issue.paid_by)?.filter(|payment: &Payment| payment.recorded == issue.place);
     Ok(LostSale::of(order, payment.as_ref()))
 }
 
@@ -49,8 +53,11 @@ impl StampRecords {
         series: SeriesCode,
         number: StampNumber,
     ) -> Result<Option<Self>, V::Error> {
-        let stamping = view.document(series, number)?.map_or(Ok(None), |key| view.stamping(order, key))?;
-        let Some((Stamping { document, at, reference, .. }, holder)) = stamping.zip(view.order(order)?) else {
+        let stamping =
+            view.document(series, number)?.map_or(Ok(None), |key| view.stamping(order, key))?;
+        let Some((Stamping { document, at, reference, .. }, holder)) =
+            stamping.zip(view.order(order)?)
+        else {
             return Ok(None);
         };
         let stamping = LostStamping { order, document, series, number, at, reference };
@@ -61,16 +68,31 @@ impl StampRecords {
 /// Returns the sale that a payment made. It needs no read, and so lacks the account.
 pub(super) fn sale_by(command: &Command, serials: SerialRange) -> Option<LostSale> {
     let (payment, order, amount, details) = match command.action() {
-        Command::RecordPayment { payment, order, amount } => (payment, order, amount, PaymentDetails::default()),
-        Command::RecordDetailedPayment { payment, order, amount, details } => (payment, order, amount, (**details).clone()),
+        Command::RecordPayment { payment, order, amount } => {
+            (payment, order, amount, PaymentDetails::default())
+        }
+        Command::RecordDetailedPayment { payment, order, amount, details } => {
+            (payment, order, amount, (**details).clone())
+        }
         _ => return None,
     };
-    Some(LostSale { order: *order, account: None, serials, payment: payment.clone(), amount: *amount, details })
+    Some(LostSale {
+        order: *order,
+        account: None,
+        serials,
+        payment: payment.clone(),
+        amount: *amount,
+        details,
+    })
 }
 
 impl<N: LedgerNode> Handler<N> {
     /// A drill's ledger gives no receipts, because test stamps need none.
-    pub(super) async fn receipt_of_sale(&self, sale: Option<LostSale>, deadline: Instant) -> Result<String, Failure> {
+    pub(super) async fn receipt_of_sale(
+        &self,
+        sale: Option<LostSale>,
+        deadline: Instant,
+    ) -> Result<String, Failure> {
         let Some(sale) = sale.filter(|_| self.drill().is_none()) else { return Ok(String::new()) };
         Ok(receipt::encode((&sale, self.key_of_series(sale.serials.series, deadline).await?), None))
     }
@@ -85,7 +107,9 @@ impl<N: LedgerNode> Handler<N> {
         // A repeat may state the amount without its fee, or without naming the fee.
         if let Some(sale) = sale.as_mut().filter(|_| executed.replayed && self.drill().is_none()) {
             let order = sale.order;
-            let look_up = move |view: &N::View| view.order(order)?.map_or(Ok(None), |order| sale_of(view, &order));
+            let look_up = move |view: &N::View| {
+                view.order(order)?.map_or(Ok(None), |order| sale_of(view, &order))
+            };
             let log_index = executed.position.unwrap_or_default().log_index;
             if let Some(recorded) = self.read_after_write(log_index, deadline, look_up).await? {
                 sale.amount = recorded.amount;
@@ -102,7 +126,9 @@ impl<N: LedgerNode> Handler<N> {
         sealed: Option<DocumentDigest>,
         deadline: Instant,
     ) -> Result<String, Failure> {
-        let Some(sale) = sale.as_ref().filter(|_| self.drill().is_none()) else { return Ok(String::new()) };
+        let Some(sale) = sale.as_ref().filter(|_| self.drill().is_none()) else {
+            return Ok(String::new());
+        };
         let sale_key = self.key_of_series(sale.serials.series, deadline).await?;
         let stamping_key = self.key_of_series(stamping.series, deadline).await?;
         Ok(receipt::encode_with_seal((sale, sale_key), Some((stamping, stamping_key)), sealed))
@@ -117,10 +143,14 @@ impl<N: LedgerNode> Handler<N> {
     ) -> Result<String, Failure> {
         let SealedFile { series, number, file, .. } = sealed;
         let look_up = move |view: &N::View| {
-            view.holder(series, number)?.map_or(Ok(None), |order| StampRecords::of(view, order, series, number))
+            view.holder(series, number)?
+                .map_or(Ok(None), |order| StampRecords::of(view, order, series, number))
         };
         let log_index = executed.position.unwrap_or_default().log_index;
-        let records = self.read_after_write(log_index, deadline, look_up).await?.ok_or_else(unexpected_reply)?;
+        let records = self
+            .read_after_write(log_index, deadline, look_up)
+            .await?
+            .ok_or_else(unexpected_reply)?;
         self.receipt_of_stamping(&records, Some(file), deadline).await
     }
 
@@ -135,17 +165,25 @@ impl<N: LedgerNode> Handler<N> {
     ) -> Result<(), Failure> {
         let order = sale.order;
         let look_up = move |view: &N::View| {
-            let is_right =
-                |(code, key): &(SeriesCode, KeyCheck)| Ok(view.series(*code)?.map(|series| series.key_check == *key));
-            let are_right = keys.iter().map(is_right).collect::<Result<Option<Vec<_>>, StorageError>>()?;
+            let is_right = |(code, key): &(SeriesCode, KeyCheck)| {
+                Ok(view.series(*code)?.map(|series| series.key_check == *key))
+            };
+            let are_right =
+                keys.iter().map(is_right).collect::<Result<Option<Vec<_>>, StorageError>>()?;
             Ok((are_right, view.order(order)?.map(|order| order.account)))
         };
-        let (_, (are_right, account)) = self.read(Consistency::Linearizable, within, look_up).await?;
-        if are_right.ok_or_else(|| Failure::refused(Refusal::SeriesUnknown, None))?.contains(&false) {
+        let (_, (are_right, account)) =
+            self.read(Consistency::Linearizable, within, look_up).await?;
+        if are_right.ok_or_else(|| Failure::refused(Refusal::SeriesUnknown, None))?.contains(&false)
+        {
             return Err(Failure::invalid(FIELD, "was not made with the key of its series"));
         }
-        match account.filter(|account| sale.account.as_ref().is_some_and(|stated| stated != account)) {
-            Some(account) if rights.sees_account(&account) => Err(Failure::refused(Refusal::ReceiptConflict, None)),
+        match account
+            .filter(|account| sale.account.as_ref().is_some_and(|stated| stated != account))
+        {
+            Some(account) if rights.sees_account(&account) => {
+                Err(Failure::refused(Refusal::ReceiptConflict, None))
+            }
             Some(_) => Err(Failure::refused(Refusal::OrderUnknown, None)),
             None => Ok(()),
         }
@@ -165,7 +203,10 @@ impl<N: LedgerNode> Handler<N> {
         if !request.account_id.is_empty() {
             let given = validate::account_id(&request.account_id)?;
             if *sale.account.get_or_insert_with(|| given.clone()) != given {
-                return Err(Failure::invalid("account_id", "differs from the one in the receipt: leave it empty"));
+                return Err(Failure::invalid(
+                    "account_id",
+                    "differs from the one in the receipt: leave it empty",
+                ));
             }
         }
         let order_id = sale.order.to_string();
@@ -174,33 +215,55 @@ impl<N: LedgerNode> Handler<N> {
             stamping.map(RecoveryCommand::RestoreStamping),
             seal.map(RecoveryCommand::RestoreSeal),
         ];
-        let commands: Vec<_> =
-            commands.into_iter().flatten().map(|command| rights.attribute(command.into())).collect::<Result<_, _>>()?;
+        let commands: Vec<_> = commands
+            .into_iter()
+            .flatten()
+            .map(|command| rights.attribute(command.into()))
+            .collect::<Result<_, _>>()?;
         // An account in a receipt is one that the ledger has accepted before.
         if lacks_account {
             self.check_new_ids(&commands[0], rights, deadline).await?;
         }
         self.check_receipt(&sale, keys, rights, within).await?;
-        let submitted = self.submit(commands.clone(), deadline.saturating_duration_since(Instant::now())).await?;
+        let submitted = self
+            .submit(commands.clone(), deadline.saturating_duration_since(Instant::now()))
+            .await?;
         let receipt_of = |reply: &Reply| wire::receipt(reply.place, reply.replayed, submitted.term);
         for reply in &submitted.replies {
             if let Outcome::Refused(refusal) = reply.outcome {
                 if refusal == Refusal::ReceiptConflict {
                     let order = &order_id;
                     let log_index = reply.place.log_index;
-                    tracing::error!(event = "receipt_conflict", order, log_index, "the ledger contradicts a genuine receipt");
+                    tracing::error!(
+                        event = "receipt_conflict",
+                        order,
+                        log_index,
+                        "the ledger contradicts a genuine receipt"
+                    );
                 }
-                return Err(Failure::refused(refusal, Some(receipt_of(reply))).about("order", order_id));
+                return Err(
+                    Failure::refused(refusal, Some(receipt_of(reply))).about("order", order_id)
+                );
             }
         }
-        let (command, reply) = commands.last().zip(submitted.replies.last()).ok_or_else(unexpected_reply)?;
+        let (command, reply) =
+            commands.last().zip(submitted.replies.last()).ok_or_else(unexpected_reply)?;
         let receipt = receipt_of(reply);
-        let present = self.present_state((command, receipt, &reply.outcome), rights, deadline).await?;
+        let present =
+            self.present_state((command, receipt, &reply.outcome), rights, deadline).await?;
         let mut code = String::new();
         if let Some(LostStamping { series, number, .. }) = stamping {
-            code = self.code_of(series, number, deadline).await.map_err(|failure| failure.of_executed(receipt))?;
+            code = self
+                .code_of(series, number, deadline)
+                .await
+                .map_err(|failure| failure.of_executed(receipt))?;
         }
-        Ok(v1::RedeemReceiptResponse { receipt: Some(receipt), order_id, code, present: Some(present) })
+        Ok(v1::RedeemReceiptResponse {
+            receipt: Some(receipt),
+            order_id,
+            code,
+            present: Some(present),
+        })
     }
 }
 

@@ -39,13 +39,19 @@ impl PublicUrl {
         // nginx sends the name of its `upstream` block, which has neither a dot nor a port.
         let is_bare = !host.as_str().contains(['.', ':']) && host != "localhost";
         let is_replaced = request.headers().get("x-forwarded-host").is_some_and(|first| {
-            first
-                .to_str()
-                .is_ok_and(|first| !first.split([',', ':']).next().is_some_and(|it| it.eq_ignore_ascii_case(host.host())))
+            first.to_str().is_ok_and(|first| {
+                !first
+                    .split([',', ':'])
+                    .next()
+                    .is_some_and(|it| it.eq_ignore_ascii_case(host.host()))
+            })
         });
         Some(match is_bare || is_replaced {
             true => Self::Upstream(host.to_string()),
-            false => Self::Requested(format!("{}://{host}", if remote.uses_tls() { "https" } else { "http" })),
+            false => Self::Requested(format!(
+                "{}://{host}",
+                if remote.uses_tls() { "https" } else { "http" }
+            )),
         })
     }
 
@@ -56,13 +62,20 @@ impl PublicUrl {
             Self::Configured(url) => Ok(url),
             Self::Requested(url) => {
                 if LOGGED.lock().is_new(url) {
-                    tracing::warn!(event = "public_url_guessed", url, "QR images lead to this address: set serials.public_url");
+                    tracing::warn!(
+                        event = "public_url_guessed",
+                        url,
+                        "QR images lead to this address: set serials.public_url"
+                    );
                 }
                 Ok(url)
             }
             Self::Upstream(host) => Err(Failure::invalid(
                 "host",
-                format_args!("is {host}, a proxy's name that the public cannot open: the operator must set serials.public_url"),
+                format_args!(
+                    "is {host}, a proxy's name that the public cannot open: the operator must set \
+                     serials.public_url"
+                ),
             )),
         }
     }
@@ -70,34 +83,56 @@ impl PublicUrl {
 
 #[tonic::async_trait]
 impl<N: LedgerNode> StampService for Issuance<N> {
-    async fn check_stamp(&self, request: Request<v1::CheckStampRequest>) -> Result<Response<v1::VerifySerialResponse>, Status> {
+    async fn check_stamp(
+        &self,
+        request: Request<v1::CheckStampRequest>,
+    ) -> Result<Response<v1::VerifySerialResponse>, Status> {
         let within = deadline::budget(request.metadata());
         let v1::CheckStampRequest { code, document_sha256 } = request.into_inner();
         let checked = async {
             let request = v1::VerifySerialRequest { code, document_sha256, ..Default::default() };
-            let verified = self.verify(&request, &Rights::default(), within).await.map_err(for_the_public)?;
+            let verified =
+                self.verify(&request, &Rights::default(), within).await.map_err(for_the_public)?;
             // The log index would tell the public how busy the seller is.
-            Ok(Response::new(v1::VerifySerialResponse { order_id: String::new(), mark: None, ..verified }))
+            Ok(Response::new(v1::VerifySerialResponse {
+                order_id: String::new(),
+                mark: None,
+                ..verified
+            }))
         };
         self.calls.check_stamp.count(checked).await
     }
 
-    async fn get_stamp_qr(&self, request: Request<v1::GetStampQrRequest>) -> Result<Response<v1::GetStampQrResponse>, Status> {
+    async fn get_stamp_qr(
+        &self,
+        request: Request<v1::GetStampQrRequest>,
+    ) -> Result<Response<v1::GetStampQrResponse>, Status> {
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
         let (_, extensions, v1::GetStampQrRequest { code, format }) = request.into_parts();
         let drawn = async {
-            let format = ImageFormat::try_from(format).map_err(|_| Failure::invalid("format", "must be PNG or SVG"))?;
-            let base = extensions.get::<PublicUrl>().ok_or_else(|| Failure::invalid("host", "must name this node"))?;
+            let format = ImageFormat::try_from(format)
+                .map_err(|_| Failure::invalid("format", "must be PNG or SVG"))?;
+            let base = extensions
+                .get::<PublicUrl>()
+                .ok_or_else(|| Failure::invalid("host", "must name this node"))?;
             let request = v1::VerifySerialRequest { code, ..Default::default() };
             let verified = self.verify(&request, &rights, within).await?;
             // The image ends up on a document, where a wrong code could not be corrected.
-            if !matches!(verified.status(), SerialStatus::Issued | SerialStatus::Stamped | SerialStatus::Voided) {
-                return Err(
-                    Failure::new(Reason::StampUnknown, "no issued stamp has this code: check it for typing errors").into()
-                );
+            if !matches!(
+                verified.status(),
+                SerialStatus::Issued | SerialStatus::Stamped | SerialStatus::Voided
+            ) {
+                return Err(Failure::new(
+                    Reason::StampUnknown,
+                    "no issued stamp has this code: check it for typing errors",
+                )
+                .into());
             }
-            Ok(Response::new(draw(format!("{}/verify/{}", base.for_image()?, verified.code), format)?))
+            Ok(Response::new(draw(
+                format!("{}/verify/{}", base.for_image()?, verified.code),
+                format,
+            )?))
         };
         self.calls.get_stamp_qr.count(drawn).await
     }
@@ -116,9 +151,14 @@ fn draw(url: String, format: ImageFormat) -> Result<v1::GetStampQrResponse, Fail
     let symbol = QrCode::with_error_correction_level(&url, EcLevel::Q);
     let symbol = symbol.map_err(|_| Failure::invalid("host", "is too long for a QR image"))?;
     let (content_type, image) = match format {
-        ImageFormat::Unspecified | ImageFormat::Png => ("image/png", to_png(&symbol).expect("the pixels match the header")),
+        ImageFormat::Unspecified | ImageFormat::Png => {
+            ("image/png", to_png(&symbol).expect("the pixels match the header"))
+        }
         ImageFormat::Svg => {
-            let image = symbol.render::<svg::Color<'_>>().module_dimensions(QR_MODULE_PIXELS, QR_MODULE_PIXELS).build();
+            let image = symbol
+                .render::<svg::Color<'_>>()
+                .module_dimensions(QR_MODULE_PIXELS, QR_MODULE_PIXELS)
+                .build();
             ("image/svg+xml", image.into_bytes())
         }
     };
@@ -136,10 +176,12 @@ fn to_png(symbol: &QrCode) -> Result<Vec<u8>, png::EncodingError> {
             && inside.contains(&y)
             && symbol[((x - QUIET_ZONE) as usize, (y - QUIET_ZONE) as usize)] == Color::Dark
     };
-    let row = |y| (0..side).map(move |x| if is_dark(x, y / QR_MODULE_PIXELS) { 0 } else { u8::MAX });
+    let row =
+        |y| (0..side).map(move |x| if is_dark(x, y / QR_MODULE_PIXELS) { 0 } else { u8::MAX });
     let pixels: Vec<u8> = (0..side * QR_MODULE_PIXELS).flat_map(row).collect();
     let mut image = Vec::new();
-    let mut encoder = png::Encoder::new(&mut image, side * QR_MODULE_PIXELS, side * QR_MODULE_PIXELS);
+    let mut encoder =
+        png::Encoder::new(&mut image, side * QR_MODULE_PIXELS, side * QR_MODULE_PIXELS);
     encoder.set_color(png::ColorType::Grayscale);
     encoder.set_depth(png::BitDepth::One);
     let mut writer = encoder.write_header()?;

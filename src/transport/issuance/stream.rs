@@ -34,7 +34,9 @@ impl<N: LedgerNode> Issuance<N> {
         // The client's reading drives the stream: with this many responses unread, no further batch
         // is accepted. Other clients are not affected. Batches are first polled in arrival order.
         let responses = batches
-            .then(move |batch| check_batch(handler.clone(), rights.clone(), order.clone(), batch, ends))
+            .then(move |batch| {
+                check_batch(handler.clone(), rights.clone(), order.clone(), batch, ends)
+            })
             .map(|checked| async { Ok(checked?.await) })
             .buffer_unordered(limits::STREAM_BATCHES_IN_FLIGHT_MAX);
         defer_error(responses.boxed(), call)
@@ -53,7 +55,9 @@ async fn check_batch<N: LedgerNode>(
     ends: Option<Instant>,
 ) -> Result<impl Future<Output = v1::SubmitBatchResponse> + Send, Status> {
     let (batch, share) = batch?;
-    let left = ends.map_or(limits::CALL_DEADLINE_DEFAULT, |ends| ends.saturating_duration_since(Instant::now()));
+    let left = ends.map_or(limits::CALL_DEADLINE_DEFAULT, |ends| {
+        ends.saturating_duration_since(Instant::now())
+    });
     let batch = handler.check_batch(batch, &rights, left.min(limits::CALL_DEADLINE_DEFAULT)).await;
     Ok(async move {
         let _share = share;
@@ -98,7 +102,10 @@ fn admitted_batches(
             let batch = batch?;
             // At most `BATCH_COMMANDS_MAX`, so the permits always become available eventually.
             let commands = u32::try_from(batch.commands.len()).unwrap_or(u32::MAX);
-            let share = in_flight.acquire_many_owned(commands).await.expect("the semaphore is never closed");
+            let share = in_flight
+                .acquire_many_owned(commands)
+                .await
+                .expect("the semaphore is never closed");
             Ok((batch, share))
         }
     })

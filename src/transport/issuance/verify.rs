@@ -7,7 +7,8 @@ use crate::consensus::Consistency;
 use crate::domain::serial_code::{self, SerialCode};
 use crate::domain::stamping::Origin;
 use crate::domain::{
-    DocumentDigest, LedgerView, Order, Series, SeriesCode, StampNumber, Stamping, drill, restore, serial_keys,
+    DocumentDigest, LedgerView, Order, Series, SeriesCode, StampNumber, Stamping, drill, restore,
+    serial_keys,
 };
 use crate::proto::v1;
 use crate::storage::StorageError;
@@ -39,9 +40,14 @@ impl<N: LedgerNode> Issuance<N> {
         let code = clean.as_str();
         let stamp = self.handler.keys().keys().find_map(|key| serial_code::verify(key, code).ok());
         Ok(match stamp {
-            Some(stamp) => self.serial_status(code, stamp, document, rights, consistency, within).await?,
+            Some(stamp) => {
+                self.serial_status(code, stamp, document, rights, consistency, within).await?
+            }
             None if serial_code::verify(&drill::SERIAL_KEY, code).is_ok() => {
-                v1::VerifySerialResponse { status: v1::SerialStatus::Test.into(), ..Default::default() }
+                v1::VerifySerialResponse {
+                    status: v1::SerialStatus::Test.into(),
+                    ..Default::default()
+                }
             }
             None => {
                 if let Some(series) = series_of(&clean) {
@@ -72,10 +78,18 @@ impl<N: LedgerNode> Issuance<N> {
         let with_keys = move |view: &N::View| {
             let (found, held) = look_up(view, series, number)?;
             let stamping = held.as_ref().ok().and_then(|(_, stamping, _)| stamping.as_ref());
-            let compared = stamping.zip(document).map(|(stamping, digest)| compare(view, (series, number), stamping, digest));
-            Ok((serial_keys::of_records(&view.totals()?, found.as_ref()), found, held, compared.transpose()?))
+            let compared = stamping
+                .zip(document)
+                .map(|(stamping, digest)| compare(view, (series, number), stamping, digest));
+            Ok((
+                serial_keys::of_records(&view.totals()?, found.as_ref()),
+                found,
+                held,
+                compared.transpose()?,
+            ))
         };
-        let (mark, (keys, series, held, compared)) = self.handler.read(consistency, within, with_keys).await?;
+        let (mark, (keys, series, held, compared)) =
+            self.handler.read(consistency, within, with_keys).await?;
         self.handler.cache_ledger_keys(&keys, consistency);
         if let Some(series) = series
             && serial_code::verify(self.handler.cache_key_check(&series)?, code).is_err()
@@ -86,7 +100,9 @@ impl<N: LedgerNode> Issuance<N> {
         let mut response = v1::VerifySerialResponse { mark: Some(mark), ..stamp };
         let (order, stamping, unconfirmed) = match held {
             Ok(held) => held,
-            Err(status) => return Ok(v1::VerifySerialResponse { status: status.into(), ..response }),
+            Err(status) => {
+                return Ok(v1::VerifySerialResponse { status: status.into(), ..response });
+            }
         };
         // The id would let anyone who reads a code off a document find the buyer's other stamps.
         if rights.sees_account(&order.account) {
@@ -100,7 +116,8 @@ impl<N: LedgerNode> Issuance<N> {
         if let Some(stamping) = stamping {
             response.set_status(v1::SerialStatus::Stamped);
             response.stamped_at_ms = wire::ms(stamping.at.0);
-            response.issued_at_ms = wire::ms(order.issue().map_or(stamping.at, |issue| issue.at.min(stamping.at)).0);
+            response.issued_at_ms =
+                wire::ms(order.issue().map_or(stamping.at, |issue| issue.at.min(stamping.at)).0);
             response.document_matches = matches!(compared, Some(Match::Document | Match::Seal));
             response.seal_matches = compared == Some(Match::Seal);
             response.seal_may_be_lost = compared == Some(Match::NoneSinceRestore);
@@ -153,22 +170,31 @@ fn look_up<V: LedgerView<Error = StorageError>>(
     let Some(holder) = view.holder(series, number)? else {
         let series = view.series(series)?;
         let is_in_gap = restore::is_in_gap(&view.totals()?, series.as_ref(), number);
-        return Ok((series, Err(if is_in_gap { v1::SerialStatus::Gap } else { v1::SerialStatus::Unknown })));
+        return Ok((
+            series,
+            Err(if is_in_gap { v1::SerialStatus::Gap } else { v1::SerialStatus::Unknown }),
+        ));
     };
-    let missing = |what| corrupt(what, format_args!("the record of {series} {} is missing", number.get()));
+    let missing =
+        |what| corrupt(what, format_args!("the record of {series} {} is missing", number.get()));
     let order = view.order(holder)?.ok_or_else(|| missing("holder index"))?;
     let stamping = match view.document(series, number)? {
-        Some(document) => Some(view.stamping(holder, document)?.ok_or_else(|| missing("documents index"))?),
+        Some(document) => {
+            Some(view.stamping(holder, document)?.ok_or_else(|| missing("documents index"))?)
+        }
         None => None,
     };
     let recovery = view.totals()?.recovery;
     let found = view.series(series)?;
     // Another serial went onto a document in its place, so nothing is known of this one.
-    let is_replaced = order.issue().is_some_and(|issue| number.get() < issue.first.get() + u64::from(order.stamped()));
+    let is_replaced = order
+        .issue()
+        .is_some_and(|issue| number.get() < issue.first.get() + u64::from(order.stamped()));
     if stamping.is_none() && is_replaced && recovery.has_begun() {
         return Ok((found, Err(v1::SerialStatus::Gap)));
     }
-    let unconfirmed = stamping.is_none() && found.as_ref().is_some_and(|found| recovery.is_unconfirmed(&order, found));
+    let unconfirmed = stamping.is_none()
+        && found.as_ref().is_some_and(|found| recovery.is_unconfirmed(&order, found));
     Ok((found, Ok((order, stamping, unconfirmed))))
 }
 

@@ -42,7 +42,8 @@ impl PortalCounters {
         let portal = portal.unwrap_or(PortalName::NONE);
         let CountsByPortal { labelled, other } = &mut *self.0.lock();
         // `_none` is beside the maximum.
-        let has_label = labelled.len() <= limits::PORTAL_LABELS_MAX || labelled.contains_key(&portal);
+        let has_label =
+            labelled.len() <= limits::PORTAL_LABELS_MAX || labelled.contains_key(&portal);
         let counts = if has_label { labelled.entry(portal).or_default() } else { other };
         counts.admitted += more.admitted;
         counts.shed += more.shed;
@@ -64,10 +65,15 @@ mod tests {
         let counters = PortalCounters::default();
         let one = OrderCounts { shed: 1, ..OrderCounts::default() };
         let portal = |number: usize| PortalName::new(&format!("p{number}")).unwrap();
-        (0..limits::PORTAL_LABELS_MAX + 5).chain([0]).for_each(|number| counters.add(Some(portal(number)), one));
+        (0..limits::PORTAL_LABELS_MAX + 5)
+            .chain([0])
+            .for_each(|number| counters.add(Some(portal(number)), one));
         counters.add(None, one);
         let CountsByPortal { labelled, other } = counters.get();
         assert_eq!(labelled.len(), limits::PORTAL_LABELS_MAX + 1);
-        assert_eq!([labelled[&portal(0)].shed, labelled[&PortalName::NONE].shed, other.shed], [2, 1, 5]);
+        assert_eq!(
+            [labelled[&portal(0)].shed, labelled[&PortalName::NONE].shed, other.shed],
+            [2, 1, 5]
+        );
     }
 }

@@ -56,12 +56,15 @@ impl Port {
 
     /// Says where the method of a request path is, if it is on the other port.
     pub(crate) fn redirection(self, path: &str) -> Option<String> {
-        let (name, default) = match Self::of(path.strip_prefix('/')?).filter(|port| *port != self)? {
-            Self::Client => ("client", 7700),
-            Self::Admin => ("admin", 7703),
-        };
+        let (name, default) =
+            match Self::of(path.strip_prefix('/')?).filter(|port| *port != self)? {
+                Self::Client => ("client", 7700),
+                Self::Admin => ("admin", 7703),
+            };
         let method = find(path)?.name;
-        Some(format!("{method} is not on this port: call it on the {name} port, {default} by default"))
+        Some(format!(
+            "{method} is not on this port: call it on the {name} port, {default} by default"
+        ))
     }
 }
 
@@ -126,7 +129,14 @@ const fn client(name: &'static str, kind: CallKind, allowed: Allowed) -> Method 
 }
 
 const fn admin(name: &'static str, allowed: Allowed) -> Method {
-    Method { name, allowed, streams: Streams::Neither, kind: None, route: None, is_served_while_behind: false }
+    Method {
+        name,
+        allowed,
+        streams: Streams::Neither,
+        kind: None,
+        route: None,
+        is_served_while_behind: false,
+    }
 }
 
 const fn peer(name: &'static str) -> Method {
@@ -177,5 +187,7 @@ pub(crate) fn find(path: &str) -> Option<&'static Method> {
 
 /// Returns every method, with its service.
 pub(crate) fn all() -> impl Iterator<Item = (&'static str, &'static Method)> {
-    SERVICES.iter().flat_map(|(service, methods)| methods.iter().map(move |method| (*service, method)))
+    SERVICES
+        .iter()
+        .flat_map(|(service, methods)| methods.iter().map(move |method| (*service, method)))
 }

@@ -25,7 +25,10 @@ fn of_package(package: &str) -> impl Iterator<Item = &'static Method> {
 #[test]
 fn table_has_exactly_the_methods_of_the_proto_files() {
     let files = files_below(repository("proto/stampede"));
-    let pool = DescriptorPool::from_file_descriptor_set(protox::compile(files, [repository("proto")]).unwrap()).unwrap();
+    let pool = DescriptorPool::from_file_descriptor_set(
+        protox::compile(files, [repository("proto")]).unwrap(),
+    )
+    .unwrap();
     let mut declared = Vec::new();
     for service in pool.services() {
         for method in service.methods() {
@@ -39,7 +42,9 @@ fn table_has_exactly_the_methods_of_the_proto_files() {
         }
     }
     let ours = all().filter(|(service, _)| service.starts_with("stampede."));
-    let rows: Vec<_> = ours.map(|(service, method)| format!("{service}.{} {:?}", method.name, method.streams)).collect();
+    let rows: Vec<_> = ours
+        .map(|(service, method)| format!("{service}.{} {:?}", method.name, method.streams))
+        .collect();
     let missing: Vec<_> = declared.iter().filter(|method| !rows.contains(method)).collect();
     assert!(missing.is_empty(), "src/transport/methods/table.rs has no row for {missing:?}");
     assert_eq!(rows.len(), declared.len(), "a row is repeated, or names no method");
@@ -48,27 +53,49 @@ fn table_has_exactly_the_methods_of_the_proto_files() {
 #[test]
 fn each_row_fits_its_port() {
     for method in of_package("stampede.v1.") {
-        assert!(method.kind.is_some(), "{} needs a priority: declare it with `client`", method.name);
-        assert_eq!(method.route.is_some(), method.streams == Streams::Neither, "{}: a unary call has a route", method.name);
+        assert!(
+            method.kind.is_some(),
+            "{} needs a priority: declare it with `client`",
+            method.name
+        );
+        assert_eq!(
+            method.route.is_some(),
+            method.streams == Streams::Neither,
+            "{}: a unary call has a route",
+            method.name
+        );
     }
     for method in of_package("stampede.admin.") {
-        assert!(matches!(method.allowed, Allowed::Roles(_)) && method.kind.is_none(), "{}", method.name);
-        assert!(method.route.is_none_or(|route| route.method == "GET"), "{}: the console only reads", method.name);
+        assert!(
+            matches!(method.allowed, Allowed::Roles(_)) && method.kind.is_none(),
+            "{}",
+            method.name
+        );
+        assert!(
+            method.route.is_none_or(|route| route.method == "GET"),
+            "{}: the console only reads",
+            method.name
+        );
     }
     assert!(of_package("stampede.raft.").all(|method| method.allowed == Allowed::Nodes));
 }
 
 /// The methods of the write-latency SLI.
 fn writes() -> impl Iterator<Item = &'static Method> {
-    of_package("stampede.v1.")
-        .filter(|method| method.streams == Streams::Neither && method.kind.and_then(CallKind::class).is_some())
+    of_package("stampede.v1.").filter(|method| {
+        method.streams == Streams::Neither && method.kind.and_then(CallKind::class).is_some()
+    })
 }
 
 #[test]
 fn the_writes_are_the_methods_with_a_body() {
-    let posts = all().filter(|(_, method)| method.route.is_some_and(|route| route.method == "POST"));
+    let posts =
+        all().filter(|(_, method)| method.route.is_some_and(|route| route.method == "POST"));
     let posts = posts.filter(|(_, method)| method.kind != Some(CallKind::PayoutLink));
-    assert_eq!(posts.map(|(_, method)| method.name).collect::<BTreeSet<_>>(), writes().map(|method| method.name).collect());
+    assert_eq!(
+        posts.map(|(_, method)| method.name).collect::<BTreeSet<_>>(),
+        writes().map(|method| method.name).collect()
+    );
 }
 
 /// Checks that `derive` changes no line of a file. With `UPDATE_DOCS=1` it saves the changes.
@@ -76,11 +103,15 @@ fn the_writes_are_the_methods_with_a_body() {
 fn assert_current(file: &str, derive: impl Fn(&str) -> Option<String>) {
     let text = fs::read_to_string(repository(file)).unwrap();
     assert!(text.lines().any(|line| derive(line).is_some()), "{file} has no derived line");
-    let derived: String = text.lines().map(|line| derive(line).unwrap_or_else(|| line.to_owned()) + "\n").collect();
+    let derived: String =
+        text.lines().map(|line| derive(line).unwrap_or_else(|| line.to_owned()) + "\n").collect();
     if std::env::var_os("UPDATE_DOCS").is_some() {
         fs::write(repository(file), derived).unwrap();
     } else {
-        assert!(derived == text, "{file} is out of date: run `UPDATE_DOCS=1 make unit TEST=transport::methods`");
+        assert!(
+            derived == text,
+            "{file} is out of date: run `UPDATE_DOCS=1 make unit TEST=transport::methods`"
+        );
     }
 }
 
@@ -103,11 +134,15 @@ fn recording_rules_count_every_write() {
 #[test]
 fn manual_lists_the_methods_of_each_role() {
     assert_current("docs/operate/security.md", |line| {
-        let role = Role::every().find(|role| line.starts_with(&format!("| `{}` |", role.name())))?;
+        let role =
+            Role::every().find(|role| line.starts_with(&format!("| `{}` |", role.name())))?;
         let needs_role = |method: &&Method| matches!(method.allowed, Allowed::Roles(roles) if roles.contains(&role));
         let [client, admin] = [Port::Client, Port::Admin].map(|port| {
-            let methods = all().filter(|(service, _)| Port::of(service) == Some(port)).map(|(_, method)| method);
-            let names: Vec<_> = methods.filter(needs_role).map(|it| format!("`{}`", it.name)).collect();
+            let methods = all()
+                .filter(|(service, _)| Port::of(service) == Some(port))
+                .map(|(_, method)| method);
+            let names: Vec<_> =
+                methods.filter(needs_role).map(|it| format!("`{}`", it.name)).collect();
             if names.is_empty() { "Nothing".to_owned() } else { names.join(", ") }
         });
         let limits = line.splitn(5, '|').nth(4)?;

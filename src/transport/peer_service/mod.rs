@@ -18,10 +18,12 @@ use crate::consensus::MemberError;
 use crate::domain::FeatureLevel;
 use crate::proto::raft::peer_service_server::PeerService;
 use crate::proto::raft::{
-    AdmitRequest, AdmitResponse, Admitted, AppendRequest, AppendResponse, AskLeader, DigestRequest, DigestResponse,
-    IdentifyRequest, IdentifyResponse, InspectRequest, InspectResponse, JoinRequest, JoinResponse, LevelRequest, LevelResponse,
-    ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse, SnapshotProgress, SnapshotRequest, SnapshotResponse,
-    SummaryRequest, SummaryResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest, VoteResponse, admit_response,
+    AdmitRequest, AdmitResponse, Admitted, AppendRequest, AppendResponse, AskLeader, DigestRequest,
+    DigestResponse, IdentifyRequest, IdentifyResponse, InspectRequest, InspectResponse,
+    JoinRequest, JoinResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse,
+    ReadIndexRequest, ReadIndexResponse, SnapshotProgress, SnapshotRequest, SnapshotResponse,
+    SummaryRequest, SummaryResponse, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
+    VoteResponse, admit_response,
 };
 use crate::proto::storage::MemberNode;
 use crate::storage::LedgerStore as _;
@@ -87,18 +89,33 @@ impl Peers {
         Ok(())
     }
 
-    async fn admit_joiner(&self, request: AdmitRequest, within: Duration) -> Result<AdmitResponse, Failure> {
+    async fn admit_joiner(
+        &self,
+        request: AdmitRequest,
+        within: Duration,
+    ) -> Result<AdmitResponse, Failure> {
         let NodeIdentity { cluster_id, cluster_name, .. } = self.identity.data().identity();
         let JoinIds { token, joiner } = members::validate_admit_request(&request, &cluster_id)?;
         // Only the leader decides, so that a follower with the wrong key refuses no one.
-        if self.identity.peer_lacks_a_serial_key(&request.serial_key_checks) && self.node.status().leads() {
-            return Err(Failure::new(Reason::OtherSerialKey, "the joining node lacks a serial key that the leader holds"));
+        if self.identity.peer_lacks_a_serial_key(&request.serial_key_checks)
+            && self.node.status().leads()
+        {
+            return Err(Failure::new(
+                Reason::OtherSerialKey,
+                "the joining node lacks a serial key that the leader holds",
+            ));
         }
         let AdmitRequest { secret, peer_address, client_address, supported_level, .. } = request;
         let supported = FeatureLevel(supported_level);
         let addresses = MemberNode { node_id: 0, peer_address, client_address };
-        let result = match self.node.admit_supporting(token, &secret, joiner, addresses, supported, within).await {
-            Ok(node_id) => admit_response::Result::Admitted(Admitted { node_id, cluster_id, cluster_name }),
+        let result = match self
+            .node
+            .admit_supporting(token, &secret, joiner, addresses, supported, within)
+            .await
+        {
+            Ok(node_id) => {
+                admit_response::Result::Admitted(Admitted { node_id, cluster_id, cluster_name })
+            }
             Err(MemberError::NotLeader { leader }) => {
                 let members = self.node.status().members;
                 let leader = members.into_iter().find(|member| Some(member.node_id) == leader);
@@ -107,7 +124,10 @@ impl Peers {
             }
             // A program of level 0 would retry a reason that it does not know forever.
             Err(MemberError::LevelUnsupported(message)) if supported == FeatureLevel::BASE => {
-                return Err(Failure::new(Reason::TokenRefused, format!("{message} ({})", Reason::LevelUnsupported.name())));
+                return Err(Failure::new(
+                    Reason::TokenRefused,
+                    format!("{message} ({})", Reason::LevelUnsupported.name()),
+                ));
             }
             Err(error) => return Err(error.into()),
         };
@@ -120,7 +140,10 @@ impl PeerService for Peers {
     type AppendStream = BoxStream<'static, Result<AppendResponse, Status>>;
     type TransferSnapshotStream = ReceiverStream<Result<SnapshotProgress, Status>>;
 
-    async fn append(&self, request: Request<Streaming<AppendRequest>>) -> Result<Response<Self::AppendStream>, Status> {
+    async fn append(
+        &self,
+        request: Request<Streaming<AppendRequest>>,
+    ) -> Result<Response<Self::AppendStream>, Status> {
         let call = self.calls.append.start();
         self.check_member(request.metadata())?;
         let incoming = request.into_inner();
@@ -131,12 +154,16 @@ impl PeerService for Peers {
         let node = self.node.clone();
         let requests = incoming
             .scan((), move |(), request| {
-                let request = request.inspect_err(|_| node.on_append_broken()).map_err(|status| *found.lock() = Some(status));
+                let request = request
+                    .inspect_err(|_| node.on_append_broken())
+                    .map_err(|status| *found.lock() = Some(status));
                 std::future::ready(request.ok())
             })
             .take_until(stopped);
-        let responses =
-            self.node.on_append(requests.boxed()).map(|response| response.map_err(|error| Failure::from(error).status()));
+        let responses = self
+            .node
+            .on_append(requests.boxed())
+            .map(|response| response.map_err(|error| Failure::from(error).status()));
         let end = stream::once(async move {
             let status = unread.lock().take();
             call.end(status.as_ref().map_or(Code::Ok, Status::code));
@@ -146,11 +173,15 @@ impl PeerService for Peers {
         Ok(Response::new(responses.chain(end).boxed()))
     }
 
-    async fn identify(&self, request: Request<IdentifyRequest>) -> Result<Response<IdentifyResponse>, Status> {
+    async fn identify(
+        &self,
+        request: Request<IdentifyRequest>,
+    ) -> Result<Response<IdentifyResponse>, Status> {
         self.calls
             .identify
             .count(async {
-                let NodeIdentity { cluster_id, cluster_name, .. } = self.identity.identify(request.metadata())?;
+                let NodeIdentity { cluster_id, cluster_name, .. } =
+                    self.identity.identify(request.metadata())?;
                 let status = self.node.status();
                 // A term above 0 counts too: a vote is granted only after some member has started
                 // the log.
@@ -167,7 +198,9 @@ impl PeerService for Peers {
                     overrides_addresses: self.identity.addresses().is_overriding(),
                     membership: self.node.ledger().meta().membership,
                     leads: self.node.hears_a_majority(),
-                    certificate_key_blake3: own.map(|own| own.public_key.to_vec().into()).unwrap_or_default(),
+                    certificate_key_blake3: own
+                        .map(|own| own.public_key.to_vec().into())
+                        .unwrap_or_default(),
                     certificate_expires_at_ms: own.map_or(0, |own| node_keys::expiry_of(own).0),
                 }))
             })
@@ -185,9 +218,13 @@ impl PeerService for Peers {
             .await
     }
 
-    async fn admit(&self, request: Request<AdmitRequest>) -> Result<Response<AdmitResponse>, Status> {
+    async fn admit(
+        &self,
+        request: Request<AdmitRequest>,
+    ) -> Result<Response<AdmitResponse>, Status> {
         let within = deadline::budget(request.metadata());
-        let admitted = async { Ok(Response::new(self.admit_joiner(request.into_inner(), within).await?)) };
+        let admitted =
+            async { Ok(Response::new(self.admit_joiner(request.into_inner(), within).await?)) };
         self.calls.admit.count(admitted).await
     }
 
@@ -196,17 +233,24 @@ impl PeerService for Peers {
             .vote
             .count(async {
                 self.check_member(request.metadata())?;
-                Ok(Response::new(self.node.on_vote(request.into_inner()).await.map_err(Failure::from)?))
+                Ok(Response::new(
+                    self.node.on_vote(request.into_inner()).await.map_err(Failure::from)?,
+                ))
             })
             .await
     }
 
-    async fn pre_vote(&self, request: Request<VoteRequest>) -> Result<Response<VoteResponse>, Status> {
+    async fn pre_vote(
+        &self,
+        request: Request<VoteRequest>,
+    ) -> Result<Response<VoteResponse>, Status> {
         self.calls
             .pre_vote
             .count(async {
                 self.check_member(request.metadata())?;
-                Ok(Response::new(self.node.on_pre_vote(request.into_inner()).await.map_err(Failure::from)?))
+                Ok(Response::new(
+                    self.node.on_pre_vote(request.into_inner()).await.map_err(Failure::from)?,
+                ))
             })
             .await
     }
@@ -251,56 +295,90 @@ impl PeerService for Peers {
             .peer_transfer_leader
             .count(async {
                 self.check_member(request.metadata())?;
-                Ok(Response::new(self.node.on_transfer_leader(request.into_inner()).await.map_err(Failure::from)?))
+                Ok(Response::new(
+                    self.node
+                        .on_transfer_leader(request.into_inner())
+                        .await
+                        .map_err(Failure::from)?,
+                ))
             })
             .await
     }
 
-    async fn propose(&self, request: Request<ProposeRequest>) -> Result<Response<ProposeResponse>, Status> {
+    async fn propose(
+        &self,
+        request: Request<ProposeRequest>,
+    ) -> Result<Response<ProposeResponse>, Status> {
         self.calls
             .propose
             .count(async {
                 self.check_member(request.metadata())?;
                 let within = deadline::budget(request.metadata());
-                Ok(Response::new(self.node.on_propose(request.into_inner(), within).await.map_err(Failure::from)?))
+                Ok(Response::new(
+                    self.node
+                        .on_propose(request.into_inner(), within)
+                        .await
+                        .map_err(Failure::from)?,
+                ))
             })
             .await
     }
 
-    async fn read_index(&self, request: Request<ReadIndexRequest>) -> Result<Response<ReadIndexResponse>, Status> {
+    async fn read_index(
+        &self,
+        request: Request<ReadIndexRequest>,
+    ) -> Result<Response<ReadIndexResponse>, Status> {
         self.calls
             .read_index
             .count(async {
                 self.check_member(request.metadata())?;
                 let within = deadline::budget(request.metadata());
-                Ok(Response::new(self.node.on_read_index(request.into_inner(), within).await.map_err(Failure::from)?))
+                Ok(Response::new(
+                    self.node
+                        .on_read_index(request.into_inner(), within)
+                        .await
+                        .map_err(Failure::from)?,
+                ))
             })
             .await
     }
 
-    async fn level(&self, request: Request<LevelRequest>) -> Result<Response<LevelResponse>, Status> {
+    async fn level(
+        &self,
+        request: Request<LevelRequest>,
+    ) -> Result<Response<LevelResponse>, Status> {
         self.calls
             .level
             .count(async {
                 self.check_member(request.metadata())?;
-                Ok(Response::new(self.node.on_level(request.into_inner()).await.map_err(Failure::from)?))
+                Ok(Response::new(
+                    self.node.on_level(request.into_inner()).await.map_err(Failure::from)?,
+                ))
             })
             .await
     }
 
-    async fn inspect(&self, request: Request<InspectRequest>) -> Result<Response<InspectResponse>, Status> {
+    async fn inspect(
+        &self,
+        request: Request<InspectRequest>,
+    ) -> Result<Response<InspectResponse>, Status> {
         #[cfg(feature = "drill-controls")]
         self.refuse_if_capped()?;
         self.calls
             .inspect
             .count(async {
                 self.check_member(request.metadata())?;
-                Ok(Response::new(self.node.on_inspect(request.into_inner()).await.map_err(Failure::from)?))
+                Ok(Response::new(
+                    self.node.on_inspect(request.into_inner()).await.map_err(Failure::from)?,
+                ))
             })
             .await
     }
 
-    async fn summary(&self, request: Request<SummaryRequest>) -> Result<Response<SummaryResponse>, Status> {
+    async fn summary(
+        &self,
+        request: Request<SummaryRequest>,
+    ) -> Result<Response<SummaryResponse>, Status> {
         #[cfg(feature = "drill-controls")]
         self.refuse_if_capped()?;
         self.calls
@@ -312,13 +390,21 @@ impl PeerService for Peers {
             .await
     }
 
-    async fn digest(&self, request: Request<DigestRequest>) -> Result<Response<DigestResponse>, Status> {
+    async fn digest(
+        &self,
+        request: Request<DigestRequest>,
+    ) -> Result<Response<DigestResponse>, Status> {
         self.calls
             .digest
             .count(async {
                 self.check_member(request.metadata())?;
                 let within = deadline::budget(request.metadata());
-                Ok(Response::new(self.node.on_digest(request.into_inner(), within).await.map_err(Failure::from)?))
+                Ok(Response::new(
+                    self.node
+                        .on_digest(request.into_inner(), within)
+                        .await
+                        .map_err(Failure::from)?,
+                ))
             })
             .await
     }

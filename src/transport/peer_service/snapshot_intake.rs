@@ -15,7 +15,9 @@ use tonic::{Status, Streaming};
 use crate::limits;
 use crate::proto::raft::snapshot_progress::Step;
 use crate::proto::raft::snapshot_request::Part;
-use crate::proto::raft::{MissingFiles, SnapshotHeader, SnapshotProgress, SnapshotRequest, SnapshotResponse};
+use crate::proto::raft::{
+    MissingFiles, SnapshotHeader, SnapshotProgress, SnapshotRequest, SnapshotResponse,
+};
 use crate::proto::storage::SnapshotManifest;
 use crate::storage::{LedgerMeta, LedgerStore as _, RocksSnapshot, SnapshotReceiver, Vote};
 use crate::transport::connection::shutdown::stopped;
@@ -59,7 +61,8 @@ impl SnapshotIntake {
                 self.node.ledger().resume_snapshot(manifest).await.map_err(refused)
             };
             let receiver = reporting(reports, resuming).await?;
-            let names: Vec<String> = receiver.missing_files().map(|file| file.name.clone()).collect();
+            let names: Vec<String> =
+                receiver.missing_files().map(|file| file.name.clone()).collect();
             let missing_bytes: u64 = receiver.missing_files().map(|file| file.size_bytes).sum();
             tracing::info!(
                 event = "snapshot_receiving",
@@ -68,9 +71,16 @@ impl SnapshotIntake {
                 missing_bytes,
                 "receiving a snapshot"
             );
-            reports.send(Ok(SnapshotProgress { step: Some(Step::Missing(MissingFiles { names })) })).await.map_err(refused)?;
-            let snapshot = receive(&mut parts, receiver, limits::SNAPSHOT_STALL_TIMEOUT, || report(reports)).await?;
-            Ok(reporting(reports, self.install(vote, snapshot)).await?.map_or_else(Step::Invalid, Step::Installed))
+            reports
+                .send(Ok(SnapshotProgress { step: Some(Step::Missing(MissingFiles { names })) }))
+                .await
+                .map_err(refused)?;
+            let snapshot =
+                receive(&mut parts, receiver, limits::SNAPSHOT_STALL_TIMEOUT, || report(reports))
+                    .await?;
+            Ok(reporting(reports, self.install(vote, snapshot))
+                .await?
+                .map_or_else(Step::Invalid, Step::Installed))
         })
         .await
     }
@@ -80,14 +90,19 @@ impl SnapshotIntake {
         self.until_stopped(async {
             let (vote, manifest) = header(&mut parts).await?;
             let receiver = self.node.ledger().receive_snapshot(manifest).map_err(refused)?;
-            let snapshot = receive(&mut parts, receiver, limits::SNAPSHOT_INSTALL_TIMEOUT, || ()).await?;
+            let snapshot =
+                receive(&mut parts, receiver, limits::SNAPSHOT_INSTALL_TIMEOUT, || ()).await?;
             self.install(vote, snapshot).await?.map_err(refused)
         })
         .await
     }
 
     /// The inner error says why the snapshot failed verification.
-    async fn install(&self, vote: Option<Vote>, snapshot: RocksSnapshot) -> Result<Result<SnapshotResponse, String>, Status> {
+    async fn install(
+        &self,
+        vote: Option<Vote>,
+        snapshot: RocksSnapshot,
+    ) -> Result<Result<SnapshotResponse, String>, Status> {
         let _reading = self.reading.lock().await;
         let ledger = self.node.ledger();
         let meta = snapshot.meta().clone();
@@ -102,7 +117,10 @@ impl SnapshotIntake {
     }
 
     /// A transfer may take minutes, so a stopping node does not wait for it.
-    async fn until_stopped<T>(&self, transfer: impl Future<Output = Result<T, Status>>) -> Result<T, Status> {
+    async fn until_stopped<T>(
+        &self,
+        transfer: impl Future<Output = Result<T, Status>>,
+    ) -> Result<T, Status> {
         tokio::select! {
             result = transfer => result,
             // Not a refusal, because the install may have begun.
@@ -112,7 +130,9 @@ impl SnapshotIntake {
 }
 
 async fn next_part(parts: &mut Parts, within: Duration) -> Result<Option<SnapshotRequest>, Status> {
-    timeout(within, parts.message()).await.map_err(|_| refused(format!("nothing of the snapshot arrived for {within:?}")))?
+    timeout(within, parts.message())
+        .await
+        .map_err(|_| refused(format!("nothing of the snapshot arrived for {within:?}")))?
 }
 
 async fn header(parts: &mut Parts) -> Result<(Option<Vote>, SnapshotManifest), Status> {
@@ -131,7 +151,9 @@ async fn receive(
     on_chunk: impl Fn(),
 ) -> Result<RocksSnapshot, Status> {
     while let Some(request) = next_part(parts, chunk_within).await? {
-        let Some(Part::Chunk(chunk)) = request.part else { return Err(refused("only chunks may follow the snapshot header")) };
+        let Some(Part::Chunk(chunk)) = request.part else {
+            return Err(refused("only chunks may follow the snapshot header"));
+        };
         receiver.write(chunk).await.map_err(refused)?;
         on_chunk();
     }

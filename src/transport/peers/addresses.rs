@@ -31,7 +31,11 @@ impl Addresses {
     }
 
     pub(super) fn moved_to(&self, node_id: u64) -> Option<String> {
-        self.overrides.lock().iter().find(|node| node.node_id == node_id).map(|node| node.peer_address.clone())
+        self.overrides
+            .lock()
+            .iter()
+            .find(|node| node.node_id == node_id)
+            .map(|node| node.peer_address.clone())
     }
 
     pub(super) fn recorded_at(&self) -> u64 {
@@ -44,22 +48,34 @@ impl Addresses {
 
     /// Checks the address that a caller claims, which it has seen in the membership at
     /// `recorded_at`. `claimed` is empty if the caller sent none.
-    pub(super) fn check(&self, node_id: u64, claimed: &str, recorded_at: u64, known: &LedgerMeta) -> Result<(), Failure> {
-        let Some(member) = known.members().iter().find(|member| member.node_id == node_id) else { return Ok(()) };
+    pub(super) fn check(
+        &self,
+        node_id: u64,
+        claimed: &str,
+        recorded_at: u64,
+        known: &LedgerMeta,
+    ) -> Result<(), Failure> {
+        let Some(member) = known.members().iter().find(|member| member.node_id == node_id) else {
+            return Ok(());
+        };
         // Strictly greater: at the same index this node has that very membership.
         if claimed.is_empty() || recorded_at > known.membership_index() {
             return Ok(());
         }
         match self.moved_to(node_id) {
             None if claimed == member.peer_address => Ok(()),
-            None => Err(Failure::new(Reason::DiskCopied, other_address_message(node_id, &member.peer_address, claimed))),
+            None => Err(Failure::new(
+                Reason::DiskCopied,
+                other_address_message(node_id, &member.peer_address, claimed),
+            )),
             Some(moved_to) if claimed == moved_to => Ok(()),
             // The override may be what is wrong, so the caller is not banned.
             Some(moved_to) => Err(Failure::new(
                 Reason::PeerRefused,
                 format!(
-                    "node {node_id} called from {claimed}, but its address was set to {moved_to} here: run `stampede member \
-                     set-address --offline` with the same cluster.members on every node"
+                    "node {node_id} called from {claimed}, but its address was set to {moved_to} \
+                     here: run `stampede member set-address --offline` with the same \
+                     cluster.members on every node"
                 ),
             )),
         }
@@ -69,10 +85,11 @@ impl Addresses {
 /// Error message for a node that is a member at `known` but claims to be at `claimed`.
 pub(super) fn other_address_message(node_id: u64, known: &str, claimed: &str) -> String {
     format!(
-        "node {node_id} is a member at {known}, not at {claimed}, and two nodes with one id could vote twice: if only this node \
-         has moved, run `stampede member set-address {node_id} --peer {claimed}`; if the others have no leader, stop all nodes \
-         and run `stampede member set-address --offline --config FILE` on each; if it has not moved, configure {known} as its \
-         peer address again; otherwise this disk is a copy of that node's"
+        "node {node_id} is a member at {known}, not at {claimed}, and two nodes with one id could \
+         vote twice: if only this node has moved, run `stampede member set-address {node_id} \
+         --peer {claimed}`; if the others have no leader, stop all nodes and run `stampede member \
+         set-address --offline --config FILE` on each; if it has not moved, configure {known} as \
+         its peer address again; otherwise this disk is a copy of that node's"
     )
 }
 
@@ -83,17 +100,30 @@ mod tests {
 
     #[test]
     fn caller_needs_the_applied_address_a_newer_membership_or_the_override() {
-        let at = |address: &str| vec![MemberNode { node_id: 2, peer_address: address.to_owned(), ..MemberNode::default() }];
+        let at = |address: &str| {
+            vec![MemberNode {
+                node_id: 2,
+                peer_address: address.to_owned(),
+                ..MemberNode::default()
+            }]
+        };
         let membership = AppliedMembership {
             position: Some(LogPosition { index: 5, ..LogPosition::default() }),
             membership: Some(Membership { nodes: at("old:1"), ..Membership::default() }),
         };
         let known = LedgerMeta { membership: Some(membership), ..LedgerMeta::default() };
         let addresses = Addresses::default();
-        let refusal =
-            |claimed, recorded_at| addresses.check(2, claimed, recorded_at, &known).err().map(|failure| failure.reason);
-        assert_eq!([refusal("old:1", 0), refusal("new:1", 5), refusal("new:1", 6)], [None, Some(Reason::DiskCopied), None]);
+        let refusal = |claimed, recorded_at| {
+            addresses.check(2, claimed, recorded_at, &known).err().map(|failure| failure.reason)
+        };
+        assert_eq!(
+            [refusal("old:1", 0), refusal("new:1", 5), refusal("new:1", 6)],
+            [None, Some(Reason::DiskCopied), None]
+        );
         addresses.set_overrides(at("new:1"));
-        assert_eq!([refusal("new:1", 0), refusal("old:1", 5), refusal("newer:1", 6)], [None, Some(Reason::PeerRefused), None]);
+        assert_eq!(
+            [refusal("new:1", 0), refusal("old:1", 5), refusal("newer:1", 6)],
+            [None, Some(Reason::PeerRefused), None]
+        );
     }
 }

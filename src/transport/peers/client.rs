@@ -33,10 +33,11 @@ use super::snapshot::SnapshotSender;
 use crate::consensus::{LinkError, PeerLink, Peers, SnapshotSendError};
 use crate::limits;
 use crate::proto::raft::{
-    AppendRequest, AppendResponse, DigestRequest, DigestResponse, IdentifyRequest, IdentifyResponse, InspectRequest,
-    InspectResponse, JoinRequest, JoinResponse, LevelRequest, LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest,
-    ReadIndexResponse, SnapshotResponse, SummaryRequest, SummaryResponse, TransferLeaderRequest, TransferLeaderResponse,
-    VoteRequest, VoteResponse, append_response,
+    AppendRequest, AppendResponse, DigestRequest, DigestResponse, IdentifyRequest,
+    IdentifyResponse, InspectRequest, InspectResponse, JoinRequest, JoinResponse, LevelRequest,
+    LevelResponse, ProposeRequest, ProposeResponse, ReadIndexRequest, ReadIndexResponse,
+    SnapshotResponse, SummaryRequest, SummaryResponse, TransferLeaderRequest,
+    TransferLeaderResponse, VoteRequest, VoteResponse, append_response,
 };
 use crate::storage::{RocksSnapshot, Vote};
 use crate::transport::errors::ERROR_DOMAIN;
@@ -67,14 +68,23 @@ pub struct DialOverrides {
 
 impl DialOverrides {
     pub(super) fn address<'a>(&'a self, node_id: u64, peer_address: &'a str) -> &'a str {
-        self.by_id.get(&node_id).or_else(|| self.by_peer_address.get(peer_address)).map_or(peer_address, String::as_str)
+        self.by_id
+            .get(&node_id)
+            .or_else(|| self.by_peer_address.get(peer_address))
+            .map_or(peer_address, String::as_str)
     }
 }
 
 impl GrpcPeers {
     #[must_use]
     pub fn new(identity: ClusterIdentity, dial: DialOverrides) -> Self {
-        Self { identity, dial, metrics: Arc::default(), heartbeat: Duration::ZERO, snapshot_bytes_per_second: 0 }
+        Self {
+            identity,
+            dial,
+            metrics: Arc::default(),
+            heartbeat: Duration::ZERO,
+            snapshot_bytes_per_second: 0,
+        }
     }
 
     /// Limits the rate of each snapshot transfer.
@@ -92,7 +102,11 @@ impl GrpcPeers {
     #[must_use]
     pub fn probe(&self, node_id: u64, peer_address: &str) -> PeerProbe {
         let address = self.dial.address(node_id, peer_address);
-        PeerProbe::new(GrpcPeerLink::scaled(&self.identity, node_id, address, self.heartbeat), self.identity.clone(), address)
+        PeerProbe::new(
+            GrpcPeerLink::scaled(&self.identity, node_id, address, self.heartbeat),
+            self.identity.clone(),
+            address,
+        )
     }
 
     pub(super) const fn identity(&self) -> &ClusterIdentity {
@@ -109,8 +123,17 @@ impl Peers for GrpcPeers {
     type Link = GrpcPeerLink;
 
     fn link(&self, node_id: u64, peer_address: &str) -> GrpcPeerLink {
-        let link = GrpcPeerLink::scaled(&self.identity, node_id, self.dial.address(node_id, peer_address), self.heartbeat);
-        GrpcPeerLink { calls: self.metrics.of(node_id), snapshot_bytes_per_second: self.snapshot_bytes_per_second, ..link }
+        let link = GrpcPeerLink::scaled(
+            &self.identity,
+            node_id,
+            self.dial.address(node_id, peer_address),
+            self.heartbeat,
+        );
+        GrpcPeerLink {
+            calls: self.metrics.of(node_id),
+            snapshot_bytes_per_second: self.snapshot_bytes_per_second,
+            ..link
+        }
     }
 
     fn moved_to(&self, node_id: u64) -> Option<String> {
@@ -136,7 +159,12 @@ impl GrpcPeerLink {
         Self::scaled(identity, node_id, address, Duration::ZERO)
     }
 
-    fn scaled(identity: &ClusterIdentity, node_id: u64, address: &str, heartbeat: Duration) -> Self {
+    fn scaled(
+        identity: &ClusterIdentity,
+        node_id: u64,
+        address: &str,
+        heartbeat: Duration,
+    ) -> Self {
         let scaled = |timeout| limits::scaled_timeout(timeout, heartbeat);
         let connection = |unacknowledged_max| {
             Arc::new(Connection::new(
@@ -148,7 +176,14 @@ impl GrpcPeerLink {
         };
         let urgent = connection(Some(scaled(limits::PEER_TCP_USER_TIMEOUT)));
         let bulk = connection(None);
-        Self { identity: identity.clone(), node_id, urgent, bulk, calls: Arc::default(), snapshot_bytes_per_second: 0 }
+        Self {
+            identity: identity.clone(),
+            node_id,
+            urgent,
+            bulk,
+            calls: Arc::default(),
+            snapshot_bytes_per_second: 0,
+        }
     }
 
     /// Makes the next calls resolve the address again.
@@ -158,18 +193,35 @@ impl GrpcPeerLink {
     }
 
     /// Like [`Self::identify`], but keeps the cause of a failure.
-    pub(super) async fn identify_or_fault(&self, within: Duration) -> Result<IdentifyResponse, Fault> {
-        let mut client = self.urgent.client().map_err(|invalid| Fault::new(Cause::Network, invalid))?;
-        match tokio::time::timeout(within, client.identify(self.request_with_identity(IdentifyRequest {}))).await {
-            Ok(response) => response.map(Response::into_inner).map_err(|status| self.reconnect_if_misdirected(&status)),
+    pub(super) async fn identify_or_fault(
+        &self,
+        within: Duration,
+    ) -> Result<IdentifyResponse, Fault> {
+        let mut client =
+            self.urgent.client().map_err(|invalid| Fault::new(Cause::Network, invalid))?;
+        match tokio::time::timeout(
+            within,
+            client.identify(self.request_with_identity(IdentifyRequest {})),
+        )
+        .await
+        {
+            Ok(response) => response
+                .map(Response::into_inner)
+                .map_err(|status| self.reconnect_if_misdirected(&status)),
             Err(_) => Err(Fault::new(Cause::Timeout, format!("no response within {within:?}"))),
         }
     }
 
     /// Returns `None` if the peer's version lacks the call.
     pub(super) async fn summary(&self, within: Duration) -> Result<Option<SummaryResponse>, Fault> {
-        let mut client = self.urgent.client().map_err(|invalid| Fault::new(Cause::Network, invalid))?;
-        match tokio::time::timeout(within, client.summary(self.request_with_identity(SummaryRequest {}))).await {
+        let mut client =
+            self.urgent.client().map_err(|invalid| Fault::new(Cause::Network, invalid))?;
+        match tokio::time::timeout(
+            within,
+            client.summary(self.request_with_identity(SummaryRequest {})),
+        )
+        .await
+        {
             Ok(Ok(response)) => Ok(Some(response.into_inner())),
             Ok(Err(status)) if status.code() == Code::Unimplemented => Ok(None),
             Ok(Err(status)) => Err(self.reconnect_if_misdirected(&status)),
@@ -187,11 +239,18 @@ impl GrpcPeerLink {
 
     /// Asks the node which cluster it belongs to.
     pub(super) async fn identify(&self, within: Duration) -> Result<IdentifyResponse, LinkError> {
-        self.call(IdentifyRequest {}, within, |mut client, request| async move { client.identify(request).await }).await
+        self.call(IdentifyRequest {}, within, |mut client, request| async move {
+            client.identify(request).await
+        })
+        .await
     }
 
     /// Joins the node to `cluster`, which this node need not belong to yet.
-    pub(super) async fn join(&self, cluster: &Cluster, within: Duration) -> Result<JoinResponse, LinkError> {
+    pub(super) async fn join(
+        &self,
+        cluster: &Cluster,
+        within: Duration,
+    ) -> Result<JoinResponse, LinkError> {
         let send = |mut client: Client, mut request: Request<JoinRequest>| {
             cluster.write_metadata(request.metadata_mut());
             async move { client.join(request).await }
@@ -206,11 +265,15 @@ impl GrpcPeerLink {
         request: crate::proto::raft::AdmitRequest,
         within: Duration,
     ) -> Result<crate::proto::raft::AdmitResponse, Status> {
-        let mut client = Connection::new(address, dialer.clone(), within, None).client().map_err(Status::invalid_argument)?;
+        let mut client = Connection::new(address, dialer.clone(), within, None)
+            .client()
+            .map_err(Status::invalid_argument)?;
         let mut request = Request::new(request);
         request.set_timeout(within);
         let response = tokio::time::timeout(within, client.admit(request)).await;
-        Ok(response.map_err(|_| Status::deadline_exceeded(format!("no response within {within:?}")))??.into_inner())
+        Ok(response
+            .map_err(|_| Status::deadline_exceeded(format!("no response within {within:?}")))??
+            .into_inner())
     }
 
     pub(super) fn request_with_identity<T>(&self, message: T) -> Request<T> {
@@ -254,9 +317,10 @@ fn link_error(status: &Status) -> LinkError {
         let fault = Fault::of_status(status);
         return LinkError::Unreachable(format!("{fault}; {}", fault.cause.next_step()));
     }
-    let refused = status
-        .get_details_error_info()
-        .is_some_and(|info| info.domain == ERROR_DOMAIN && info.metadata.get("effect").is_some_and(|effect| effect == "none"));
+    let refused = status.get_details_error_info().is_some_and(|info| {
+        info.domain == ERROR_DOMAIN
+            && info.metadata.get("effect").is_some_and(|effect| effect == "none")
+    });
     // A node of another version that lacks the method has not executed it either.
     if refused || status.code() == Code::Unimplemented {
         return LinkError::Refused(status.message().to_owned());
@@ -284,10 +348,14 @@ struct TimedRequests {
 impl Stream for TimedRequests {
     type Item = AppendRequest;
 
-    fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<AppendRequest>> {
+    fn poll_next(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<AppendRequest>> {
         let next = ready!(self.requests.poll_next_unpin(context));
         if let Some(request) = &next {
-            let sent = PendingAppend { at: Instant::now(), has_entries: !request.entries.is_empty() };
+            let sent =
+                PendingAppend { at: Instant::now(), has_entries: !request.entries.is_empty() };
             self.pending.lock().push_back(sent);
         }
         Poll::Ready(next)
@@ -308,12 +376,17 @@ impl PeerLink for GrpcPeerLink {
     ) -> Result<BoxStream<'static, Result<AppendResponse, LinkError>>, LinkError> {
         let mut client = self.urgent.client().map_err(LinkError::Unreachable)?;
         let pending = PendingAppends::default();
-        let request = self.request_with_identity(TimedRequests { requests, pending: pending.clone() });
+        let request =
+            self.request_with_identity(TimedRequests { requests, pending: pending.clone() });
         let opened = tokio::time::timeout(timeout, client.append(request)).await;
         let responses = match opened {
             Ok(Ok(response)) => response.into_inner(),
             Ok(Err(status)) => return self.calls.count(Err(self.on_failure(&status))),
-            Err(_) => return self.calls.count(Err(LinkError::NoAnswer(format!("timed out after {timeout:?}")))),
+            Err(_) => {
+                return self
+                    .calls
+                    .count(Err(LinkError::NoAnswer(format!("timed out after {timeout:?}"))));
+            }
         };
         let calls = self.calls.clone();
         Ok(stream::unfold(Some(responses), move |responses| {
@@ -321,7 +394,8 @@ impl PeerLink for GrpcPeerLink {
             let calls = calls.clone();
             async move {
                 let mut responses = responses?;
-                let response = calls.count(next_response(&mut responses, &pending, timeout, &calls).await?);
+                let response =
+                    calls.count(next_response(&mut responses, &pending, timeout, &calls).await?);
                 let rest = response.is_ok().then_some(responses);
                 Some((response, rest))
             }
@@ -329,12 +403,26 @@ impl PeerLink for GrpcPeerLink {
         .boxed())
     }
 
-    async fn vote(&self, request: VoteRequest, within: Duration) -> Result<VoteResponse, LinkError> {
-        self.call(request, within, |mut client, request| async move { client.vote(request).await }).await
+    async fn vote(
+        &self,
+        request: VoteRequest,
+        within: Duration,
+    ) -> Result<VoteResponse, LinkError> {
+        self.call(request, within, |mut client, request| async move { client.vote(request).await })
+            .await
     }
 
-    async fn pre_vote(&self, request: VoteRequest, within: Duration) -> Result<VoteResponse, LinkError> {
-        self.call(request, within, |mut client, request| async move { client.pre_vote(request).await }).await
+    async fn pre_vote(
+        &self,
+        request: VoteRequest,
+        within: Duration,
+    ) -> Result<VoteResponse, LinkError> {
+        self.call(
+            request,
+            within,
+            |mut client, request| async move { client.pre_vote(request).await },
+        )
+        .await
     }
 
     async fn install_snapshot(
@@ -344,7 +432,13 @@ impl PeerLink for GrpcPeerLink {
         within: Duration,
     ) -> Result<SnapshotResponse, SnapshotSendError> {
         let client = self.bulk.client().map_err(LinkError::Unreachable)?;
-        let sender = SnapshotSender { link: self, client, vote, snapshot, bytes_per_second: self.snapshot_bytes_per_second };
+        let sender = SnapshotSender {
+            link: self,
+            client,
+            vote,
+            snapshot,
+            bytes_per_second: self.snapshot_bytes_per_second,
+        };
         Ok(self.calls.count(match sender.send(within).await {
             Ok(response) => Ok(response),
             Err(SnapshotSendError::Link(error)) => Err(error),
@@ -357,19 +451,49 @@ impl PeerLink for GrpcPeerLink {
         request: TransferLeaderRequest,
         within: Duration,
     ) -> Result<TransferLeaderResponse, LinkError> {
-        self.call(request, within, |mut client, request| async move { client.transfer_leader(request).await }).await
+        self.call(request, within, |mut client, request| async move {
+            client.transfer_leader(request).await
+        })
+        .await
     }
 
-    async fn propose(&self, request: ProposeRequest, within: Duration) -> Result<ProposeResponse, LinkError> {
-        self.call(request, within, |mut client, request| async move { client.propose(request).await }).await
+    async fn propose(
+        &self,
+        request: ProposeRequest,
+        within: Duration,
+    ) -> Result<ProposeResponse, LinkError> {
+        self.call(
+            request,
+            within,
+            |mut client, request| async move { client.propose(request).await },
+        )
+        .await
     }
 
-    async fn read_index(&self, request: ReadIndexRequest, within: Duration) -> Result<ReadIndexResponse, LinkError> {
-        self.call(request, within, |mut client, request| async move { client.read_index(request).await }).await
+    async fn read_index(
+        &self,
+        request: ReadIndexRequest,
+        within: Duration,
+    ) -> Result<ReadIndexResponse, LinkError> {
+        self.call(
+            request,
+            within,
+            |mut client, request| async move { client.read_index(request).await },
+        )
+        .await
     }
 
-    async fn digest(&self, request: DigestRequest, within: Duration) -> Result<DigestResponse, LinkError> {
-        self.call(request, within, |mut client, request| async move { client.digest(request).await }).await
+    async fn digest(
+        &self,
+        request: DigestRequest,
+        within: Duration,
+    ) -> Result<DigestResponse, LinkError> {
+        self.call(
+            request,
+            within,
+            |mut client, request| async move { client.digest(request).await },
+        )
+        .await
     }
 
     async fn refuses_connections(&self, within: Duration) -> bool {
@@ -383,21 +507,33 @@ impl PeerLink for GrpcPeerLink {
         false
     }
 
-    async fn inspect(&self, request: InspectRequest, within: Duration) -> Result<InspectResponse, LinkError> {
+    async fn inspect(
+        &self,
+        request: InspectRequest,
+        within: Duration,
+    ) -> Result<InspectResponse, LinkError> {
         let send = |mut client: Client, request| async move {
             match client.inspect(request).await {
                 // An older node is not a failing one. The empty response has no state.
-                Err(status) if status.code() == Code::Unimplemented => Ok(Response::new(InspectResponse::default())),
+                Err(status) if status.code() == Code::Unimplemented => {
+                    Ok(Response::new(InspectResponse::default()))
+                }
                 response => response,
             }
         };
         self.call(request, within, send).await
     }
 
-    async fn level(&self, request: LevelRequest, within: Duration) -> Result<LevelResponse, LinkError> {
+    async fn level(
+        &self,
+        request: LevelRequest,
+        within: Duration,
+    ) -> Result<LevelResponse, LinkError> {
         let send = |mut client: Client, request| async move {
             match client.level(request).await {
-                Err(status) if status.code() == Code::Unimplemented => Ok(Response::new(LevelResponse::default())),
+                Err(status) if status.code() == Code::Unimplemented => {
+                    Ok(Response::new(LevelResponse::default()))
+                }
                 response => response,
             }
         };
@@ -418,8 +554,7 @@ async fn next_response(
         match tokio::time::timeout_at(until, responses.message()).await {
             Ok(Ok(response)) => {
                 let sent = pending.lock().pop_front();
-                let is_synced =
-                    matches!(&response, Some(response) if matches!(response.result, Some(append_response::Result::Matched(_))));
+                let is_synced = matches!(&response, Some(response) if matches!(response.result, Some(append_response::Result::Matched(_))));
                 if let Some(sent) = sent.filter(|sent| is_synced && sent.has_entries) {
                     calls.synced.record(sent.at.elapsed());
                 }
@@ -446,17 +581,34 @@ mod tests {
             assert_eq!(is_refused, reason.effect() == Effect::None, "{reason:?}: {error:?}");
         }
         assert!(matches!(link_error(&Status::unimplemented("older")), LinkError::Refused(_)));
-        for code in [Code::Unavailable, Code::Cancelled, Code::Internal, Code::FailedPrecondition, Code::PermissionDenied] {
-            assert!(matches!(link_error(&Status::new(code, "bare")), LinkError::NoAnswer(_)), "{code}: not one of our errors");
+        for code in [
+            Code::Unavailable,
+            Code::Cancelled,
+            Code::Internal,
+            Code::FailedPrecondition,
+            Code::PermissionDenied,
+        ] {
+            assert!(
+                matches!(link_error(&Status::new(code, "bare")), LinkError::NoAnswer(_)),
+                "{code}: not one of our errors"
+            );
         }
     }
 
     #[tokio::test]
     async fn connect_failure_is_unreachable() {
-        let closed = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port").local_addr().expect("bound");
-        let mut client = Connection::new(&closed.to_string(), Dialer::Plaintext, limits::PEER_CONNECT_TIMEOUT, None)
-            .client()
-            .expect("an address");
+        let closed = std::net::TcpListener::bind("127.0.0.1:0")
+            .expect("a free port")
+            .local_addr()
+            .expect("bound");
+        let mut client = Connection::new(
+            &closed.to_string(),
+            Dialer::Plaintext,
+            limits::PEER_CONNECT_TIMEOUT,
+            None,
+        )
+        .client()
+        .expect("an address");
         let status = client.vote(VoteRequest::default()).await.expect_err("the port is closed");
         assert!(matches!(link_error(&status), LinkError::Unreachable(_)), "{status:?}");
     }

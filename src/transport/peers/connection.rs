@@ -34,8 +34,19 @@ struct Current {
 }
 
 impl Connection {
-    pub(super) fn new(address: &str, dialer: Dialer, connect_timeout: Duration, unacknowledged_max: Option<Duration>) -> Self {
-        Self { address: address.to_owned(), connect_timeout, unacknowledged_max, dialer, current: Mutex::default() }
+    pub(super) fn new(
+        address: &str,
+        dialer: Dialer,
+        connect_timeout: Duration,
+        unacknowledged_max: Option<Duration>,
+    ) -> Self {
+        Self {
+            address: address.to_owned(),
+            connect_timeout,
+            unacknowledged_max,
+            dialer,
+            current: Mutex::default(),
+        }
     }
 
     /// # Errors
@@ -44,7 +55,9 @@ impl Connection {
         let mut current = self.current.lock();
         let tls = if let Dialer::Node(tls) = &self.dialer { Some(tls) } else { None };
         // After a rotation, leave the old connection before the peer stops trusting it.
-        current.take_if(|current| tls.zip(current.certificates.as_ref()).is_some_and(|(tls, used)| !tls.is_current(used)));
+        current.take_if(|current| {
+            tls.zip(current.certificates.as_ref()).is_some_and(|(tls, used)| !tls.is_current(used))
+        });
         let current = match &mut *current {
             Some(current) => current,
             none => none.insert(Current {
@@ -59,7 +72,9 @@ impl Connection {
     /// Makes the next call open a new connection, unless this one is itself new. Calls in flight
     /// finish on the old one.
     pub(super) fn discard(&self) {
-        self.current.lock().take_if(|current| current.created.elapsed() >= limits::PEER_RECONNECT_INTERVAL);
+        self.current
+            .lock()
+            .take_if(|current| current.created.elapsed() >= limits::PEER_RECONNECT_INTERVAL);
     }
 
     fn connect_lazily(&self) -> Result<Client, String> {
@@ -71,7 +86,8 @@ impl Connection {
         #[cfg(not(target_os = "linux"))]
         let _ = self.unacknowledged_max;
         let address = &self.address;
-        let endpoint = Endpoint::from_shared(format!("http://{address}")).map_err(|error| format!("{address}: {error}"))?;
+        let endpoint = Endpoint::from_shared(format!("http://{address}"))
+            .map_err(|error| format!("{address}: {error}"))?;
         let channel = endpoint
             .initial_stream_window_size(limits::HTTP2_STREAM_WINDOW_BYTES)
             .initial_connection_window_size(limits::HTTP2_CONNECTION_WINDOW_BYTES)

@@ -70,10 +70,21 @@ pub async fn request_admission(
         // A member that lost its disk knows no cluster, so believe `OTHER_CLUSTER` only from all
         // members.
         let mut of_another = Vec::new();
-        for address in std::iter::once(&named).filter(|named| !named.is_empty()).chain(&token.peer_addresses) {
-            let problem = match GrpcPeerLink::admit(address, dialer, request.clone(), limits::CALL_DEADLINE_DEFAULT).await {
+        for address in
+            std::iter::once(&named).filter(|named| !named.is_empty()).chain(&token.peer_addresses)
+        {
+            let problem = match GrpcPeerLink::admit(
+                address,
+                dialer,
+                request.clone(),
+                limits::CALL_DEADLINE_DEFAULT,
+            )
+            .await
+            {
                 Ok(answer) => match answer.result {
-                    Some(admit_response::Result::Admitted(admitted)) if admitted.node_id > 0 => return Ok(admitted),
+                    Some(admit_response::Result::Admitted(admitted)) if admitted.node_id > 0 => {
+                        return Ok(admitted);
+                    }
                     Some(admit_response::Result::AskLeader(ask)) => {
                         leader = ask.peer_address;
                         "it is not the leader".to_owned()
@@ -86,7 +97,10 @@ pub async fn request_admission(
                 }
                 Err(status) if is_permanent(&status) => {
                     let is_about_serial_key = reason_of(&status) == Reason::OtherSerialKey.name();
-                    return Err(JoinRefusal { message: format!("{address}: {}", status.message()), is_about_serial_key });
+                    return Err(JoinRefusal {
+                        message: format!("{address}: {}", status.message()),
+                        is_about_serial_key,
+                    });
                 }
                 Err(status) if fault::is_connect_error(&status) => {
                     let fault = Fault::of_status(&status);
@@ -133,8 +147,11 @@ pub async fn check_disk(
     named: &ConfiguredMembers,
 ) -> Result<(), String> {
     let NodeIdentity { node_id, .. } = identity.data().identity();
-    let Some(me) = known.members().iter().find(|member| member.node_id == node_id) else { return Ok(()) };
-    let expected = identity.addresses().moved_to(node_id).unwrap_or_else(|| me.peer_address.clone());
+    let Some(me) = known.members().iter().find(|member| member.node_id == node_id) else {
+        return Ok(());
+    };
+    let expected =
+        identity.addresses().moved_to(node_id).unwrap_or_else(|| me.peer_address.clone());
     // They differ after a change of address, which may have been made for a copy.
     let addresses = BTreeSet::from([at, &me.peer_address]);
     if expected == at {
@@ -147,8 +164,8 @@ pub async fn check_disk(
     for address in addresses {
         if is_running_at(identity, address).await {
             return Err(format!(
-                "node {node_id} is already running at {address}: this disk is a copy of its disk, and two nodes with one id \
-                 could vote twice"
+                "node {node_id} is already running at {address}: this disk is a copy of its disk, \
+                 and two nodes with one id could vote twice"
             ));
         }
     }
@@ -159,7 +176,9 @@ pub async fn check_disk(
 /// another one.
 async fn is_running_at(identity: &ClusterIdentity, address: &str) -> bool {
     let link = GrpcPeerLink::new(identity, identity.data().identity().node_id, address);
-    link.identify_or_fault(limits::PEER_CONNECT_TIMEOUT).await.is_err_and(|fault| fault.rejection == Some(Rejection::SameNode))
+    link.identify_or_fault(limits::PEER_CONNECT_TIMEOUT)
+        .await
+        .is_err_and(|fault| fault.rejection == Some(Rejection::SameNode))
 }
 
 /// Waits until the members have committed this node's move from `old` to `new`.
@@ -176,7 +195,8 @@ async fn wait_until_moved(
     let node_id = identity.data().identity().node_id;
     let mut repeats = Repeats::default();
     loop {
-        let memberships = named.survey(identity, known).await.into_iter().filter_map(|member| member.membership);
+        let memberships =
+            named.survey(identity, known).await.into_iter().filter_map(|member| member.membership);
         let Some(newest) = memberships.max_by_key(AppliedMembership::index) else {
             return Err(other_address_message(node_id, old, new));
         };
@@ -184,16 +204,26 @@ async fn wait_until_moved(
         if is_current && identity.confirm_address(&newest) {
             return Ok(());
         }
-        let recorded = newest.members().iter().find(|member| member.node_id == node_id).map(|me| me.peer_address.as_str());
+        let recorded = newest
+            .members()
+            .iter()
+            .find(|member| member.node_id == node_id)
+            .map(|me| me.peer_address.as_str());
         let Some(recorded) = (if is_current { recorded } else { Some(old) }) else {
-            return Err(format!("node {node_id} is no longer a member of its cluster, at {old} or any other address"));
+            return Err(format!(
+                "node {node_id} is no longer a member of its cluster, at {old} or any other \
+                 address"
+            ));
         };
         let message = other_address_message(node_id, recorded, new);
         if is_running_at(identity, recorded).await {
             return Err(message);
         }
         if repeats.is_new(&message) {
-            tracing::warn!(event = "waiting_for_address", "waiting for the cluster to record this address: {message}");
+            tracing::warn!(
+                event = "waiting_for_address",
+                "waiting for the cluster to record this address: {message}"
+            );
         }
         sleep(limits::PEERS_POLL_INTERVAL).await;
     }
@@ -233,15 +263,34 @@ impl ConfiguredMembers {
 
     /// Asks the other members about themselves, at their configured and their applied addresses.
     /// Returns the responses from this node's cluster.
-    pub(crate) async fn survey(&self, identity: &ClusterIdentity, known: &LedgerMeta) -> Vec<IdentifyResponse> {
+    pub(crate) async fn survey(
+        &self,
+        identity: &ClusterIdentity,
+        known: &LedgerMeta,
+    ) -> Vec<IdentifyResponse> {
         let ours = identity.data().identity();
-        let applied = known.members().iter().map(|member| (member.node_id, member.peer_address.clone()));
-        let others: BTreeSet<(u64, String)> =
-            self.members.iter().cloned().chain(applied).filter(|(node_id, _)| *node_id != ours.node_id).collect();
-        let link =
-            |(node_id, address): (u64, String)| GrpcPeerLink::new(identity, node_id, self.dial.address(node_id, &address));
-        let asked = others.into_iter().map(link).map(|link| async move { link.identify(limits::JOIN_TIMEOUT).await });
-        join_all(asked).await.into_iter().flatten().filter(|member| member.cluster_id == ours.cluster_id).collect()
+        let applied =
+            known.members().iter().map(|member| (member.node_id, member.peer_address.clone()));
+        let others: BTreeSet<(u64, String)> = self
+            .members
+            .iter()
+            .cloned()
+            .chain(applied)
+            .filter(|(node_id, _)| *node_id != ours.node_id)
+            .collect();
+        let link = |(node_id, address): (u64, String)| {
+            GrpcPeerLink::new(identity, node_id, self.dial.address(node_id, &address))
+        };
+        let asked = others
+            .into_iter()
+            .map(link)
+            .map(|link| async move { link.identify(limits::JOIN_TIMEOUT).await });
+        join_all(asked)
+            .await
+            .into_iter()
+            .flatten()
+            .filter(|member| member.cluster_id == ours.cluster_id)
+            .collect()
     }
 
     async fn compare_cluster(&self, identity: &ClusterIdentity) -> ClusterMatch {
@@ -251,7 +300,9 @@ impl ConfiguredMembers {
         }
         // One stale address may lead to another cluster, so any member of ours outweighs it.
         let mut found = ClusterMatch::Unknown;
-        for (node_id, address) in self.members.iter().filter(|(node_id, _)| *node_id != ours.node_id) {
+        for (node_id, address) in
+            self.members.iter().filter(|(node_id, _)| *node_id != ours.node_id)
+        {
             let link = GrpcPeerLink::new(identity, *node_id, self.dial.address(*node_id, address));
             let Ok(peer) = link.identify(limits::PEER_CONNECT_TIMEOUT).await else { continue };
             if peer.cluster_id == ours.cluster_id {
@@ -259,8 +310,9 @@ impl ConfiguredMembers {
             }
             if peer.made {
                 found = ClusterMatch::Different(format!(
-                    "the data directory {} belongs to cluster {} ({}), but the configured node {node_id} at {address} belongs \
-                     to cluster {} ({}): give this node its own directory, or correct that address",
+                    "the data directory {} belongs to cluster {} ({}), but the configured node \
+                     {node_id} at {address} belongs to cluster {} ({}): give this node its own \
+                     directory, or correct that address",
                     identity.data().path().display(),
                     ours.cluster_id,
                     ours.cluster_name,

@@ -50,15 +50,26 @@ impl Cause {
         match self {
             Self::Dns => "correct the host name or its DNS record",
             Self::Refused => "start the node, or check that it listens on that address",
-            Self::Timeout => "check that the machine is up and not overloaded, and that no firewall drops that port",
-            Self::WrongPeer => "point that address at the right node again: check its DNS record, port forwarding and `dial`",
+            Self::Timeout => {
+                "check that the machine is up and not overloaded, and that no firewall drops that \
+                 port"
+            }
+            Self::WrongPeer => {
+                "point that address at the right node again: check its DNS record, port forwarding \
+                 and `dial`"
+            }
             Self::NoCluster => {
-                "start that node on its own data directory; if its disk is lost, replace it with `stampede member replace`"
+                "start that node on its own data directory; if its disk is lost, replace it with \
+                 `stampede member replace`"
             }
             Self::SerialKey => {
-                "restart the node that differs with the same serials.key_file and serials.more_key_files as the others"
+                "restart the node that differs with the same serials.key_file and \
+                 serials.more_key_files as the others"
             }
-            Self::Tls => "check that both sides use TLS, and compare their folders with `stampede cert inspect`",
+            Self::Tls => {
+                "check that both sides use TLS, and compare their folders with `stampede cert \
+                 inspect`"
+            }
             Self::Network => "check the address, and the network and any proxy on the way to it",
         }
     }
@@ -105,8 +116,11 @@ impl Fault {
         if chain(error).any(|error| error.to_string() == "dns error") {
             return Self::new(Cause::Dns, format!("the host name does not resolve: {reason}"));
         }
-        match chain(error).find_map(|error| error.downcast_ref::<io::Error>()).map(io::Error::kind) {
-            Some(io::ErrorKind::ConnectionRefused) => Self::new(Cause::Refused, "connection refused"),
+        match chain(error).find_map(|error| error.downcast_ref::<io::Error>()).map(io::Error::kind)
+        {
+            Some(io::ErrorKind::ConnectionRefused) => {
+                Self::new(Cause::Refused, "connection refused")
+            }
             Some(io::ErrorKind::TimedOut) => Self::new(Cause::Timeout, "connection timed out"),
             _ => Self::new(Cause::Network, reason.to_string()),
         }
@@ -119,11 +133,19 @@ impl Fault {
         let message = status.message();
         let rejection = Rejection::from_status(status);
         let fault = match status.code() {
-            _ if is(Reason::OtherCluster) || is(Reason::SameNode) => Self::new(Cause::WrongPeer, message),
-            _ if rejection == Some(Rejection::WrongRecipient) => Self::new(Cause::WrongPeer, message),
+            _ if is(Reason::OtherCluster) || is(Reason::SameNode) => {
+                Self::new(Cause::WrongPeer, message)
+            }
+            _ if rejection == Some(Rejection::WrongRecipient) => {
+                Self::new(Cause::WrongPeer, message)
+            }
             _ if rejection == Some(Rejection::NoCluster) => Self::new(Cause::NoCluster, message),
-            _ if is(Reason::TlsRequired) || is(Reason::CredentialsInvalid) => Self::new(Cause::Tls, message),
-            Code::Unimplemented => Self::new(Cause::WrongPeer, "the server there is not the peer port of a node"),
+            _ if is(Reason::TlsRequired) || is(Reason::CredentialsInvalid) => {
+                Self::new(Cause::Tls, message)
+            }
+            Code::Unimplemented => {
+                Self::new(Cause::WrongPeer, "the server there is not the peer port of a node")
+            }
             Code::DeadlineExceeded => Self::new(Cause::Timeout, message),
             _ => status.source().map_or_else(|| Self::new(Cause::Network, message), Self::of_error),
         };
@@ -138,20 +160,33 @@ mod tests {
 
     #[tokio::test]
     async fn connection_error_keeps_its_cause() {
-        let closed = std::net::TcpListener::bind("127.0.0.1:0").expect("a free port").local_addr().expect("bound");
+        let closed = std::net::TcpListener::bind("127.0.0.1:0")
+            .expect("a free port")
+            .local_addr()
+            .expect("bound");
         // The resolver rejects an empty label without asking a server.
-        for (address, cause) in [(closed.to_string(), Cause::Refused), ("no..name:7701".to_owned(), Cause::Dns)] {
-            let endpoint = tonic::transport::Endpoint::from_shared(format!("http://{address}")).expect("a URL");
+        for (address, cause) in
+            [(closed.to_string(), Cause::Refused), ("no..name:7701".to_owned(), Cause::Dns)]
+        {
+            let endpoint = tonic::transport::Endpoint::from_shared(format!("http://{address}"))
+                .expect("a URL");
             let fault = Fault::of_error(&endpoint.connect().await.expect_err("nothing is there"));
             assert_eq!(fault.cause, cause, "{fault}");
         }
-        assert_eq!(Fault::of_error(&io::Error::from(io::ErrorKind::TimedOut)).cause, Cause::Timeout);
+        assert_eq!(
+            Fault::of_error(&io::Error::from(io::ErrorKind::TimedOut)).cause,
+            Cause::Timeout
+        );
     }
 
     #[test]
     fn refusal_is_a_wrong_peer_only_if_it_is_about_identity() {
-        let cause = |reason, message: &str| Fault::of_status(&Failure::new(reason, message).status()).cause;
-        assert_eq!(cause(Reason::PeerRefused, "node 1 called node 2 at the address of node 3"), Cause::WrongPeer);
+        let cause =
+            |reason, message: &str| Fault::of_status(&Failure::new(reason, message).status()).cause;
+        assert_eq!(
+            cause(Reason::PeerRefused, "node 1 called node 2 at the address of node 3"),
+            Cause::WrongPeer
+        );
         assert_eq!(cause(Reason::OtherCluster, "any"), Cause::WrongPeer);
         assert_eq!(cause(Reason::PeerRefused, "no quorum"), Cause::Network);
     }

@@ -140,7 +140,10 @@ impl ClusterIdentity {
     /// Lets `init` and joins compare serial keys.
     #[must_use]
     pub fn with_serial_keys(self, checks: &[KeyCheck]) -> Self {
-        Self { serial_key_checks: checks.iter().map(|check| check.to_vec().into()).collect(), ..self }
+        Self {
+            serial_key_checks: checks.iter().map(|check| check.to_vec().into()).collect(),
+            ..self
+        }
     }
 
     /// Whether a peer with these check values lacks one of this node's serial keys. Release 0.1.0
@@ -152,7 +155,8 @@ impl ClusterIdentity {
     /// Whether a peer has none of this node's serial keys. Having only some is normal while a new
     /// key is rolled out.
     pub(super) fn peer_has_other_serial_keys(&self, checks: &[bytes::Bytes]) -> bool {
-        self.peer_lacks_a_serial_key(checks) && !self.serial_key_checks.iter().any(|ours| checks.contains(ours))
+        self.peer_lacks_a_serial_key(checks)
+            && !self.serial_key_checks.iter().any(|ours| checks.contains(ours))
     }
 
     /// Completes when a member reports that this node can never take part again.
@@ -165,7 +169,10 @@ impl ClusterIdentity {
 
     /// Bans this node if a member's response says so.
     pub(super) fn ban_if_rejected(&self, status: &Status) {
-        let reason = status.get_details_error_info().filter(|info| info.domain == ERROR_DOMAIN).map(|info| info.reason);
+        let reason = status
+            .get_details_error_info()
+            .filter(|info| info.domain == ERROR_DOMAIN)
+            .map(|info| info.reason);
         let message = status.message().to_owned();
         let ban = match reason.as_deref() {
             Some(reason) if reason == Reason::MemberRemoved.name() => Ban::Removed(message),
@@ -193,8 +200,10 @@ impl ClusterIdentity {
     /// returns true.
     pub(crate) fn confirm_address(&self, membership: &AppliedMembership) -> bool {
         let node_id = self.data.identity().node_id;
-        let is_recorded =
-            membership.members().iter().any(|node| node.node_id == node_id && node.peer_address == *self.peer_address);
+        let is_recorded = membership
+            .members()
+            .iter()
+            .any(|node| node.node_id == node_id && node.peer_address == *self.peer_address);
         if is_recorded {
             self.addresses.note_recorded_at(membership.index());
         }
@@ -232,7 +241,8 @@ impl ClusterIdentity {
         if self.members.contains(&caller.node_id) {
             return Ok(());
         }
-        let message = format!("node {} is not a member in this node's configuration", caller.node_id);
+        let message =
+            format!("node {} is not a member in this node's configuration", caller.node_id);
         Err(Rejection::NotConfigured.failure(message))
     }
 
@@ -251,18 +261,39 @@ impl ClusterIdentity {
         let caller = Caller::from_metadata(metadata);
         let ours = self.data.identity();
         check_caller(&caller, &ours)
-            .and_then(|()| if ours.cluster_id.is_empty() { Err(no_cluster_failure(&caller, &ours)) } else { Ok(()) })
+            .and_then(|()| {
+                if ours.cluster_id.is_empty() {
+                    Err(no_cluster_failure(&caller, &ours))
+                } else {
+                    Ok(())
+                }
+            })
             .and_then(|()| check_not_removed(&caller, &ours, known))
-            .and_then(|()| self.addresses.check(caller.node_id, caller.peer_address, caller.address_index, known))
+            .and_then(|()| {
+                self.addresses.check(
+                    caller.node_id,
+                    caller.peer_address,
+                    caller.address_index,
+                    known,
+                )
+            })
             .inspect_err(|failure| self.log(failure))
     }
 
     /// # Errors
     /// `MEMBER_REMOVED` if the caller says that it is a removed member of this cluster.
-    pub(super) fn check_not_removed(&self, metadata: &MetadataMap, known: &LedgerMeta) -> Result<(), Failure> {
+    pub(super) fn check_not_removed(
+        &self,
+        metadata: &MetadataMap,
+        known: &LedgerMeta,
+    ) -> Result<(), Failure> {
         let caller = Caller::from_metadata(metadata);
         let ours = self.data.identity();
-        if caller.cluster_id == ours.cluster_id { check_not_removed(&caller, &ours, known) } else { Ok(()) }
+        if caller.cluster_id == ours.cluster_id {
+            check_not_removed(&caller, &ours, known)
+        } else {
+            Ok(())
+        }
     }
 
     /// Handles the call with which `init` joins this node to a cluster: its current one, or its
@@ -277,8 +308,11 @@ impl ClusterIdentity {
     ) -> Result<(), Failure> {
         let caller = Caller::from_metadata(metadata);
         let ours = self.data.identity();
-        check_caller(&caller, &ours).and_then(|()| self.check_configured(&caller)).inspect_err(|failure| self.log(failure))?;
-        let cluster = Cluster { id: caller.cluster_id.to_owned(), name: caller.cluster_name.to_owned() };
+        check_caller(&caller, &ours)
+            .and_then(|()| self.check_configured(&caller))
+            .inspect_err(|failure| self.log(failure))?;
+        let cluster =
+            Cluster { id: caller.cluster_id.to_owned(), name: caller.cluster_name.to_owned() };
         let adopted = self.adopt(cluster).await;
         adopted.map_err(|error| match error {
             // `Init`, or a peer of yet another cluster, won the race.
@@ -298,16 +332,26 @@ impl ClusterIdentity {
         let data = self.data.clone();
         let Cluster { id, name } = cluster.clone();
         let bound = tokio::task::spawn_blocking(move || data.set_cluster(&id, &name)).await;
-        bound.map_err(|error| StorageError::Io { operation: "save the identity", cause: error.to_string() })??;
+        bound.map_err(|error| StorageError::Io {
+            operation: "save the identity",
+            cause: error.to_string(),
+        })??;
         let Cluster { id, name } = cluster;
-        tracing::info!(event = "cluster_joined", cluster_id = id, cluster_name = name, "this node has joined a cluster");
+        tracing::info!(
+            event = "cluster_joined",
+            cluster_id = id,
+            cluster_name = name,
+            "this node has joined a cluster"
+        );
         Ok(())
     }
 }
 
 impl<'a> Caller<'a> {
     fn from_metadata(metadata: &'a MetadataMap) -> Self {
-        let text = |key: &'static str| metadata.get(key).and_then(|value| value.to_str().ok()).unwrap_or("");
+        let text = |key: &'static str| {
+            metadata.get(key).and_then(|value| value.to_str().ok()).unwrap_or("")
+        };
         Self {
             cluster_id: text(CLUSTER_ID),
             cluster_name: text(CLUSTER_NAME),
@@ -331,7 +375,12 @@ fn check_caller(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure>
     if !ours.cluster_id.is_empty() && caller.cluster_id != ours.cluster_id {
         return refuse(format!(
             "node {} belongs to cluster {} ({}), but this node {} belongs to cluster {} ({})",
-            caller.node_id, caller.cluster_id, caller.cluster_name, ours.node_id, ours.cluster_id, ours.cluster_name
+            caller.node_id,
+            caller.cluster_id,
+            caller.cluster_name,
+            ours.node_id,
+            ours.cluster_id,
+            ours.cluster_name
         ));
     }
     check_recipient(caller, ours)
@@ -340,11 +389,16 @@ fn check_caller(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure>
 fn check_not_self(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failure> {
     // A call that was meant for another node, or comes from another cluster, shows a stale address
     // and not a copied disk. The other checks refuse it.
-    let is_foreign = !caller.cluster_id.is_empty() && !ours.cluster_id.is_empty() && caller.cluster_id != ours.cluster_id;
+    let is_foreign = !caller.cluster_id.is_empty()
+        && !ours.cluster_id.is_empty()
+        && caller.cluster_id != ours.cluster_id;
     if caller.node_id != ours.node_id || caller.to_node_id != ours.node_id || is_foreign {
         return Ok(());
     }
-    let message = format!("the caller claims to be node {}, which is this node: one of the two disks is a copy", ours.node_id);
+    let message = format!(
+        "the caller claims to be node {}, which is this node: one of the two disks is a copy",
+        ours.node_id
+    );
     Err(Rejection::SameNode.failure(message))
 }
 
@@ -353,14 +407,19 @@ fn check_recipient(caller: &Caller<'_>, ours: &NodeIdentity) -> Result<(), Failu
         return Ok(());
     }
     let message = format!(
-        "node {} called node {} at the address of node {}: the address or its DNS record is out of date",
+        "node {} called node {} at the address of node {}: the address or its DNS record is out \
+         of date",
         caller.node_id, caller.to_node_id, ours.node_id
     );
     Err(Rejection::WrongRecipient.failure(message))
 }
 
 /// Checks that the caller has not been removed.
-fn check_not_removed(caller: &Caller<'_>, ours: &NodeIdentity, known: &LedgerMeta) -> Result<(), Failure> {
+fn check_not_removed(
+    caller: &Caller<'_>,
+    ours: &NodeIdentity,
+    known: &LedgerMeta,
+) -> Result<(), Failure> {
     if known.cluster.was_removed(caller.node_id, known.membership.as_ref()) {
         let message = format!(
             "node {} was removed from cluster {} ({}), and its id is never reused",
@@ -373,9 +432,10 @@ fn check_not_removed(caller: &Caller<'_>, ours: &NodeIdentity, known: &LedgerMet
 
 fn no_cluster_failure(caller: &Caller<'_>, ours: &NodeIdentity) -> Failure {
     let message = format!(
-        "node {} of cluster {} ({}) called, but this node {} belongs to no cluster: its disk was emptied, or it was not running \
-         when the cluster was created; it must not vote under an id that may have voted before: run `stampede member replace \
-         {} --with HOST:PORT` with its peer address to create a token for a new member, then start it with `stampede node \
+        "node {} of cluster {} ({}) called, but this node {} belongs to no cluster: its disk was \
+         emptied, or it was not running when the cluster was created; it must not vote under an \
+         id that may have voted before: run `stampede member replace {} --with HOST:PORT` with \
+         its peer address to create a token for a new member, then start it with `stampede node \
          --join TOKEN` and without node.id",
         caller.node_id, caller.cluster_id, caller.cluster_name, ours.node_id, ours.node_id
     );

@@ -34,41 +34,58 @@ pub(in crate::transport) async fn choose_cluster(
     let others = members.iter().filter(|member| member.node_id != ours.node_id);
     let others = try_join_all(others.map(|member| identify(identity, member))).await?;
     let ours = (ours.node_id, Cluster { id: ours.cluster_id, name: ours.cluster_name });
-    let mut bound = std::iter::once(ours).chain(others).filter(|(_, cluster)| !cluster.id.is_empty());
-    let Some((member, cluster)) = bound.next() else { return Ok(Cluster { id: uuid::Uuid::now_v7().to_string(), name }) };
+    let mut bound =
+        std::iter::once(ours).chain(others).filter(|(_, cluster)| !cluster.id.is_empty());
+    let Some((member, cluster)) = bound.next() else {
+        return Ok(Cluster { id: uuid::Uuid::now_v7().to_string(), name });
+    };
     if let Some((other, another)) = bound.find(|(_, another)| *another != cluster) {
-        let message = format!("member {member} belongs to cluster {cluster}, but member {other} belongs to cluster {another}");
+        let message = format!(
+            "member {member} belongs to cluster {cluster}, but member {other} belongs to cluster \
+             {another}"
+        );
         return Err(Failure::new(Reason::MembersInvalid, message));
     }
     if cluster.name != name {
-        let message =
-            format!("member {member} already belongs to cluster {cluster}: run init again with that name, not {name}");
+        let message = format!(
+            "member {member} already belongs to cluster {cluster}: run init again with that name, \
+             not {name}"
+        );
         return Err(Failure::new(Reason::MembersInvalid, message));
     }
     Ok(cluster)
 }
 
-async fn identify(identity: &ClusterIdentity, member: &MemberNode) -> Result<(u64, Cluster), Failure> {
+async fn identify(
+    identity: &ClusterIdentity,
+    member: &MemberNode,
+) -> Result<(u64, Cluster), Failure> {
     let MemberNode { node_id, peer_address, .. } = member;
-    let response = GrpcPeerLink::new(identity, *node_id, peer_address).identify(limits::JOIN_TIMEOUT).await;
-    let response = response.map_err(|error| Failure::new(Reason::MembersInvalid, failure_message(member, error)))?;
+    let response =
+        GrpcPeerLink::new(identity, *node_id, peer_address).identify(limits::JOIN_TIMEOUT).await;
+    let response = response
+        .map_err(|error| Failure::new(Reason::MembersInvalid, failure_message(member, error)))?;
     let cluster = Cluster { id: response.cluster_id, name: response.cluster_name };
     if response.restored {
         let message = format!(
-            "member {node_id} at {peer_address} holds a restored ledger: run init on that node, with all other members on empty \
-             data directories"
+            "member {node_id} at {peer_address} holds a restored ledger: run init on that node, \
+             with all other members on empty data directories"
         );
         return Err(Failure::new(Reason::MembersInvalid, message));
     }
     if response.made {
-        let message = format!("member {node_id} at {peer_address} belongs to cluster {cluster}, which is already initialised");
+        let message = format!(
+            "member {node_id} at {peer_address} belongs to cluster {cluster}, which is already \
+             initialised"
+        );
         return Err(Failure::new(Reason::AlreadyInitialized, message));
     }
     if identity.peer_lacks_a_serial_key(&response.serial_key_checks) {
         let me = identity.data().identity().node_id;
         let message = format!(
-            "member {node_id} at {peer_address} has a different serial key from member {me}: give every node the same \
-             serials.key_file and serials.more_key_files, and restart those that had others"
+            "member {node_id} at {peer_address} has a different serial key from member {me}: give \
+             every node the same serials.key_file and serials.more_key_files, and restart those \
+             that had others"
         );
         return Err(Failure::new(Reason::MembersInvalid, message));
     }
@@ -99,7 +116,9 @@ pub(in crate::transport) async fn join_members(
             let link = GrpcPeerLink::new(identity, member.node_id, &member.peer_address);
             link.join(cluster, limits::JOIN_TIMEOUT).await.map(drop)
         };
-        joined.map_err(|error| Failure::new(failure_reason(joined_count, &error), failure_message(member, error)))?;
+        joined.map_err(|error| {
+            Failure::new(failure_reason(joined_count, &error), failure_message(member, error))
+        })?;
     }
     Ok(())
 }
@@ -118,9 +137,14 @@ fn failure_reason(joined_count: usize, error: &LinkError) -> Reason {
 fn failure_message(member: &MemberNode, error: LinkError) -> String {
     let MemberNode { node_id, peer_address, .. } = member;
     match error {
-        LinkError::Refused(why) => format!("member {node_id} at {peer_address} refused to join: {why}"),
+        LinkError::Refused(why) => {
+            format!("member {node_id} at {peer_address} refused to join: {why}")
+        }
         LinkError::Unreachable(why) | LinkError::NoAnswer(why) => {
-            format!("member {node_id} at {peer_address} does not respond ({why}), and init needs every member")
+            format!(
+                "member {node_id} at {peer_address} does not respond ({why}), and init needs \
+                 every member"
+            )
         }
     }
 }
@@ -146,7 +170,11 @@ mod tests {
         ];
         for (joined_count, error, expected, effect) in table {
             let reason = failure_reason(joined_count, &error);
-            assert_eq!((reason, reason.effect()), (expected, effect), "{error} after {joined_count}");
+            assert_eq!(
+                (reason, reason.effect()),
+                (expected, effect),
+                "{error} after {joined_count}"
+            );
         }
     }
 }

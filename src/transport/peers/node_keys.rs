@@ -36,10 +36,21 @@ async fn publish_refusals(node: &ClusterNode, tls: &Tls) {
     let mut was_refused = false;
     loop {
         let access = node.ledger().access().0;
-        tls.refuse(access.node_keys.0.iter().filter(|(_, key)| key.is_refused).map(|(public_key, _)| *public_key));
+        tls.refuse(
+            access
+                .node_keys
+                .0
+                .iter()
+                .filter(|(_, key)| key.is_refused)
+                .map(|(public_key, _)| *public_key),
+        );
         let is_refused = access.node_keys.is_refused(&tls.current().own.public_key);
-        if !std::mem::replace(&mut was_refused, is_refused) && is_refused && !node.status().removed {
-            tracing::error!(event = "certificate_refused", "this node's certificate {KEY_REFUSED}: issue one with a new key");
+        if !std::mem::replace(&mut was_refused, is_refused) && is_refused && !node.status().removed
+        {
+            tracing::error!(
+                event = "certificate_refused",
+                "this node's certificate {KEY_REFUSED}: issue one with a new key"
+            );
         }
         sleep(limits::REVOCATION_CHECK_INTERVAL).await;
     }
@@ -50,7 +61,11 @@ async fn record_periodically(node: &ClusterNode, peers: &GrpcPeers) {
     loop {
         sleep(limits::PEERS_POLL_INTERVAL).await;
         let access = node.ledger().access().0;
-        let has_newcomer = node.status().members.iter().any(|member| access.node_keys.key_of(member.node_id).is_none());
+        let has_newcomer = node
+            .status()
+            .members
+            .iter()
+            .any(|member| access.node_keys.key_of(member.node_id).is_none());
         // A held leader must not extend its history.
         if (has_newcomer || Instant::now() >= due) && !node.holds_proposals() {
             due = Instant::now() + limits::NODE_KEY_SURVEY_INTERVAL;
@@ -64,8 +79,16 @@ async fn record_periodically(node: &ClusterNode, peers: &GrpcPeers) {
 ///
 /// # Errors
 /// See [`MemberError`].
-pub(in crate::transport) async fn record(node: &ClusterNode, peers: &GrpcPeers, within: Duration) -> Result<(), MemberError> {
-    let Some(tls) = peers.identity().tls().filter(|_| node.leader_term().is_some() && node.level() >= FeatureLevel::TWO) else {
+pub(in crate::transport) async fn record(
+    node: &ClusterNode,
+    peers: &GrpcPeers,
+    within: Duration,
+) -> Result<(), MemberError> {
+    let Some(tls) = peers
+        .identity()
+        .tls()
+        .filter(|_| node.leader_term().is_some() && node.level() >= FeatureLevel::TWO)
+    else {
         return Ok(());
     };
     let deadline = Instant::now() + within;
@@ -83,10 +106,20 @@ pub(in crate::transport) async fn record(node: &ClusterNode, peers: &GrpcPeers, 
     };
     for change in join_all(status.members.into_iter().map(ask)).await.into_iter().flatten() {
         if !node.ledger().access().0.node_keys.has(&change) {
-            node.change_access(AccessChange::NodeKey(change), None, deadline.saturating_duration_since(Instant::now())).await?;
+            node.change_access(
+                AccessChange::NodeKey(change),
+                None,
+                deadline.saturating_duration_since(Instant::now()),
+            )
+            .await?;
             let member = change.presented_by;
             let key_hash = hex::encode(&change.public_key[..8]);
-            tracing::info!(event = "node_key_recorded", member, key_hash, "recorded the key of a member's certificate");
+            tracing::info!(
+                event = "node_key_recorded",
+                member,
+                key_hash,
+                "recorded the key of a member's certificate"
+            );
         }
     }
     Ok(())
@@ -111,13 +144,26 @@ pub(in crate::transport) async fn revoke(
     node.require_level(FeatureLevel::TWO, left()).await.map_err(|error| Failure::from(&error))?;
     record(node, peers, left()).await?;
     let public_key = certificate.public_key;
-    let users: Vec<u64> =
-        node.ledger().access().0.node_keys.0.get(&public_key).iter().flat_map(|key| &key.users).copied().collect();
+    let users: Vec<u64> = node
+        .ledger()
+        .access()
+        .0
+        .node_keys
+        .0
+        .get(&public_key)
+        .iter()
+        .flat_map(|key| &key.users)
+        .copied()
+        .collect();
     if !users.is_empty() {
-        let problem = format!("is in use by {}: first install one with a new key there, or remove the member", named(&users));
+        let problem = format!(
+            "is in use by {}: first install one with a new key there, or remove the member",
+            named(&users)
+        );
         return Err(Failure::invalid("certificate", problem));
     }
-    let change = NodeKeyChange { public_key, expires_at: expiry_of(certificate), presented_by: None };
+    let change =
+        NodeKeyChange { public_key, expires_at: expiry_of(certificate), presented_by: None };
     Ok(node.change_access(AccessChange::NodeKey(change), caller, left()).await?)
 }
 
@@ -135,16 +181,27 @@ pub(in crate::transport) fn describe_removal(
 ) -> Option<(&'static str, String)> {
     let tls = identity.tls()?;
     let meta = ledger.meta();
-    let remaining: Vec<_> = meta.members().iter().filter(|member| member.node_id != node_id).cloned().collect();
-    let open = |why: &str| format!("warning: the certificate of node {node_id} still opens the peer port, because {why}");
+    let remaining: Vec<_> =
+        meta.members().iter().filter(|member| member.node_id != node_id).cloned().collect();
+    let open = |why: &str| {
+        format!(
+            "warning: the certificate of node {node_id} still opens the peer port, because {why}"
+        )
+    };
     let by_hand = "revoke it with `stampede key revoke --certificate FILE`";
     Some(match meta.cluster.access.node_keys.removal(node_id, &remaining) {
-        _ if meta.cluster.level < FeatureLevel::TWO => {
-            ("not_recorded", open(&format!("the cluster is below feature level 2: finalize the upgrade, and {by_hand}")))
+        _ if meta.cluster.level < FeatureLevel::TWO => (
+            "not_recorded",
+            open(&format!(
+                "the cluster is below feature level 2: finalize the upgrade, and {by_hand}"
+            )),
+        ),
+        Removal::NotRecorded => {
+            ("not_recorded", open(&format!("the cluster has no record of it: {by_hand}")))
         }
-        Removal::NotRecorded => ("not_recorded", open(&format!("the cluster has no record of it: {by_hand}"))),
         Removal::Shared(members) => {
-            let next = "it is refused as soon as every such member has a certificate with a new key";
+            let next =
+                "it is refused as soon as every such member has a certificate with a new key";
             ("shared", open(&format!("it is also that of {}: {next}", named(&members))))
         }
         Removal::Undecided(members) => {
@@ -152,9 +209,19 @@ pub(in crate::transport) fn describe_removal(
             ("undecided", open(&format!("it may also be that of {}: {next}", named(&members))))
         }
         Removal::Refused => {
-            let plaintext = if tls.mode == TlsMode::Require { "" } else { "; warning: the port still accepts plaintext" };
+            let plaintext = if tls.mode == TlsMode::Require {
+                ""
+            } else {
+                "; warning: the port still accepts plaintext"
+            };
             let next = "the machine needs a new one to join again";
-            ("refused", format!("with its removal, the peer port refuses the certificate of node {node_id}: {next}{plaintext}"))
+            (
+                "refused",
+                format!(
+                    "with its removal, the peer port refuses the certificate of node {node_id}: \
+                     {next}{plaintext}"
+                ),
+            )
         }
     })
 }
@@ -171,8 +238,13 @@ pub(in crate::transport) struct PeerGate {
 impl Interceptor for PeerGate {
     fn call(&mut self, request: Request<()>) -> Result<Request<()>, Status> {
         let Acceptor::Node(tls, ..) = &self.acceptor else { return Ok(request) };
-        let remote = request.extensions().get::<Remote>().ok_or_else(|| Status::internal("the call has no connection"))?;
-        let is_refused = |key: &PublicKeyHash| self.ledger.access().0.node_keys.is_refused(key) && !tls.is_own(key);
+        let remote = request
+            .extensions()
+            .get::<Remote>()
+            .ok_or_else(|| Status::internal("the call has no connection"))?;
+        let is_refused = |key: &PublicKeyHash| {
+            self.ledger.access().0.node_keys.is_refused(key) && !tls.is_own(key)
+        };
         if !remote.public_key().is_some_and(is_refused) {
             return Ok(request);
         }

@@ -24,7 +24,8 @@ pub(crate) async fn is_member_running(
     let client = Connection::new(address, dialer.clone(), within, None).client();
     let mut client = client.map_err(|problem| Fault::new(Cause::Dns, problem))?;
     let mut request = Request::new(IdentifyRequest {});
-    Cluster { id: cluster_id.to_owned(), name: String::new() }.write_question(request.metadata_mut(), node_id);
+    Cluster { id: cluster_id.to_owned(), name: String::new() }
+        .write_question(request.metadata_mut(), node_id);
     match tokio::time::timeout(within, client.identify(request)).await {
         Ok(Ok(response)) => Ok(response.into_inner().cluster_id == cluster_id),
         Ok(Err(status)) => match Fault::of_status(&status) {

@@ -55,13 +55,21 @@ impl PeerProbe {
     ///
     /// # Errors
     /// Says why that is not known.
-    pub(in crate::transport) async fn serial_keys(&self, within: Duration) -> Result<Vec<KeyCheck>, String> {
+    pub(in crate::transport) async fn serial_keys(
+        &self,
+        within: Duration,
+    ) -> Result<Vec<KeyCheck>, String> {
         let peer = self.link.identify_or_fault(within).await.map_err(|fault| fault.to_string())?;
         if let Some(fault) = self.fault_in(&peer).filter(|fault| fault.cause != Cause::SerialKey) {
             return Err(fault.to_string());
         }
-        let checks: Vec<_> = peer.serial_key_checks.iter().filter_map(|check| check[..].try_into().ok()).collect();
-        if checks.is_empty() { Err("its version does not report them".to_owned()) } else { Ok(checks) }
+        let checks: Vec<_> =
+            peer.serial_key_checks.iter().filter_map(|check| check[..].try_into().ok()).collect();
+        if checks.is_empty() {
+            Err("its version does not report them".to_owned())
+        } else {
+            Ok(checks)
+        }
     }
 
     /// Asks the peer for the key of its certificate, and the certificate's expiry.
@@ -73,7 +81,10 @@ impl PeerProbe {
     }
 
     /// Asks the peer for its summary. Returns `None` if its version has none.
-    pub(in crate::transport) async fn summary(&self, within: Duration) -> Result<Option<SummaryResponse>, Fault> {
+    pub(in crate::transport) async fn summary(
+        &self,
+        within: Duration,
+    ) -> Result<Option<SummaryResponse>, Fault> {
         self.link.summary(within).await
     }
 
@@ -81,12 +92,16 @@ impl PeerProbe {
         let IdentifyResponse { cluster_id, cluster_name, .. } = peer;
         if *cluster_id == self.identity.data().identity().cluster_id {
             let differs = self.identity.peer_has_other_serial_keys(&peer.serial_key_checks);
-            return differs.then(|| Fault::new(Cause::SerialKey, "the two have different serial keys"));
+            return differs
+                .then(|| Fault::new(Cause::SerialKey, "the two have different serial keys"));
         }
         self.link.reconnect();
         Some(match cluster_id.as_str() {
             "" => Fault::new(Cause::NoCluster, "its data directory belongs to no cluster"),
-            _ => Fault::new(Cause::WrongPeer, format!("the node there belongs to cluster {cluster_id} ({cluster_name})")),
+            _ => Fault::new(
+                Cause::WrongPeer,
+                format!("the node there belongs to cluster {cluster_id} ({cluster_name})"),
+            ),
         })
     }
 }

@@ -24,16 +24,21 @@ pub(super) enum Rejection {
 }
 
 impl Rejection {
-    const ALL: [Self; 4] = [Self::SameNode, Self::WrongRecipient, Self::NoCluster, Self::NotConfigured];
+    const ALL: [Self; 4] =
+        [Self::SameNode, Self::WrongRecipient, Self::NoCluster, Self::NotConfigured];
 
     /// Returns the error reason, the name in the metadata, and the phrase that older nodes match.
     const fn wire_form(self) -> (Reason, &'static str, &'static str) {
         match self {
             Self::SameNode => (Reason::SameNode, "same_node", "which is this node"),
-            Self::WrongRecipient => (Reason::PeerRefused, "wrong_recipient", "at the address of node"),
+            Self::WrongRecipient => {
+                (Reason::PeerRefused, "wrong_recipient", "at the address of node")
+            }
             Self::NoCluster => (Reason::PeerRefused, "no_cluster", "belongs to no cluster"),
             // Release 0.1.0 says "is no member in". 0.2.0 says and expects "is not a member in".
-            Self::NotConfigured => (Reason::OtherCluster, "not_configured", "member in this node's configuration"),
+            Self::NotConfigured => {
+                (Reason::OtherCluster, "not_configured", "member in this node's configuration")
+            }
         }
     }
 
@@ -47,8 +52,10 @@ impl Rejection {
         let info = status.get_details_error_info()?;
         Self::ALL.into_iter().find(|rejection| {
             let (reason, name, phrase) = rejection.wire_form();
-            let is_named =
-                info.metadata.get(METADATA_KEY).map_or_else(|| status.message().contains(phrase), |sent| sent == name);
+            let is_named = info
+                .metadata
+                .get(METADATA_KEY)
+                .map_or_else(|| status.message().contains(phrase), |sent| sent == name);
             info.reason == reason.name() && is_named
         })
     }
@@ -70,16 +77,40 @@ mod tests {
     #[test]
     fn rejection_by_an_older_node_is_recognised_by_its_reason_and_phrase() {
         let table = [
-            (Reason::SameNode, "the caller says that it is node 1, which is this node", Some(Rejection::SameNode)),
-            (Reason::PeerRefused, "node 1 called node 2 at the address of node 3", Some(Rejection::WrongRecipient)),
-            (Reason::PeerRefused, "this node 2 belongs to no cluster: its disk was emptied", Some(Rejection::NoCluster)),
-            (Reason::OtherCluster, "node 4 is not a member in this node's configuration", Some(Rejection::NotConfigured)),
-            (Reason::OtherCluster, "node 4 is no member in this node's configuration", Some(Rejection::NotConfigured)),
+            (
+                Reason::SameNode,
+                "the caller says that it is node 1, which is this node",
+                Some(Rejection::SameNode),
+            ),
+            (
+                Reason::PeerRefused,
+                "node 1 called node 2 at the address of node 3",
+                Some(Rejection::WrongRecipient),
+            ),
+            (
+                Reason::PeerRefused,
+                "this node 2 belongs to no cluster: its disk was emptied",
+                Some(Rejection::NoCluster),
+            ),
+            (
+                Reason::OtherCluster,
+                "node 4 is not a member in this node's configuration",
+                Some(Rejection::NotConfigured),
+            ),
+            (
+                Reason::OtherCluster,
+                "node 4 is no member in this node's configuration",
+                Some(Rejection::NotConfigured),
+            ),
             (Reason::OtherCluster, "node 4 belongs to no cluster", None),
             (Reason::PeerRefused, "no quorum", None),
         ];
         for (reason, message, expected) in table {
-            assert_eq!(Rejection::from_status(&Failure::new(reason, message).status()), expected, "{message}");
+            assert_eq!(
+                Rejection::from_status(&Failure::new(reason, message).status()),
+                expected,
+                "{message}"
+            );
         }
     }
 }

@@ -36,14 +36,19 @@ fn stalled(after: Duration) -> LinkError {
 }
 
 fn out_of_order() -> SnapshotSendError {
-    LinkError::NoAnswer("the peer skipped or repeated a step of the snapshot transfer".to_owned()).into()
+    LinkError::NoAnswer("the peer skipped or repeated a step of the snapshot transfer".to_owned())
+        .into()
 }
 
 impl SnapshotSender<'_> {
     /// `within` is how long a peer that reports no progress may be silent.
-    pub(super) async fn send(&self, within: Duration) -> Result<SnapshotResponse, SnapshotSendError> {
+    pub(super) async fn send(
+        &self,
+        within: Duration,
+    ) -> Result<SnapshotResponse, SnapshotSendError> {
         let (outgoing, request) = self.request();
-        let opened = timeout(SNAPSHOT_STALL_TIMEOUT, self.client.clone().transfer_snapshot(request)).await;
+        let opened =
+            timeout(SNAPSHOT_STALL_TIMEOUT, self.client.clone().transfer_snapshot(request)).await;
         let mut progress = match opened.map_err(|_| stalled(SNAPSHOT_STALL_TIMEOUT))? {
             Ok(response) => response.into_inner(),
             Err(status) if status.code() == Code::Unimplemented => {
@@ -52,15 +57,23 @@ impl SnapshotSender<'_> {
             }
             Err(status) => return Err(self.link.on_failure(&status).into()),
         };
-        let Step::Missing(missing) = self.next_step(&mut progress).await? else { return Err(out_of_order()) };
+        let Step::Missing(missing) = self.next_step(&mut progress).await? else {
+            return Err(out_of_order());
+        };
         let feeding = self.feed(self.snapshot.chunks_of(&missing.names), outgoing, within);
         match tokio::try_join!(feeding, self.next_step(&mut progress))?.1 {
             Step::Installed(response) => Ok(response),
             Step::Invalid(cause) => {
                 let snapshot = self.snapshot.clone();
                 let verified = tokio::task::spawn_blocking(move || snapshot.verify()).await;
-                verified.map_err(|panic| StorageError::Io { operation: "verify a snapshot", cause: panic.to_string() })??;
-                Err(LinkError::Refused(format!("{cause}; the sender's copy is intact: check the receiver's disk")).into())
+                verified.map_err(|panic| StorageError::Io {
+                    operation: "verify a snapshot",
+                    cause: panic.to_string(),
+                })??;
+                Err(LinkError::Refused(format!(
+                    "{cause}; the sender's copy is intact: check the receiver's disk"
+                ))
+                .into())
             }
             Step::Missing(_) => Err(out_of_order()),
         }
@@ -82,11 +95,20 @@ impl SnapshotSender<'_> {
     }
 
     /// Returns a request that starts with the header, and the channel for its chunks.
-    fn request(&self) -> (mpsc::Sender<Bytes>, Request<impl Stream<Item = SnapshotRequest> + Send + use<>>) {
-        let header = SnapshotHeader { vote: Some(self.vote), manifest: Some(self.snapshot.manifest().clone()) };
+    fn request(
+        &self,
+    ) -> (mpsc::Sender<Bytes>, Request<impl Stream<Item = SnapshotRequest> + Send + use<>>) {
+        let header = SnapshotHeader {
+            vote: Some(self.vote),
+            manifest: Some(self.snapshot.manifest().clone()),
+        };
         let (outgoing, chunks) = mpsc::channel(1);
-        let parts = stream::iter([Part::Header(header)]).chain(ReceiverStream::new(chunks).map(Part::Chunk));
-        (outgoing, self.link.request_with_identity(parts.map(|part| SnapshotRequest { part: Some(part) })))
+        let parts = stream::iter([Part::Header(header)])
+            .chain(ReceiverStream::new(chunks).map(Part::Chunk));
+        (
+            outgoing,
+            self.link.request_with_identity(parts.map(|part| SnapshotRequest { part: Some(part) })),
+        )
     }
 
     /// Passes `chunks` to the request, and then ends it.
@@ -108,11 +130,19 @@ impl SnapshotSender<'_> {
         Ok(())
     }
 
-    async fn next_step(&self, progress: &mut Streaming<SnapshotProgress>) -> Result<Step, SnapshotSendError> {
+    async fn next_step(
+        &self,
+        progress: &mut Streaming<SnapshotProgress>,
+    ) -> Result<Step, SnapshotSendError> {
         loop {
-            let report =
-                timeout(SNAPSHOT_STALL_TIMEOUT, progress.message()).await.map_err(|_| stalled(SNAPSHOT_STALL_TIMEOUT))?;
-            if let Some(step) = report.map_err(|status| self.link.on_failure(&status))?.ok_or_else(out_of_order)?.step {
+            let report = timeout(SNAPSHOT_STALL_TIMEOUT, progress.message())
+                .await
+                .map_err(|_| stalled(SNAPSHOT_STALL_TIMEOUT))?;
+            if let Some(step) = report
+                .map_err(|status| self.link.on_failure(&status))?
+                .ok_or_else(out_of_order)?
+                .step
+            {
                 return Ok(step);
             }
         }

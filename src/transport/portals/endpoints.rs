@@ -14,7 +14,9 @@ use super::webhooks::address::{self, Destination};
 use super::webhooks::secret::Secret;
 use super::webhooks::sender;
 use crate::consensus::Consistency;
-use crate::domain::portal::{Endpoint, EndpointChange, EndpointState, EndpointTarget, PortalCommand, PortalName, SecretSeed};
+use crate::domain::portal::{
+    Endpoint, EndpointChange, EndpointState, EndpointTarget, PortalCommand, PortalName, SecretSeed,
+};
 use crate::domain::{AccountId, LedgerTime, LedgerView as _, Outcome, Refusal, Role, serial_keys};
 use crate::proto::admin::change_endpoint_request::Change;
 use crate::proto::admin::endpoint_service_server::EndpointService;
@@ -42,30 +44,46 @@ fn portal(name: &str) -> Result<PortalName, Failure> {
 /// its certificates.
 fn prefix_of_keys(portal: PortalName, access: &AccessState) -> Result<String, Failure> {
     let now = LedgerTime(clock::unix_ms());
-    let live =
-        access.keys.iter().filter(|(id, key)| key.revoked_at.is_none() && access.expiry_of(id).is_none_or(|at| at > now));
-    let holders = live.map(|(_, key)| &key.holder).filter(|it| it.role == Role::Portal && it.name() == portal.as_str());
+    let live = access.keys.iter().filter(|(id, key)| {
+        key.revoked_at.is_none() && access.expiry_of(id).is_none_or(|at| at > now)
+    });
+    let holders = live
+        .map(|(_, key)| &key.holder)
+        .filter(|it| it.role == Role::Portal && it.name() == portal.as_str());
     let default = format!("{portal}.");
-    let prefixes: BTreeSet<_> = holders.map(|holder| holder.accounts().unwrap_or(&default)).collect();
+    let prefixes: BTreeSet<_> =
+        holders.map(|holder| holder.accounts().unwrap_or(&default)).collect();
     if prefixes.len() > 1 {
-        let why = format!("must be given (--accounts), because the keys of {portal} have the prefixes {prefixes:?}");
+        let why = format!(
+            "must be given (--accounts), because the keys of {portal} have the prefixes \
+             {prefixes:?}"
+        );
         return Err(Failure::invalid("set.account_prefix", why));
     }
     Ok(prefixes.first().copied().unwrap_or(&default).to_owned())
 }
 
-fn target(portal: PortalName, set: &admin::EndpointTarget, access: &AccessState) -> Result<EndpointTarget, Failure> {
-    let networks = address::networks(&set.allowed_networks).map_err(|why| Failure::invalid("set.allowed_networks", why))?;
+fn target(
+    portal: PortalName,
+    set: &admin::EndpointTarget,
+    access: &AccessState,
+) -> Result<EndpointTarget, Failure> {
+    let networks = address::networks(&set.allowed_networks)
+        .map_err(|why| Failure::invalid("set.allowed_networks", why))?;
     let allowed_networks = networks.iter().map(ToString::to_string).collect();
-    let destination = Destination::new(&set.url, networks).map_err(|why| Failure::invalid("set.url", why))?;
+    let destination =
+        Destination::new(&set.url, networks).map_err(|why| Failure::invalid("set.url", why))?;
     let url = destination.url.to_string();
-    let account_prefix = set.account_prefix.clone().map_or_else(|| prefix_of_keys(portal, access), Ok)?;
+    let account_prefix =
+        set.account_prefix.clone().map_or_else(|| prefix_of_keys(portal, access), Ok)?;
     if !account_prefix.is_empty() {
-        AccountId::new(&account_prefix).map_err(|limit| Failure::invalid("set.account_prefix", limit))?;
+        AccountId::new(&account_prefix)
+            .map_err(|limit| Failure::invalid("set.account_prefix", limit))?;
     }
     let invalid_ca = |why: String| Failure::invalid("set.ca_pem", why);
     check_ca(&set.ca_pem, destination.url.scheme()).map_err(invalid_ca)?;
-    sender::client(destination, &set.ca_pem).map_err(|why| invalid_ca(format!("must have the CAs to trust: {why}")))?;
+    sender::client(destination, &set.ca_pem)
+        .map_err(|why| invalid_ca(format!("must have the CAs to trust: {why}")))?;
     Ok(EndpointTarget { url, account_prefix, allowed_networks, ca_pem: set.ca_pem.clone() })
 }
 
@@ -74,7 +92,9 @@ fn check_ca(pem: &str, scheme: &str) -> Result<(), String> {
     let certificates = pem.matches("-----BEGIN CERTIFICATE-----").count();
     match pem {
         "" => Ok(()),
-        _ if scheme != "https" => Err("has no effect unless the URL starts with https://".to_owned()),
+        _ if scheme != "https" => {
+            Err("has no effect unless the URL starts with https://".to_owned())
+        }
         _ if pem.len() > limits::ENDPOINT_CA_BYTES_MAX => {
             Err(format!("must have at most {} bytes", limits::ENDPOINT_CA_BYTES_MAX))
         }
@@ -95,7 +115,9 @@ fn state(number: i32) -> Result<EndpointState, Failure> {
 }
 
 fn describe(endpoint: Endpoint, restored_at_index: u64) -> admin::WebhookEndpoint {
-    let held = endpoint.is_held(restored_at_index).then(|| "held after a restore: check it, and then enable it".to_owned());
+    let held = endpoint
+        .is_held(restored_at_index)
+        .then(|| "held after a restore: check it, and then enable it".to_owned());
     let state = match endpoint.state {
         _ if held.is_some() => admin::EndpointState::Disabled,
         EndpointState::Active => admin::EndpointState::Active,
@@ -109,30 +131,56 @@ fn describe(endpoint: Endpoint, restored_at_index: u64) -> admin::WebhookEndpoin
         portal: endpoint.portal.to_string(),
         version: endpoint.version,
         state: state.into(),
-        target: exists.then_some(admin::EndpointTarget { url, account_prefix: Some(account_prefix), allowed_networks, ca_pem }),
+        target: exists.then_some(admin::EndpointTarget {
+            url,
+            account_prefix: Some(account_prefix),
+            allowed_networks,
+            ca_pem,
+        }),
         next_log_index: endpoint.progress.cursor.log_index,
         failures: endpoint.progress.failures.len().try_into().unwrap_or(u32::MAX),
-        problem: held.or(endpoint.progress.problem.map(|problem| problem.to_string())).unwrap_or_default(),
-        previous_secret_until_ms: endpoint.previous_secret.map_or(0, |(_, until)| wire::ms(until.0)),
+        problem: held
+            .or(endpoint.progress.problem.map(|problem| problem.to_string()))
+            .unwrap_or_default(),
+        previous_secret_until_ms: endpoint
+            .previous_secret
+            .map_or(0, |(_, until)| wire::ms(until.0)),
     }
 }
 
-fn list(view: &RocksView, only: Option<PortalName>) -> Result<Vec<admin::WebhookEndpoint>, StorageError> {
+fn list(
+    view: &RocksView,
+    only: Option<PortalName>,
+) -> Result<Vec<admin::WebhookEndpoint>, StorageError> {
     let restored_at_index = view.totals()?.restored_at_index;
     let describe = |endpoint| describe(endpoint, restored_at_index);
-    let Some(portal) = only else { return Ok(view.endpoints()?.into_iter().map(describe).collect()) };
+    let Some(portal) = only else {
+        return Ok(view.endpoints()?.into_iter().map(describe).collect());
+    };
     let state = admin::EndpointState::Removed.into();
-    let none = || admin::WebhookEndpoint { portal: portal.to_string(), state, ..admin::WebhookEndpoint::default() };
+    let none = || admin::WebhookEndpoint {
+        portal: portal.to_string(),
+        state,
+        ..admin::WebhookEndpoint::default()
+    };
     Ok(vec![view.endpoint(portal)?.map_or_else(none, describe)])
 }
 
-fn failures(reader: &Reader, endpoint: &Endpoint) -> Result<Vec<admin::DeliveryFailure>, StorageError> {
+fn failures(
+    reader: &Reader,
+    endpoint: &Endpoint,
+) -> Result<Vec<admin::DeliveryFailure>, StorageError> {
     let listed = endpoint.progress.failures.iter().map(|failure| {
         let mut event = reader.event_at(failure.position)?.map(|event| event.message.clone());
         // A clerk may read this list, and gets no digests or references.
         event.iter_mut().for_each(|event| event.document = None);
         let next_retry_at_ms = failure.retry_at.map_or(0, |at| wire::ms(at.0));
-        Ok(admin::DeliveryFailure { event, problem: failure.problem.to_string(), retries: failure.retries, next_retry_at_ms })
+        Ok(admin::DeliveryFailure {
+            event,
+            problem: failure.problem.to_string(),
+            retries: failure.retries,
+            next_retry_at_ms,
+        })
     });
     listed.collect()
 }
@@ -143,35 +191,59 @@ fn left(deadline: Instant) -> Duration {
 
 impl Endpoints {
     async fn reader(&self, deadline: Instant) -> Result<Reader, Failure> {
-        let (_, view) = self.handler.read(Consistency::Linearizable, left(deadline), |view| Ok(view.clone())).await?;
+        let (_, view) = self
+            .handler
+            .read(Consistency::Linearizable, left(deadline), |view| Ok(view.clone()))
+            .await?;
         Ok(Reader { feed: Arc::default(), view, drill: None })
     }
 
-    async fn existing(&self, name: &str, deadline: Instant) -> Result<(v1::ReadMark, Endpoint), Failure> {
+    async fn existing(
+        &self,
+        name: &str,
+        deadline: Instant,
+    ) -> Result<(v1::ReadMark, Endpoint), Failure> {
         let portal = portal(name)?;
-        let (mark, found) =
-            self.handler.read(Consistency::Linearizable, left(deadline), move |view| view.endpoint(portal)).await?;
+        let (mark, found) = self
+            .handler
+            .read(Consistency::Linearizable, left(deadline), move |view| view.endpoint(portal))
+            .await?;
         let unknown = || Failure::refused(Refusal::EndpointUnknown, None).about("portal", name);
         Ok((mark, found.filter(Endpoint::exists).ok_or_else(unknown)?))
     }
 
     /// Returns a new seed under the ledger's current serial key, which every node must hold.
     async fn new_seed(&self, deadline: Instant) -> Result<SecretSeed, Failure> {
-        let (_, keys) = self.handler.read(Consistency::Linearizable, left(deadline), serial_keys::of_ledger).await?;
-        let mut seed = SecretSeed { key: keys.last().copied().unwrap_or_else(|| self.handler.key_check()), salt: [0; 16] };
-        let no_salt = |error| Failure::new(Reason::NodeStopped, format!("the system gave no random bytes: {error}"));
+        let (_, keys) = self
+            .handler
+            .read(Consistency::Linearizable, left(deadline), serial_keys::of_ledger)
+            .await?;
+        let mut seed = SecretSeed {
+            key: keys.last().copied().unwrap_or_else(|| self.handler.key_check()),
+            salt: [0; 16],
+        };
+        let no_salt = |error| {
+            Failure::new(Reason::NodeStopped, format!("the system gave no random bytes: {error}"))
+        };
         getrandom::fill(&mut seed.salt).map_err(no_salt)?;
         Ok(seed)
     }
 
     async fn check_room(&self, portal: PortalName, deadline: Instant) -> Result<(), Failure> {
-        let (_, all) = self.handler.read(Consistency::Linearizable, left(deadline), RocksView::endpoints).await?;
-        if all.len() < limits::ENDPOINTS_MAX || all.iter().any(|endpoint| endpoint.portal == portal) {
+        let (_, all) = self
+            .handler
+            .read(Consistency::Linearizable, left(deadline), RocksView::endpoints)
+            .await?;
+        if all.len() < limits::ENDPOINTS_MAX || all.iter().any(|endpoint| endpoint.portal == portal)
+        {
             return Ok(());
         }
         Err(Failure::invalid(
             "portal",
-            format_args!("cannot get an endpoint, because {} portals have one: remove one", all.len()),
+            format_args!(
+                "cannot get an endpoint, because {} portals have one: remove one",
+                all.len()
+            ),
         ))
     }
 
@@ -188,17 +260,25 @@ impl Endpoints {
                 let target = target(portal, set, &self.handler.node().ledger().access().0)?;
                 EndpointChange::Set { target, secret: self.new_seed(deadline).await? }
             }
-            Change::RotateSecretOverlapMs(overlap_ms) if *overlap_ms > limits::SECRET_OVERLAP_MS_MAX => {
-                return Err(Failure::invalid("rotate_secret_overlap_ms", "must be at most 30 days"));
+            Change::RotateSecretOverlapMs(overlap_ms)
+                if *overlap_ms > limits::SECRET_OVERLAP_MS_MAX =>
+            {
+                return Err(Failure::invalid(
+                    "rotate_secret_overlap_ms",
+                    "must be at most 30 days",
+                ));
             }
-            Change::RotateSecretOverlapMs(overlap_ms) => {
-                EndpointChange::RotateSecret { secret: self.new_seed(deadline).await?, overlap_ms: *overlap_ms }
-            }
+            Change::RotateSecretOverlapMs(overlap_ms) => EndpointChange::RotateSecret {
+                secret: self.new_seed(deadline).await?,
+                overlap_ms: *overlap_ms,
+            },
             Change::State(number) => EndpointChange::SetState(state(*number)?),
             Change::ReplaySinceMs(since_ms) => {
                 let since = past_time("replay_since_ms", *since_ms)?;
                 let reader = self.reader(deadline).await?;
-                EndpointChange::Replay(self.handler.look_up_page(deadline, move || reader.position_at(since)).await?)
+                EndpointChange::Replay(
+                    self.handler.look_up_page(deadline, move || reader.position_at(since)).await?,
+                )
             }
             Change::Failures(action) => match admin::FailureAction::try_from(*action) {
                 Ok(admin::FailureAction::Retry) => EndpointChange::RetryFailures,
@@ -217,11 +297,18 @@ impl Endpoints {
         let portal = portal(&asked.portal)?;
         let version = asked.version;
         if version == 0 {
-            return Err(Failure::invalid("version", "must be one higher than the endpoint's version, is 0"));
+            return Err(Failure::invalid(
+                "version",
+                "must be one higher than the endpoint's version, is 0",
+            ));
         }
         let change = self.change_of(portal, asked.change.as_ref(), deadline).await?;
-        let request = *blake3::hash(&asked.encode_to_vec()).as_bytes().first_chunk().expect("a hash has 32 bytes");
-        let command = rights.attribute(PortalCommand::ChangeEndpoint { portal, version, request, change }.into())?;
+        let request = *blake3::hash(&asked.encode_to_vec())
+            .as_bytes()
+            .first_chunk()
+            .expect("a hash has 32 bytes");
+        let command = rights
+            .attribute(PortalCommand::ChangeEndpoint { portal, version, request, change }.into())?;
         match self.handler.execute(command, left(deadline)).await? {
             (receipt, Outcome::PortalUpdated) => Ok(receipt),
             (receipt, Outcome::Refused(refusal)) => {
@@ -243,7 +330,9 @@ impl EndpointService for Endpoints {
         request: Request<admin::ChangeEndpointRequest>,
     ) -> Result<Response<admin::ChangeEndpointResponse>, Status> {
         let changed = async {
-            let receipt = self.change(request.get_ref(), &Rights::of(&request), deadline_of(&request)).await?;
+            let receipt = self
+                .change(request.get_ref(), &Rights::of(&request), deadline_of(&request))
+                .await?;
             Ok(Response::new(admin::ChangeEndpointResponse { receipt: Some(receipt) }))
         };
         self.calls.change_endpoint.count(changed).await
@@ -257,7 +346,10 @@ impl EndpointService for Endpoints {
             let name = &request.get_ref().portal;
             let within = deadline::budget(request.metadata());
             let only = (!name.is_empty()).then(|| portal(name)).transpose()?;
-            let (mark, endpoints) = self.handler.read(Consistency::Linearizable, within, move |view| list(view, only)).await?;
+            let (mark, endpoints) = self
+                .handler
+                .read(Consistency::Linearizable, within, move |view| list(view, only))
+                .await?;
             Ok(Response::new(admin::ListEndpointsResponse { mark: Some(mark), endpoints }))
         };
         self.calls.list_endpoints.count(listed).await
@@ -268,9 +360,11 @@ impl EndpointService for Endpoints {
         request: Request<admin::GetEndpointSecretRequest>,
     ) -> Result<Response<admin::GetEndpointSecretResponse>, Status> {
         let secret = async {
-            let (_, endpoint) = self.existing(&request.get_ref().portal, deadline_of(&request)).await?;
+            let (_, endpoint) =
+                self.existing(&request.get_ref().portal, deadline_of(&request)).await?;
             let secret = Secret::derive(self.handler.keys(), endpoint.secret);
-            let secret = secret.map_err(|why| Failure::new(Reason::SerialKeyMismatch, why))?.reveal();
+            let secret =
+                secret.map_err(|why| Failure::new(Reason::SerialKeyMismatch, why))?.reveal();
             Ok(Response::new(admin::GetEndpointSecretResponse { secret }))
         };
         self.calls.get_endpoint_secret.count(secret).await
@@ -284,7 +378,8 @@ impl EndpointService for Endpoints {
             let deadline = deadline_of(&request);
             let (mark, endpoint) = self.existing(&request.get_ref().portal, deadline).await?;
             let reader = self.reader(deadline).await?;
-            let failures = self.handler.look_up_page(deadline, move || failures(&reader, &endpoint)).await?;
+            let failures =
+                self.handler.look_up_page(deadline, move || failures(&reader, &endpoint)).await?;
             Ok(Response::new(admin::ListDeliveryFailuresResponse { mark: Some(mark), failures }))
         };
         self.calls.list_delivery_failures.count(listed).await

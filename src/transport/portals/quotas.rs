@@ -26,14 +26,19 @@ pub(in crate::transport) struct Quotas {
 }
 
 fn portal(name: &str) -> Result<Option<PortalName>, Failure> {
-    (!name.is_empty()).then(|| PortalName::new(name)).transpose().map_err(|limit| Failure::invalid("portal", limit))
+    (!name.is_empty())
+        .then(|| PortalName::new(name))
+        .transpose()
+        .map_err(|limit| Failure::invalid("portal", limit))
 }
 
 fn limit(field: &str, limit: Option<admin::QuotaLimit>) -> Result<Limit, Failure> {
     match limit.and_then(|limit| limit.limit) {
         None => Ok(Limit::Inherited),
         Some(WireLimit::Unlimited(true)) => Ok(Limit::Unlimited),
-        Some(WireLimit::Unlimited(false)) => Err(Failure::invalid(format!("{field}.unlimited"), "must be true, or left out")),
+        Some(WireLimit::Unlimited(false)) => {
+            Err(Failure::invalid(format!("{field}.unlimited"), "must be true, or left out"))
+        }
         Some(WireLimit::Stamps(stamps)) => {
             Limit::of(stamps).map_err(|limit| Failure::invalid(format!("{field}.stamps"), limit))
         }
@@ -41,16 +46,26 @@ fn limit(field: &str, limit: Option<admin::QuotaLimit>) -> Result<Limit, Failure
 }
 
 fn command(request: &admin::SetQuotaRequest) -> Result<PortalCommand, Failure> {
-    let admin::QuotaTerms { version, portal_limit, account_limit } = request.terms.unwrap_or_default();
+    let admin::QuotaTerms { version, portal_limit, account_limit } =
+        request.terms.unwrap_or_default();
     if version == 0 {
-        return Err(Failure::invalid("terms.version", "must be one higher than the version in force, is 0"));
+        return Err(Failure::invalid(
+            "terms.version",
+            "must be one higher than the version in force, is 0",
+        ));
     }
     let of_portal = limit("terms.portal_limit", portal_limit)?;
     let account = limit("terms.account_limit", account_limit)?;
-    Ok(PortalCommand::SetQuota { portal: portal(&request.portal)?, terms: QuotaTerms { version, portal: of_portal, account } })
+    Ok(PortalCommand::SetQuota {
+        portal: portal(&request.portal)?,
+        terms: QuotaTerms { version, portal: of_portal, account },
+    })
 }
 
-fn list(view: &RocksView, only: Option<PortalName>) -> Result<admin::ListQuotasResponse, StorageError> {
+fn list(
+    view: &RocksView,
+    only: Option<PortalName>,
+) -> Result<admin::ListQuotasResponse, StorageError> {
     let default = view.quota_or_unused(QuotaHolder::Default)?.terms();
     let mut quotas = match only {
         Some(portal) => vec![view.quota_or_unused(QuotaHolder::Portal(portal))?],
@@ -59,7 +74,9 @@ fn list(view: &RocksView, only: Option<PortalName>) -> Result<admin::ListQuotasR
     let incomplete = quotas.len() > limits::QUOTAS_LISTED_MAX;
     quotas.truncate(limits::QUOTAS_LISTED_MAX);
     let listed = |quota: Quota| {
-        let (QuotaHolder::Portal(portal), own) = (&quota.holder, quota.terms()) else { return None };
+        let (QuotaHolder::Portal(portal), own) = (&quota.holder, quota.terms()) else {
+            return None;
+        };
         Some(admin::PortalQuota {
             portal: portal.to_string(),
             terms: Some(quota_terms(own)),
@@ -69,17 +86,29 @@ fn list(view: &RocksView, only: Option<PortalName>) -> Result<admin::ListQuotasR
         })
     };
     let portals = quotas.into_iter().filter_map(listed).collect();
-    Ok(admin::ListQuotasResponse { mark: None, default_terms: Some(quota_terms(default)), portals, incomplete })
+    Ok(admin::ListQuotasResponse {
+        mark: None,
+        default_terms: Some(quota_terms(default)),
+        portals,
+        incomplete,
+    })
 }
 
 #[tonic::async_trait]
 impl QuotaService for Quotas {
-    async fn set_quota(&self, request: Request<admin::SetQuotaRequest>) -> Result<Response<admin::SetQuotaResponse>, Status> {
+    async fn set_quota(
+        &self,
+        request: Request<admin::SetQuotaRequest>,
+    ) -> Result<Response<admin::SetQuotaResponse>, Status> {
         let set = async {
             let command = Rights::of(&request).attribute(command(request.get_ref())?.into())?;
             match self.handler.execute(command, deadline::budget(request.metadata())).await? {
-                (receipt, Outcome::PortalUpdated) => Ok(Response::new(admin::SetQuotaResponse { receipt: Some(receipt) })),
-                (receipt, Outcome::Refused(refusal)) => Err(Failure::refused(refusal, Some(receipt)).into()),
+                (receipt, Outcome::PortalUpdated) => {
+                    Ok(Response::new(admin::SetQuotaResponse { receipt: Some(receipt) }))
+                }
+                (receipt, Outcome::Refused(refusal)) => {
+                    Err(Failure::refused(refusal, Some(receipt)).into())
+                }
                 _ => Err(unexpected_reply().into()),
             }
         };
@@ -93,7 +122,10 @@ impl QuotaService for Quotas {
         let listed = async {
             let only = portal(&request.get_ref().portal)?;
             let within = deadline::budget(request.metadata());
-            let (mark, listed) = self.handler.read(Consistency::Linearizable, within, move |view| list(view, only)).await?;
+            let (mark, listed) = self
+                .handler
+                .read(Consistency::Linearizable, within, move |view| list(view, only))
+                .await?;
             Ok(Response::new(admin::ListQuotasResponse { mark: Some(mark), ..listed }))
         };
         self.calls.list_quotas.count(listed).await

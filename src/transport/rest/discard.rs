@@ -20,13 +20,19 @@ use tonic::body::Body;
 use tonic::codegen::StdError;
 
 /// Discarding ends after `within`.
-pub(crate) fn rest_of_body_on_drop<B>(request: Request<B>, within: Duration) -> (Request<Body>, Unread)
+pub(crate) fn rest_of_body_on_drop<B>(
+    request: Request<B>,
+    within: Duration,
+) -> (Request<Body>, Unread)
 where
     B: HttpBody<Data = Bytes, Error: Into<StdError>> + Send + 'static,
 {
-    let (to_responder, rest) = (request.version() == Version::HTTP_2).then(oneshot::channel).unzip();
+    let (to_responder, rest) =
+        (request.version() == Version::HTTP_2).then(oneshot::channel).unzip();
     let is_arriving = !request.headers().contains_key(EXPECT);
-    let request = request.map(|body| Body::new(DiscardedOnDrop { body: Body::new(body), is_arriving, within, to_responder }));
+    let request = request.map(|body| {
+        Body::new(DiscardedOnDrop { body: Body::new(body), is_arriving, within, to_responder })
+    });
     (request, Unread { rest, within })
 }
 
@@ -45,7 +51,9 @@ impl Unread {
 }
 
 async fn discard(mut rest: Body, within: Duration) {
-    let _ = tokio::time::timeout(within, async move { while let Some(Ok(_)) = rest.frame().await {} }).await;
+    let _ =
+        tokio::time::timeout(within, async move { while let Some(Ok(_)) = rest.frame().await {} })
+            .await;
 }
 
 struct DiscardedOnDrop {
@@ -60,7 +68,10 @@ impl HttpBody for DiscardedOnDrop {
     type Data = Bytes;
     type Error = Status;
 
-    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         let polled = Pin::new(&mut self.body).poll_frame(context);
         self.is_arriving = matches!(polled, Poll::Pending | Poll::Ready(Some(Ok(_))));
         polled

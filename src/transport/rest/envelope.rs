@@ -25,7 +25,9 @@ pub(crate) struct Envelope {
 impl Envelope {
     /// `requires_tls` says that the port serves nothing in plaintext.
     pub(crate) fn new<B>(request: &Request<B>, remote: &Remote, requires_tls: bool) -> Self {
-        let sends_hsts = requires_tls && remote.uses_tls() && authority(request).is_some_and(|it| is_own_name(it.host()));
+        let sends_hsts = requires_tls
+            && remote.uses_tls()
+            && authority(request).is_some_and(|it| is_own_name(it.host()));
         Self { trace: Trace::new(UNKNOWN_METHOD, request.headers(), remote), sends_hsts }
     }
 
@@ -38,7 +40,11 @@ impl Envelope {
         let (id, mut response) = match responded {
             Ok(response) => {
                 let status = response.status();
-                let outcome = if status.as_u16() < 400 { OK } else { status.canonical_reason().unwrap_or_default() };
+                let outcome = if status.as_u16() < 400 {
+                    OK
+                } else {
+                    status.canonical_reason().unwrap_or_default()
+                };
                 (self.trace.end(outcome, response.extensions().get().copied()), response)
             }
             Err(problem) => {
@@ -47,7 +53,8 @@ impl Envelope {
                 (id, response)
             }
         };
-        let date = httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_millis(crate::clock::unix_ms()));
+        let date =
+            httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_millis(crate::clock::unix_ms()));
         let headers = response.headers_mut();
         headers.insert(REQUEST_ID, id);
         headers.insert(DATE, date.parse().expect("a date is ASCII"));
@@ -58,7 +65,8 @@ impl Envelope {
 
 /// HSTS covers every port of a host, so on `localhost` it would lock browsers out of other servers.
 fn is_own_name(host: &str) -> bool {
-    !host.eq_ignore_ascii_case("localhost") && host.trim_matches(['[', ']']).parse::<IpAddr>().is_err()
+    !host.eq_ignore_ascii_case("localhost")
+        && host.trim_matches(['[', ']']).parse::<IpAddr>().is_err()
 }
 
 /// Returns the host and port to which a request was sent.
@@ -70,7 +78,9 @@ pub(crate) fn authority<B>(request: &Request<B>) -> Option<Authority> {
 /// Applies RFC 9112, section 3.2. A proxy and a node might otherwise act on different hosts.
 pub(crate) fn check_host<B>(request: &Request<B>) -> Result<(), Problem> {
     match (request.headers().get_all(HOST).iter().count(), request.version()) {
-        (0, Version::HTTP_11) | (2.., _) => Err(Failure::invalid("Host", "must be given exactly once").into()),
+        (0, Version::HTTP_11) | (2.., _) => {
+            Err(Failure::invalid("Host", "must be given exactly once").into())
+        }
         _ => Ok(()),
     }
 }

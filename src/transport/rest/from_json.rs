@@ -27,14 +27,19 @@ pub(super) fn object(body: &[u8]) -> Result<Map<String, Value>, Failure> {
         return Ok(Map::new());
     }
     let parsed = check(body).and_then(|()| serde_json::from_slice(body));
-    match parsed.map_err(|error| Failure::invalid("body", format_args!("cannot be read as JSON: {error}")))? {
+    match parsed.map_err(|error| {
+        Failure::invalid("body", format_args!("cannot be read as JSON: {error}"))
+    })? {
         Value::Object(fields) => Ok(fields),
         _ => Err(Failure::invalid("body", "must be a JSON object")),
     }
 }
 
 /// Returns the encoded message that a whole body describes.
-pub(super) fn message_of_body(described: &MessageDescriptor, body: &[u8]) -> Result<Vec<u8>, Failure> {
+pub(super) fn message_of_body(
+    described: &MessageDescriptor,
+    body: &[u8],
+) -> Result<Vec<u8>, Failure> {
     let mut encoder = Encoder::default();
     let mut json = serde_json::Deserializer::from_slice(body);
     match json.deserialize_map(Root(&mut encoder, described)).and_then(|()| json.end()) {
@@ -45,21 +50,32 @@ pub(super) fn message_of_body(described: &MessageDescriptor, body: &[u8]) -> Res
 }
 
 /// Returns the encoded message with these fields.
-pub(super) fn message(described: &MessageDescriptor, fields: Map<String, Value>) -> Result<Vec<u8>, Failure> {
+pub(super) fn message(
+    described: &MessageDescriptor,
+    fields: Map<String, Value>,
+) -> Result<Vec<u8>, Failure> {
     let mut encoder = Encoder::default();
     match Value::Object(fields).deserialize_map(Root(&mut encoder, described)) {
         Ok(()) => Ok(encoder.bytes),
-        Err(problem) => Err(Failure::invalid(encoder.path.strip_prefix('.').unwrap_or("body"), problem)),
+        Err(problem) => {
+            Err(Failure::invalid(encoder.path.strip_prefix('.').unwrap_or("body"), problem))
+        }
     }
 }
 
 pub(super) fn field(described: &MessageDescriptor, name: &str) -> Result<FieldDescriptor, Failure> {
-    described.get_field_by_name(name).ok_or_else(|| Failure::invalid(quoted(name), not_a_field(described)))
+    described
+        .get_field_by_name(name)
+        .ok_or_else(|| Failure::invalid(quoted(name), not_a_field(described)))
 }
 
 fn not_a_field(described: &MessageDescriptor) -> String {
     let known: Vec<String> = described.fields().map(|field| field.name().to_owned()).collect();
-    let advice = if known.is_empty() { "there are none".to_owned() } else { format!("use {}", known.join(", ")) };
+    let advice = if known.is_empty() {
+        "there are none".to_owned()
+    } else {
+        format!("use {}", known.join(", "))
+    };
     format!("is not a field: {advice}")
 }
 
@@ -68,7 +84,11 @@ fn not_a_field(described: &MessageDescriptor) -> String {
 pub(super) fn of_text(kind: &Kind, text: &str) -> Value {
     match kind {
         Kind::String | Kind::Bytes | Kind::Enum(_) | Kind::Message(_) => text.into(),
-        _ => text.parse().ok().filter(|json: &Value| json.is_number() || json.is_boolean()).unwrap_or_else(|| text.into()),
+        _ => text
+            .parse()
+            .ok()
+            .filter(|json: &Value| json.is_number() || json.is_boolean())
+            .unwrap_or_else(|| text.into()),
     }
 }
 
@@ -86,22 +106,33 @@ impl Encoder {
         self.path.insert_str(0, &step.to_string());
     }
 
-    fn message<'de, A: MapAccess<'de>>(&mut self, described: &MessageDescriptor, mut entries: A) -> Result<(), A::Error> {
+    fn message<'de, A: MapAccess<'de>>(
+        &mut self,
+        described: &MessageDescriptor,
+        mut entries: A,
+    ) -> Result<(), A::Error> {
         // Each with whether it has a value.
         let mut given = Vec::<(FieldDescriptor, bool)>::new();
         while let Some(field) = entries.next_key_seed(Name(self, described))? {
-            let has_value =
-                entries.next_value_seed(Field { encoder: self, field: &field, is_item: false }).and_then(|has_value| {
+            let has_value = entries
+                .next_value_seed(Field { encoder: self, field: &field, is_item: false })
+                .and_then(|has_value| {
                     let oneof = field.containing_oneof().filter(|_| has_value);
-                    let excludes = |other: &FieldDescriptor| oneof.is_some() && other.containing_oneof() == oneof;
-                    match given.iter().find(|(other, is_set)| other.number() == field.number() || *is_set && excludes(other)) {
-                        Some((other, _)) => {
-                            Err(Error::custom(format_args!("must not be given together with {}", other.name())))
-                        }
+                    let excludes = |other: &FieldDescriptor| {
+                        oneof.is_some() && other.containing_oneof() == oneof
+                    };
+                    match given.iter().find(|(other, is_set)| {
+                        other.number() == field.number() || *is_set && excludes(other)
+                    }) {
+                        Some((other, _)) => Err(Error::custom(format_args!(
+                            "must not be given together with {}",
+                            other.name()
+                        ))),
                         None => Ok(has_value),
                     }
                 });
-            let has_value = has_value.inspect_err(|_| self.through(format_args!(".{}", field.name())))?;
+            let has_value =
+                has_value.inspect_err(|_| self.through(format_args!(".{}", field.name())))?;
             given.push((field, has_value));
         }
         Ok(())
@@ -130,7 +161,10 @@ struct Name<'a>(&'a mut Encoder, &'a MessageDescriptor);
 impl<'de> DeserializeSeed<'de> for Name<'_> {
     type Value = FieldDescriptor;
 
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<FieldDescriptor, D::Error> {
+    fn deserialize<D: Deserializer<'de>>(
+        self,
+        deserializer: D,
+    ) -> Result<FieldDescriptor, D::Error> {
         deserializer.deserialize_str(self)
     }
 }
@@ -174,7 +208,10 @@ impl Field<'_> {
                 "must be a whole number without quotes, point or separators, such as 20000"
             }
             Some(Kind::Enum(described)) => {
-                let allowed: Vec<_> = enum_names(&described).filter(|(number, _)| *number != 0).map(|(_, name)| name).collect();
+                let allowed: Vec<_> = enum_names(&described)
+                    .filter(|(number, _)| *number != 0)
+                    .map(|(_, name)| name)
+                    .collect();
                 return Err(E::custom(format_args!("must be one of {}", allowed.join(", "))));
             }
             Some(_) => "has a type that REST does not support",
@@ -213,7 +250,10 @@ impl<'de> DeserializeSeed<'de> for Field<'_> {
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<bool, D::Error> {
         self.encoder.values += 1;
         if self.encoder.values > limits::JSON_VALUES_MAX {
-            return Err(Error::custom(format_args!("is past the limit of {} values", limits::JSON_VALUES_MAX)));
+            return Err(Error::custom(format_args!(
+                "is past the limit of {} values",
+                limits::JSON_VALUES_MAX
+            )));
         }
         deserializer.deserialize_any(self)
     }
@@ -254,7 +294,10 @@ impl<'de> Visitor<'de> for Field<'_> {
                 Err(_) => self.wrong_type(),
             },
             Some(Kind::Enum(described)) => {
-                match described.values().find(|value| value.number() != 0 && enum_name(value) == text) {
+                match described
+                    .values()
+                    .find(|value| value.number() != 0 && enum_name(value) == text)
+                {
                     Some(value) => self.varint(i64::from(value.number()).cast_unsigned()),
                     None => self.wrong_type(),
                 }
@@ -278,7 +321,9 @@ impl<'de> Visitor<'de> for Field<'_> {
             }
         }
         match items.next_element::<IgnoredAny>()? {
-            Some(_) => Err(Error::custom(format_args!("has {count} items: no list may have more than {max}"))),
+            Some(_) => Err(Error::custom(format_args!(
+                "has {count} items: no list may have more than {max}"
+            ))),
             None => Ok(true),
         }
     }

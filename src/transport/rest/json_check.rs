@@ -29,7 +29,10 @@ impl<'de> DeserializeSeed<'de> for Check<'_> {
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<(), D::Error> {
         if self.0.replace(self.0.get() + 1) == limits::JSON_VALUES_MAX {
-            return Err(Error::custom(format_args!("it has more than {} values", limits::JSON_VALUES_MAX)));
+            return Err(Error::custom(format_args!(
+                "it has more than {} values",
+                limits::JSON_VALUES_MAX
+            )));
         }
         deserializer.deserialize_any(self)
     }
@@ -50,7 +53,14 @@ impl<'de> Visitor<'de> for Check<'_> {
         formatter.write_str("any value")
     }
 
-    accept!(visit_unit(), visit_bool(bool), visit_i64(i64), visit_u64(u64), visit_f64(f64), visit_str(&str));
+    accept!(
+        visit_unit(),
+        visit_bool(bool),
+        visit_i64(i64),
+        visit_u64(u64),
+        visit_f64(f64),
+        visit_str(&str)
+    );
 
     fn visit_seq<A: SeqAccess<'de>>(self, mut items: A) -> Result<(), A::Error> {
         while items.next_element_seed(self)?.is_some() {}
@@ -61,7 +71,10 @@ impl<'de> Visitor<'de> for Check<'_> {
         let mut keys = BTreeSet::new();
         while let Some(key) = entries.next_key::<String>()? {
             if let Some(key) = keys.replace(key) {
-                return Err(Error::custom(format_args!("the key \"{}\" is given twice", quoted(&key))));
+                return Err(Error::custom(format_args!(
+                    "the key \"{}\" is given twice",
+                    quoted(&key)
+                )));
             }
             entries.next_value_seed(self)?;
         }

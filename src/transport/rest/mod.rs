@@ -62,7 +62,10 @@ pub(crate) struct Rest {
 /// otherwise make a browser call a method with its user's client certificate.
 pub(crate) fn is_grpc<B>(request: &Request<B>) -> bool {
     request.version() == Version::HTTP_2
-        && request.headers().get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"))
+        && request
+            .headers()
+            .get(CONTENT_TYPE)
+            .is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"))
 }
 
 impl Rest {
@@ -84,7 +87,8 @@ impl Rest {
     }
 
     fn new(listener: &Listener, router: Arc<Router>, pages: Pages) -> Self {
-        let requires_tls = matches!(&listener.acceptor, Acceptor::Node(tls, ..) if tls.mode == TlsMode::Require);
+        let requires_tls =
+            matches!(&listener.acceptor, Acceptor::Node(tls, ..) if tls.mode == TlsMode::Require);
         Self { router, pages, access: listener.access.clone(), requires_tls }
     }
 
@@ -101,12 +105,15 @@ impl Rest {
     {
         let is_head = request.method() == Method::HEAD;
         let mut envelope = Envelope::new(&request, remote, self.requires_tls);
-        let (request, unread) = discard::rest_of_body_on_drop(request, limits::HTTP1_DISCARD_TIMEOUT);
+        let (request, unread) =
+            discard::rest_of_body_on_drop(request, limits::HTTP1_DISCARD_TIMEOUT);
         let dispatched = self.dispatch(request, remote, &mut envelope, call);
         async move {
             let responded = match dispatched {
                 Ok(Dispatch::Page(page)) => Ok(page),
-                Ok(Dispatch::Call(operation, called)) => called.then(|Ok(response)| transcode(&operation, response)).await,
+                Ok(Dispatch::Call(operation, called)) => {
+                    called.then(|Ok(response)| transcode(&operation, response)).await
+                }
                 Err(problem) => Err(problem),
             };
             // A call that was shed or timed out has no time to lose.
@@ -133,18 +140,32 @@ impl Rest {
         let Some((operations, path_fields)) = self.router.find(path) else {
             let page = (self.pages)(path).ok_or_else(|| unknown_route(path))?;
             envelope.name("GetPage");
-            return if method == Method::GET { Ok(Dispatch::Page(page)) } else { Err(Problem::wrong_method(&["GET"])) };
+            return if method == Method::GET {
+                Ok(Dispatch::Page(page))
+            } else {
+                Err(Problem::wrong_method(&["GET"]))
+            };
         };
-        let Some(&operation) = operations.iter().find(|operation| operation.route.method == method.as_str()) else {
-            return Err(Problem::wrong_method(&operations.iter().map(|operation| operation.route.method).collect::<Vec<_>>()));
+        let Some(&operation) =
+            operations.iter().find(|operation| operation.route.method == method.as_str())
+        else {
+            return Err(Problem::wrong_method(
+                &operations.iter().map(|operation| operation.route.method).collect::<Vec<_>>(),
+            ));
         };
         envelope.name(operation.name);
-        Ok(Dispatch::Call(operation.clone(), call(request::to_call(operation, path_fields, request)?)))
+        Ok(Dispatch::Call(
+            operation.clone(),
+            call(request::to_call(operation, path_fields, request)?),
+        ))
     }
 }
 
 fn unknown_route(path: &str) -> Problem {
-    let is_of_sealer = matches!(path.split('/').collect::<Vec<_>>()[..], ["", "v1", "accounts" | "orders", _, "documents"]);
+    let is_of_sealer = matches!(
+        path.split('/').collect::<Vec<_>>()[..],
+        ["", "v1", "accounts" | "orders", _, "documents"]
+    );
     let message = if is_of_sealer {
         request::NO_DOCUMENTS.to_owned()
     } else if path.starts_with("/console") {
@@ -161,10 +182,14 @@ enum Dispatch<F> {
 }
 
 /// Converts the response of a unary gRPC call.
-async fn transcode(operation: &Operation, answer: Response<Body>) -> Result<Response<Body>, Problem> {
+async fn transcode(
+    operation: &Operation,
+    answer: Response<Body>,
+) -> Result<Response<Body>, Problem> {
     let (head, body) = answer.into_parts();
     let body = body.collect().await?;
-    let status = Status::from_header_map(body.trailers().unwrap_or(&head.headers)).ok_or_else(unreadable)?;
+    let status =
+        Status::from_header_map(body.trailers().unwrap_or(&head.headers)).ok_or_else(unreadable)?;
     if status.code() != Code::Ok {
         return Err(status.into());
     }
@@ -172,9 +197,12 @@ async fn transcode(operation: &Operation, answer: Response<Body>) -> Result<Resp
     let output = operation.rpc.output();
     let message = to_json::Json(&output, body.get(PREFIX_BYTES..).ok_or_else(unreadable)?);
     if operation.route.output == Output::Image {
-        let kind = to_json::bytes_of(&message, "content_type").and_then(|kind| str::from_utf8(kind).ok());
+        let kind =
+            to_json::bytes_of(&message, "content_type").and_then(|kind| str::from_utf8(kind).ok());
         let found = kind.zip(to_json::bytes_of(&message, "image"));
-        return found.map(|(kind, image)| response(kind, body.slice_ref(image))).ok_or_else(|| unreadable().into());
+        return found
+            .map(|(kind, image)| response(kind, body.slice_ref(image)))
+            .ok_or_else(|| unreadable().into());
     }
     let mut json = serde_json::to_vec(&message).map_err(|_| unreadable())?;
     json.push(b'\n');

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use hyper::header::{ACCEPT_ENCODING, ALLOW, HeaderName, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE};
+use hyper::header::{
+    ACCEPT_ENCODING, ALLOW, HeaderName, HeaderValue, RETRY_AFTER, WWW_AUTHENTICATE,
+};
 use hyper::{Response, StatusCode};
 use serde::Serialize;
 use tonic::body::Body;
@@ -61,13 +63,19 @@ impl Problem {
     pub(crate) fn wrong_method(allowed: &[&str]) -> Self {
         let message = format!("this route needs the method {}", allowed.join(" or "));
         let mut problem = Self::unsupported(StatusCode::METHOD_NOT_ALLOWED, message);
-        problem.0.header = allowed.join(", ").replace("GET", "GET, HEAD").parse().ok().map(|methods| (ALLOW, methods));
+        problem.0.header = allowed
+            .join(", ")
+            .replace("GET", "GET, HEAD")
+            .parse()
+            .ok()
+            .map(|methods| (ALLOW, methods));
         problem
     }
 
     /// Only this 415 may have `Accept-Encoding` (RFC 9110, section 12.5.3).
     pub(crate) fn compressed() -> Self {
-        let message = "the body must not be compressed or encoded: send it without Content-Encoding";
+        let message =
+            "the body must not be compressed or encoded: send it without Content-Encoding";
         let mut problem = Self::unsupported(StatusCode::UNSUPPORTED_MEDIA_TYPE, message);
         problem.0.header = Some((ACCEPT_ENCODING, HeaderValue::from_static("identity")));
         problem
@@ -107,13 +115,19 @@ impl From<Status> for Problem {
         // A status without a reason says nothing about the effect.
         let reason = info.and_then(|info| Reason::from_name(&info.reason));
         let reason = reason.unwrap_or(Reason::OutcomeUnknown);
-        let mut metadata: BTreeMap<_, _> = info.into_iter().flat_map(|info| info.metadata.clone()).collect();
+        let mut metadata: BTreeMap<_, _> =
+            info.into_iter().flat_map(|info| info.metadata.clone()).collect();
         metadata.remove("effect");
-        let retry_after_ms = details.retry_info().and_then(|retry| retry.retry_delay?.as_millis().try_into().ok());
+        let retry_after_ms =
+            details.retry_info().and_then(|retry| retry.retry_delay?.as_millis().try_into().ok());
         let http_status = match reason {
             _ if metadata.contains_key(TOO_LARGE_KEY) => StatusCode::PAYLOAD_TOO_LARGE,
             // The order alone is above the quota, so waiting does not help.
-            Reason::AccountQuotaExceeded | Reason::PortalQuotaExceeded if retry_after_ms.is_none() => StatusCode::CONFLICT,
+            Reason::AccountQuotaExceeded | Reason::PortalQuotaExceeded
+                if retry_after_ms.is_none() =>
+            {
+                StatusCode::CONFLICT
+            }
             _ => http_status(reason),
         };
         let (kind, title) = type_and_title(reason.name());
@@ -135,14 +149,21 @@ impl From<Status> for Problem {
 
 fn type_and_title(reason: &str) -> (String, String) {
     let words = reason.replace('_', " ");
-    (format!("urn:stampede:reason:{reason}"), format!("{}{}", &words[..1], words[1..].to_ascii_lowercase()))
+    (
+        format!("urn:stampede:reason:{reason}"),
+        format!("{}{}", &words[..1], words[1..].to_ascii_lowercase()),
+    )
 }
 
 /// A client that reads only the status is still right: 429 and 5xx mean "send it again", and any
 /// other status is a refusal. Only 429 and 503 promise that nothing was done.
 pub(crate) fn http_status(reason: Reason) -> StatusCode {
     match (reason.effect(), reason.code()) {
-        _ if matches!(reason, Reason::Overloaded | Reason::AccountQuotaExceeded | Reason::PortalQuotaExceeded) => {
+        _ if matches!(
+            reason,
+            Reason::Overloaded | Reason::AccountQuotaExceeded | Reason::PortalQuotaExceeded
+        ) =>
+        {
             StatusCode::TOO_MANY_REQUESTS
         }
         // A 401 must have a challenge, which would ask the client to send its key in plaintext.
@@ -153,9 +174,13 @@ pub(crate) fn http_status(reason: Reason) -> StatusCode {
         (Effect::None, Code::Unauthenticated) => StatusCode::UNAUTHORIZED,
         (Effect::None, Code::PermissionDenied) => StatusCode::FORBIDDEN,
         (Effect::None, Code::NotFound | Code::Unimplemented) => StatusCode::NOT_FOUND,
-        (Effect::None, Code::AlreadyExists | Code::FailedPrecondition | Code::ResourceExhausted | Code::Aborted) => {
-            StatusCode::CONFLICT
-        }
+        (
+            Effect::None,
+            Code::AlreadyExists
+            | Code::FailedPrecondition
+            | Code::ResourceExhausted
+            | Code::Aborted,
+        ) => StatusCode::CONFLICT,
         (Effect::None, _) => StatusCode::BAD_REQUEST,
     }
 }
@@ -176,14 +201,20 @@ mod tests {
                 _ => Effect::None,
             };
             assert_eq!(effect, reason.effect(), "{reason:?}");
-            assert_eq!(response.headers().contains_key(RETRY_AFTER), effect == Effect::Retry, "{reason:?}");
+            assert_eq!(
+                response.headers().contains_key(RETRY_AFTER),
+                effect == Effect::Retry,
+                "{reason:?}"
+            );
         }
     }
 
     #[test]
     fn retry_after_is_rounded_up_to_seconds() {
         for (ms, seconds) in [(20, "1"), (1_000, "1"), (1_001, "2")] {
-            let problem = Problem::from(Failure::new(Reason::Overloaded, "").with_retry_delay(Duration::from_millis(ms)));
+            let problem = Problem::from(
+                Failure::new(Reason::Overloaded, "").with_retry_delay(Duration::from_millis(ms)),
+            );
             assert_eq!(problem.0.retry_after_ms, Some(ms));
             assert_eq!(problem.into_response("").headers()[RETRY_AFTER], seconds);
         }
@@ -192,8 +223,12 @@ mod tests {
     #[test]
     fn quota_is_429_only_if_waiting_can_help() {
         let refusal = Failure::new(Reason::PortalQuotaExceeded, "");
-        let waiting = Problem::from(refusal.clone().with_retry_delay(Duration::from_secs(10))).into_response("");
-        assert_eq!((waiting.status().as_u16(), waiting.headers()[RETRY_AFTER].to_str().unwrap()), (429, "10"));
+        let waiting = Problem::from(refusal.clone().with_retry_delay(Duration::from_secs(10)))
+            .into_response("");
+        assert_eq!(
+            (waiting.status().as_u16(), waiting.headers()[RETRY_AFTER].to_str().unwrap()),
+            (429, "10")
+        );
         assert_eq!(Problem::from(refusal).0.status, 409);
     }
 

@@ -21,10 +21,15 @@ use crate::transport::errors::Failure;
 /// The call's deadline, in milliseconds from now.
 pub(super) const TIMEOUT_HEADER: &str = "Stampede-Timeout-Ms";
 
-pub(super) const NO_DOCUMENTS: &str = "this is a node, which never takes a document: send the PDF to a sealer (`stampede sealer`), \
-    at /v1/accounts/{account_id}/documents";
+pub(super) const NO_DOCUMENTS: &str = "this is a node, which never takes a document: send the PDF \
+                                       to a sealer (`stampede sealer`), at \
+                                       /v1/accounts/{account_id}/documents";
 
-pub(super) fn to_call(operation: &Arc<Operation>, path: PathFields, request: Request<Body>) -> Result<Request<Body>, Problem> {
+pub(super) fn to_call(
+    operation: &Arc<Operation>,
+    path: PathFields,
+    request: Request<Body>,
+) -> Result<Request<Body>, Problem> {
     let (mut head, body) = request.into_parts();
     if operation.has_body() {
         check_content_type(&head.headers, hyper::body::Body::is_end_stream(&body))?;
@@ -39,24 +44,29 @@ pub(super) fn to_call(operation: &Arc<Operation>, path: PathFields, request: Req
     let query = head.uri.query().unwrap_or_default().to_owned();
     let mut uri = head.uri.into_parts();
     uri.path_and_query = Some(operation.grpc_path.clone());
-    head.uri = Uri::from_parts(uri).map_err(|_| Problem::unsupported(StatusCode::NOT_FOUND, "no such route"))?;
+    head.uri = Uri::from_parts(uri)
+        .map_err(|_| Problem::unsupported(StatusCode::NOT_FOUND, "no such route"))?;
     head.method = Method::POST;
     let operation = operation.clone();
-    head.extensions.insert(Decoder::Converted(Arc::new(move |body| message(&operation, &path, &query, body))));
+    head.extensions
+        .insert(Decoder::Converted(Arc::new(move |body| message(&operation, &path, &query, body))));
     Ok(Request::from_parts(head, body))
 }
 
 /// A page on another site can make a browser send a form, or a POST without a body, but never one
 /// that declares JSON. A browser always names the origin of a POST.
 fn check_content_type(headers: &HeaderMap, is_empty: bool) -> Result<(), Problem> {
-    let unsupported = |message| Err(Problem::unsupported(StatusCode::UNSUPPORTED_MEDIA_TYPE, message));
+    let unsupported =
+        |message| Err(Problem::unsupported(StatusCode::UNSUPPORTED_MEDIA_TYPE, message));
     let declared = headers.get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok()?.split(';').next());
     let is_json = declared.is_some_and(|kind| kind.trim().eq_ignore_ascii_case(JSON));
     if declared.is_some_and(|kind| kind.trim().eq_ignore_ascii_case("application/pdf")) {
         return unsupported(NO_DOCUMENTS);
     }
     if !is_json && (!is_empty || headers.contains_key(ORIGIN)) {
-        return unsupported("the body must be JSON: send it with the header Content-Type: application/json");
+        return unsupported(
+            "the body must be JSON: send it with the header Content-Type: application/json",
+        );
     }
     if headers.get(CONTENT_ENCODING).is_some_and(|encoding| encoding != "identity") {
         return Err(Problem::compressed());
@@ -66,12 +76,21 @@ fn check_content_type(headers: &HeaderMap, is_empty: bool) -> Result<(), Problem
 
 fn grpc_timeout(header: &HeaderValue) -> Result<HeaderValue, Failure> {
     let ms = header.to_str().ok().and_then(|ms| ms.parse::<u128>().ok()).filter(|ms| *ms > 0);
-    let ms = ms.ok_or_else(|| Failure::invalid(TIMEOUT_HEADER, "must be a whole number of milliseconds, such as 2000"))?;
-    Ok(format!("{}m", ms.min(limits::CALL_DEADLINE_MAX.as_millis())).parse().expect("digits are a valid header value"))
+    let ms = ms.ok_or_else(|| {
+        Failure::invalid(TIMEOUT_HEADER, "must be a whole number of milliseconds, such as 2000")
+    })?;
+    Ok(format!("{}m", ms.min(limits::CALL_DEADLINE_MAX.as_millis()))
+        .parse()
+        .expect("digits are a valid header value"))
 }
 
 /// Returns the encoded request message.
-fn message(operation: &Operation, path: &PathFields, query: &str, body: &[u8]) -> Result<Vec<u8>, Failure> {
+fn message(
+    operation: &Operation,
+    path: &PathFields,
+    query: &str,
+    body: &[u8],
+) -> Result<Vec<u8>, Failure> {
     let input = operation.rpc.input();
     let mut fields = match (operation.has_body(), form_urlencoded::parse(query.as_bytes()).next()) {
         (true, None) if path.is_empty() => return from_json::message_of_body(&input, body),
@@ -83,7 +102,12 @@ fn message(operation: &Operation, path: &PathFields, query: &str, body: &[u8]) -
             ));
         }
         (false, _) if body.is_empty() => query_fields(&input, query)?,
-        (false, _) => return Err(Failure::invalid("body", "must be empty: a GET has its fields in the query")),
+        (false, _) => {
+            return Err(Failure::invalid(
+                "body",
+                "must be empty: a GET has its fields in the query",
+            ));
+        }
     };
     for (name, value) in path {
         if fields.insert(name.clone(), value.clone().into()).is_some_and(|other| other != *value) {
@@ -103,7 +127,11 @@ fn query_fields(input: &MessageDescriptor, query: &str) -> Result<Map<String, Va
             continue;
         }
         let typed = |text: &str| from_json::of_text(&field.kind(), text);
-        match fields.entry(name.as_ref()).or_insert(if field.is_list() { Value::Array(Vec::new()) } else { Value::Null }) {
+        match fields.entry(name.as_ref()).or_insert(if field.is_list() {
+            Value::Array(Vec::new())
+        } else {
+            Value::Null
+        }) {
             Value::Array(items) => items.extend(text.split(',').map(typed)),
             unset @ Value::Null => *unset = typed(&text),
             _ => return Err(Failure::invalid(name, "is given twice")),

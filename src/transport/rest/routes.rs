@@ -25,13 +25,23 @@ pub(super) struct Operation {
 
 impl Operation {
     fn new(service: &str, method: &Method, pool: &DescriptorPool) -> Option<Self> {
-        let rpc = pool.get_service_by_name(service)?.methods().find(|rpc| rpc.name() == method.name)?;
+        let rpc =
+            pool.get_service_by_name(service)?.methods().find(|rpc| rpc.name() == method.name)?;
         let grpc_path = format!("/{service}/{}", method.name).parse().ok()?;
         let name = method.name;
         let route = method.route?;
-        let operation =
-            Self { name, id: name.to_owned(), route, path: route.path.to_owned(), allowed: method.allowed, rpc, grpc_path };
-        let is_complete = operation.path_fields().all(|field| operation.rpc.input().get_field_by_name(field).is_some());
+        let operation = Self {
+            name,
+            id: name.to_owned(),
+            route,
+            path: route.path.to_owned(),
+            allowed: method.allowed,
+            rpc,
+            grpc_path,
+        };
+        let is_complete = operation
+            .path_fields()
+            .all(|field| operation.rpc.input().get_field_by_name(field).is_some());
         is_complete.then_some(operation)
     }
 
@@ -46,7 +56,10 @@ impl Operation {
     }
 
     pub(super) fn path_fields(&self) -> impl Iterator<Item = &'static str> + use<> {
-        self.route.path.split('/').filter_map(|segment| segment.strip_prefix('{')?.strip_suffix('}'))
+        self.route
+            .path
+            .split('/')
+            .filter_map(|segment| segment.strip_prefix('{')?.strip_suffix('}'))
     }
 
     pub(super) fn has_body(&self) -> bool {
@@ -75,10 +88,17 @@ impl Router {
     pub(super) fn new(package: &str, descriptors: &[u8]) -> Result<Self, String> {
         let pool = DescriptorPool::decode(descriptors).map_err(|error| error.to_string())?;
         let mut router = Self { paths: matchit::Router::new(), operations: Vec::new() };
-        for (service, method) in methods::all().filter(|(service, it)| service.starts_with(package) && it.route.is_some()) {
+        for (service, method) in methods::all()
+            .filter(|(service, it)| service.starts_with(package) && it.route.is_some())
+        {
             let operation = Operation::new(service, method, &pool);
-            let operation = operation.ok_or_else(|| format!("the route of {} does not fit it", method.name))?;
-            operation.json_form().into_iter().chain([operation]).try_for_each(|operation| router.add(operation))?;
+            let operation =
+                operation.ok_or_else(|| format!("the route of {} does not fit it", method.name))?;
+            operation
+                .json_form()
+                .into_iter()
+                .chain([operation])
+                .try_for_each(|operation| router.add(operation))?;
         }
         Ok(router)
     }

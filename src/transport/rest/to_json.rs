@@ -5,7 +5,9 @@
 //! write a SHA-256 in base64, which no tool prints.
 
 use prost::encoding::{WireType, decode_key, decode_varint};
-use prost_reflect::{EnumDescriptor, EnumValueDescriptor, FieldDescriptor, Kind, MessageDescriptor};
+use prost_reflect::{
+    EnumDescriptor, EnumValueDescriptor, FieldDescriptor, Kind, MessageDescriptor,
+};
 use serde::ser::{Error as _, Serialize, SerializeMap as _, Serializer};
 
 /// An encoded message that serializes with its fields in order. Only those that can be unset are
@@ -43,7 +45,10 @@ fn values(mut message: &[u8]) -> Option<Vec<(u32, Encoded<'_>)>> {
 }
 
 /// Returns the items of a list. One value may hold many numbers.
-fn items<'a>(field: &FieldDescriptor, values: impl Iterator<Item = Encoded<'a>>) -> Option<Vec<Encoded<'a>>> {
+fn items<'a>(
+    field: &FieldDescriptor,
+    values: impl Iterator<Item = Encoded<'a>>,
+) -> Option<Vec<Encoded<'a>>> {
     let kind = field.kind().wire_type();
     let mut items = Vec::new();
     for value in values {
@@ -70,8 +75,13 @@ impl Serialize for Json<'_> {
             if field.is_list() {
                 let kind = field.kind();
                 let items = items(&field, own).ok_or_else(malformed)?;
-                object.serialize_entry(field.name(), &items.into_iter().map(|item| Field(&kind, item)).collect::<Vec<_>>())?;
-            } else if let Some(value) = own.next_back().or_else(|| (!field.supports_presence()).then(Encoded::default)) {
+                object.serialize_entry(
+                    field.name(),
+                    &items.into_iter().map(|item| Field(&kind, item)).collect::<Vec<_>>(),
+                )?;
+            } else if let Some(value) =
+                own.next_back().or_else(|| (!field.supports_presence()).then(Encoded::default))
+            {
                 object.serialize_entry(field.name(), &Field(&field.kind(), value))?;
             }
         }
@@ -93,10 +103,15 @@ impl Serialize for Field<'_> {
             Kind::String => str::from_utf8(bytes).map_err(S::Error::custom)?.serialize(serializer),
             Kind::Bytes => hex::encode(bytes).serialize(serializer),
             Kind::Enum(described) => {
-                let value = i32::try_from(number.cast_signed()).ok().and_then(|number| described.get_value(number));
-                enum_name(&value.ok_or_else(|| S::Error::custom("an enum has no such value"))?).serialize(serializer)
+                let value = i32::try_from(number.cast_signed())
+                    .ok()
+                    .and_then(|number| described.get_value(number));
+                enum_name(&value.ok_or_else(|| S::Error::custom("an enum has no such value"))?)
+                    .serialize(serializer)
             }
-            Kind::Message(described) if !described.is_map_entry() => Json(described, bytes).serialize(serializer),
+            Kind::Message(described) if !described.is_map_entry() => {
+                Json(described, bytes).serialize(serializer)
+            }
             _ => Err(S::Error::custom("a field has a type that REST does not support")),
         }
     }
@@ -105,13 +120,23 @@ impl Serialize for Field<'_> {
 /// Returns the bytes of a message's field, which are empty if it is unset.
 pub(super) fn bytes_of<'a>(Json(described, message): &Json<'a>, name: &str) -> Option<&'a [u8]> {
     let number = described.get_field_by_name(name)?.number();
-    Some(values(message)?.into_iter().rfind(|(of, _)| *of == number).and_then(|(_, value)| value.bytes).unwrap_or_default())
+    Some(
+        values(message)?
+            .into_iter()
+            .rfind(|(of, _)| *of == number)
+            .and_then(|(_, value)| value.bytes)
+            .unwrap_or_default(),
+    )
 }
 
 /// Returns a value's JSON name. The first value of its enum is `PREFIX_UNSPECIFIED`.
 pub(super) fn enum_name(value: &EnumValueDescriptor) -> String {
     let first = value.parent_enum().default_value();
-    value.name().strip_prefix(first.name().trim_end_matches("UNSPECIFIED")).unwrap_or(value.name()).to_ascii_lowercase()
+    value
+        .name()
+        .strip_prefix(first.name().trim_end_matches("UNSPECIFIED"))
+        .unwrap_or(value.name())
+        .to_ascii_lowercase()
 }
 
 /// Returns the number and JSON name of each value.

@@ -53,7 +53,11 @@ impl Remote {
 
     /// Returns the key of the client's certificate.
     pub(crate) fn public_key(&self) -> Option<&PublicKeyHash> {
-        if let Proof::Tls(Some(certificate)) = self.proof() { Some(&certificate.public_key) } else { None }
+        if let Proof::Tls(Some(certificate)) = self.proof() {
+            Some(&certificate.public_key)
+        } else {
+            None
+        }
     }
 
     pub(super) fn proof(&self) -> &Proof {
@@ -74,18 +78,31 @@ pub enum Acceptor {
 impl Acceptor {
     #[must_use]
     pub fn accept(&self, tcp: TcpStream) -> (Stream, Remote) {
-        let remote = Remote { address: tcp.peer_addr().ok().map(|address| address.ip()), ..Remote::default() };
-        let (Self::Node(.., denials) | Self::Https(_, denials)) = self else { return (Stream::open(Open::of(tcp)), remote) };
+        let remote = Remote {
+            address: tcp.peer_addr().ok().map(|address| address.ip()),
+            ..Remote::default()
+        };
+        let (Self::Node(.., denials) | Self::Https(_, denials)) = self else {
+            return (Stream::open(Open::of(tcp)), remote);
+        };
         let acceptor = self.clone();
         let denials = denials.clone();
         let Remote { address, proof } = remote.clone();
         let handshake = async move {
             let stalled = |_| Err(io::Error::new(ErrorKind::TimedOut, "it did not finish in time"));
-            let opened = timeout(TLS_HANDSHAKE_TIMEOUT, acceptor.handshake(tcp)).await.unwrap_or_else(stalled);
+            let opened = timeout(TLS_HANDSHAKE_TIMEOUT, acceptor.handshake(tcp))
+                .await
+                .unwrap_or_else(stalled);
             // A load balancer's check connects and closes.
-            let is_check = |error: &io::Error| matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset);
+            let is_check = |error: &io::Error| {
+                matches!(error.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset)
+            };
             if let Some(error) = opened.as_ref().err().filter(|error| !is_check(error)) {
-                denials.record(Denial::Handshake, address, &format!("a TLS handshake failed: {error}"));
+                denials.record(
+                    Denial::Handshake,
+                    address,
+                    &format!("a TLS handshake failed: {error}"),
+                );
             }
             let (open, proved) = opened?;
             proof.get_or_init(|| proved);
@@ -104,8 +121,15 @@ impl Acceptor {
     /// Accepts a connection to the local socket, if it comes from root or from `owner`.
     #[must_use]
     pub fn accept_local(socket: UnixStream, owner: u32) -> Option<(Stream, Remote)> {
-        let user = socket.peer_cred().ok().map(|peer| peer.uid()).filter(|user| [0, owner].contains(user))?;
-        Some((Stream::open(Open::of(socket)), Remote { address: None, proof: Arc::new(Proof::LocalUser(user).into()) }))
+        let user = socket
+            .peer_cred()
+            .ok()
+            .map(|peer| peer.uid())
+            .filter(|user| [0, owner].contains(user))?;
+        Some((
+            Stream::open(Open::of(socket)),
+            Remote { address: None, proof: Arc::new(Proof::LocalUser(user).into()) },
+        ))
     }
 
     async fn handshake(self, mut tcp: TcpStream) -> io::Result<(Open, Proof)> {
@@ -118,7 +142,9 @@ impl Acceptor {
                 let certificates = tls.current();
                 (certificates.server(*port), Some((tls, certificates)))
             }
-            Self::Https(certificate, _) if first == [HANDSHAKE_RECORD] => (certificate.load().config.clone(), None),
+            Self::Https(certificate, _) if first == [HANDSHAKE_RECORD] => {
+                (certificate.load().config.clone(), None)
+            }
             Self::Node(Tls { mode: TlsMode::Require, .. }, Port::Http, _) | Self::Https(..) => {
                 tcp.write_all(HTTPS_REQUIRED).await?;
                 linger(tcp).await;
@@ -134,12 +160,17 @@ impl Acceptor {
             }
         };
         let is_http2 = stream.get_ref().1.alpn_protocol() == Some(HTTP2);
-        let Some((chain @ [own, ..], (tls, certificates))) = stream.get_ref().1.peer_certificates().zip(node) else {
+        let Some((chain @ [own, ..], (tls, certificates))) =
+            stream.get_ref().1.peer_certificates().zip(node)
+        else {
             return Ok((Open { is_http2, ..Open::of(stream) }, Proof::Tls(None)));
         };
         let certificate = Certificate::parse(own).map_err(io::Error::other)?;
         let trust = Some(Trust::new(tls, certificates, chain, &certificate));
-        Ok((Open { io: Box::new(stream), trust, is_http2 }, Proof::Tls(Some(Box::new(certificate)))))
+        Ok((
+            Open { io: Box::new(stream), trust, is_http2 },
+            Proof::Tls(Some(Box::new(certificate))),
+        ))
     }
 }
 
@@ -148,5 +179,6 @@ impl Acceptor {
 async fn linger(mut tcp: impl tokio::io::AsyncRead + AsyncWrite + Unpin) {
     let _ = tcp.shutdown().await;
     let mut rest = tcp.take(CALL_BYTES_MAX as u64);
-    let _ = timeout(TLS_HANDSHAKE_TIMEOUT / 10, tokio::io::copy(&mut rest, &mut tokio::io::sink())).await;
+    let _ = timeout(TLS_HANDSHAKE_TIMEOUT / 10, tokio::io::copy(&mut rest, &mut tokio::io::sink()))
+        .await;
 }

@@ -59,7 +59,8 @@ enum Denied {
 }
 
 /// A key would outlast the time in which anonymous callers are served, so these never serve any.
-const CREDENTIAL_SERVICES: [&str; 2] = ["/stampede.admin.v1.KeyService/", "/stampede.admin.v1.CredentialService/"];
+const CREDENTIAL_SERVICES: [&str; 2] =
+    ["/stampede.admin.v1.KeyService/", "/stampede.admin.v1.CredentialService/"];
 
 impl Access {
     /// `is_behind` says whether `ledger` may lack a change of the keys.
@@ -76,7 +77,16 @@ impl Access {
         let tls = tls.cloned();
         let is_behind = Box::new(is_behind);
         let recorder = OnceLock::new();
-        Self(Some(Arc::new(Policy { enforces_roles, requires_tls, cluster, tls, ledger, is_behind, denials, recorder })))
+        Self(Some(Arc::new(Policy {
+            enforces_roles,
+            requires_tls,
+            cluster,
+            tls,
+            ledger,
+            is_behind,
+            denials,
+            recorder,
+        })))
     }
 
     /// Has the use of keys, and exports, recorded in the log.
@@ -95,7 +105,11 @@ impl Access {
     pub(crate) fn check_encryption(&self, remote: &Remote) -> Result<(), Failure> {
         match &self.0 {
             Some(policy) if policy.requires_tls && matches!(remote.proof(), Proof::Plaintext) => {
-                Err(policy.denials.deny(Denial::TlsRequired, remote.address, "this port requires TLS: use https://".to_owned()))
+                Err(policy.denials.deny(
+                    Denial::TlsRequired,
+                    remote.address,
+                    "this port requires TLS: use https://".to_owned(),
+                ))
             }
             _ => Ok(()),
         }
@@ -106,7 +120,11 @@ impl Access {
     ///
     /// # Errors
     /// `TLS_REQUIRED`, `CREDENTIALS_INVALID`, `NOT_PERMITTED` or `CATCHING_UP`.
-    pub(crate) fn authorize<B>(&self, request: &mut Request<B>, remote: &Remote) -> Result<Revocable, Failure> {
+    pub(crate) fn authorize<B>(
+        &self,
+        request: &mut Request<B>,
+        remote: &Remote,
+    ) -> Result<Revocable, Failure> {
         let drill = drill_of(request)?;
         if let Some(drill) = drill {
             request.extensions_mut().insert(drill);
@@ -118,11 +136,16 @@ impl Access {
         let (state, level) = policy.ledger.access();
         let now = LedgerTime(clock::unix_ms());
         let note_use = |grant: &Grant| policy.note_use(grant, &state, level, now);
-        let checked = policy.check(path, request.headers(), remote.proof(), (&state, now), note_use);
+        let checked =
+            policy.check(path, request.headers(), remote.proof(), (&state, now), note_use);
         let needs_current_keys = || match &checked {
-            Ok(None | Some(Grant { basis: Basis::LocalSocket, .. })) | Err(Denied::Ended(_)) => false,
+            Ok(None | Some(Grant { basis: Basis::LocalSocket, .. })) | Err(Denied::Ended(_)) => {
+                false
+            }
             Ok(Some(_)) => methods::find(path).is_some_and(|method| !method.is_served_while_behind),
-            Err(Denied::For(denial, _)) => *denial == Denial::CredentialsInvalid && bearer_key(request.headers()).is_some(),
+            Err(Denied::For(denial, _)) => {
+                *denial == Denial::CredentialsInvalid && bearer_key(request.headers()).is_some()
+            }
         };
         if is_behind && needs_current_keys() {
             return Err(Failure::new(
@@ -149,8 +172,16 @@ impl Access {
 }
 
 impl Policy {
-    pub(super) fn note_use(&self, grant: &Grant, state: &AccessState, level: FeatureLevel, now: LedgerTime) {
-        if let (Basis::Key(id), Some(recorder), true) = (grant.basis, self.recorder.get(), level >= FeatureLevel::TWO) {
+    pub(super) fn note_use(
+        &self,
+        grant: &Grant,
+        state: &AccessState,
+        level: FeatureLevel,
+        now: LedgerTime,
+    ) {
+        if let (Basis::Key(id), Some(recorder), true) =
+            (grant.basis, self.recorder.get(), level >= FeatureLevel::TWO)
+        {
             recorder.note_use(id, state, now);
         }
     }
@@ -165,7 +196,8 @@ impl Policy {
         (state, now): (&AccessState, LedgerTime),
         note_use: impl FnOnce(&Grant),
     ) -> Result<Option<Grant>, Denied> {
-        let (method, allowed) = methods::find(path).map_or(("this method", None), |method| (method.name, Some(method.allowed)));
+        let (method, allowed) = methods::find(path)
+            .map_or(("this method", None), |method| (method.name, Some(method.allowed)));
         let is_plaintext = matches!(proof, Proof::Plaintext);
         if allowed == Some(Allowed::Anyone) {
             return Ok(None);
@@ -180,13 +212,20 @@ impl Policy {
         if allowed == Some(Allowed::Nodes) {
             match proof {
                 Proof::Plaintext => self.denials.unprotected_calls.add(1),
-                Proof::Tls(Some(certificate)) => certificate.check_node_of(&self.cluster).map_err(invalid)?,
-                Proof::Tls(None) | Proof::LocalUser(_) => return Err(invalid("only a node may call a peer".to_owned())),
+                Proof::Tls(Some(certificate)) => {
+                    certificate.check_node_of(&self.cluster).map_err(invalid)?
+                }
+                Proof::Tls(None) | Proof::LocalUser(_) => {
+                    return Err(invalid("only a node may call a peer".to_owned()));
+                }
             }
             return Ok(None);
         }
         let identified = self.identify(headers, proof, state).map_err(invalid)?;
-        let guards_keys = || !self.cluster.is_empty() && CREDENTIAL_SERVICES.iter().any(|service| path.starts_with(service));
+        let guards_keys = || {
+            !self.cluster.is_empty()
+                && CREDENTIAL_SERVICES.iter().any(|service| path.starts_with(service))
+        };
         if identified.is_none() && (self.enforces_roles || guards_keys()) {
             return Err(invalid(format!("{method} needs a client certificate or an API key")));
         }
@@ -194,7 +233,10 @@ impl Policy {
             grant.check(state, now).map_err(Denied::Ended)?;
             note_use(grant);
             if !allowed.is_some_and(|allowed| allowed.includes(grant.caller.role)) {
-                return Err(Denied::For(Denial::NotPermitted, format!("{} may not call {method}", grant.caller)));
+                return Err(Denied::For(
+                    Denial::NotPermitted,
+                    format!("{} may not call {method}", grant.caller),
+                ));
             }
         }
         if is_plaintext || identified.is_none() {
@@ -203,16 +245,29 @@ impl Policy {
         Ok(identified)
     }
 
-    fn identify(&self, headers: &HeaderMap, proof: &Proof, state: &AccessState) -> Result<Option<Grant>, String> {
+    fn identify(
+        &self,
+        headers: &HeaderMap,
+        proof: &Proof,
+        state: &AccessState,
+    ) -> Result<Option<Grant>, String> {
         let (caller, basis) = match (bearer_key(headers), proof) {
             (_, Proof::LocalUser(user)) => {
-                let caller = Caller::new(Role::Admin, &format!("uid-{user}"), Credential::LocalSocket);
+                let caller =
+                    Caller::new(Role::Admin, &format!("uid-{user}"), Credential::LocalSocket);
                 (caller.map_err(|error| error.to_string())?, Basis::LocalSocket)
             }
             (Some(text), _) => {
                 let key = SecretKey::parse(text).ok_or("the API key is malformed or incomplete")?;
-                if headers.get_all(AUTHORIZATION).iter().skip(1).any(|value| has_key(value.as_bytes())) {
-                    return Err("the call has more than one API key: send one `authorization` header".to_owned());
+                if headers
+                    .get_all(AUTHORIZATION)
+                    .iter()
+                    .skip(1)
+                    .any(|value| has_key(value.as_bytes()))
+                {
+                    return Err("the call has more than one API key: send one `authorization` \
+                                header"
+                        .to_owned());
                 }
                 // An unknown id and a wrong secret get the same error.
                 let known = state.keys.get(&key.id).filter(|known| key.hash() == known.secret);
@@ -220,14 +275,18 @@ impl Policy {
             }
             // The call would otherwise get the role of the connection's certificate.
             (None, _) if has_misplaced_key(headers) => {
-                return Err("an API key must be sent as `authorization: Bearer stampede_...`, without quotes".to_owned());
+                return Err("an API key must be sent as `authorization: Bearer stampede_...`, \
+                            without quotes"
+                    .to_owned());
             }
             (None, Proof::Tls(Some(certificate))) => match certificate.holder_in(&self.cluster)? {
                 Holder::Client(caller) => {
                     let valid_from = LedgerTime(certificate.not_before.saturating_mul(1_000));
                     (caller, Basis::Certificate { public_key: certificate.public_key, valid_from })
                 }
-                Holder::Node => return Err("a node's certificate has no role: use a client's".to_owned()),
+                Holder::Node => {
+                    return Err("a node's certificate has no role: use a client's".to_owned());
+                }
             },
             (None, Proof::Tls(None) | Proof::Plaintext) => return Ok(None),
         };
@@ -236,18 +295,28 @@ impl Policy {
 }
 
 fn has_key(value: &[u8]) -> bool {
-    value.windows(api_key::PREFIX.len()).any(|part| part.eq_ignore_ascii_case(api_key::PREFIX.as_bytes()))
+    value
+        .windows(api_key::PREFIX.len())
+        .any(|part| part.eq_ignore_ascii_case(api_key::PREFIX.as_bytes()))
 }
 
 /// Whether an API key is in one of the places where other APIs expect theirs.
 fn has_misplaced_key(headers: &HeaderMap) -> bool {
-    let mut values = ["authorization", "x-api-key", "api-key", "apikey"].into_iter().flat_map(|name| headers.get_all(name));
+    let mut values = ["authorization", "x-api-key", "api-key", "apikey"]
+        .into_iter()
+        .flat_map(|name| headers.get_all(name));
     values.any(|value| {
-        let basic =
-            value.as_bytes().split_at_checked(b"basic ".len()).filter(|(scheme, _)| scheme.eq_ignore_ascii_case(b"basic "));
+        let basic = value
+            .as_bytes()
+            .split_at_checked(b"basic ".len())
+            .filter(|(scheme, _)| scheme.eq_ignore_ascii_case(b"basic "));
         // A user's name may well begin like a key, so only a whole key counts here.
-        let decoded = basic.and_then(|(_, encoded)| String::from_utf8(BASE64.decode(encoded.trim_ascii()).ok()?).ok());
-        has_key(value.as_bytes()) || decoded.is_some_and(|pair| pair.split(':').any(|part| SecretKey::parse(part).is_some()))
+        let decoded = basic.and_then(|(_, encoded)| {
+            String::from_utf8(BASE64.decode(encoded.trim_ascii()).ok()?).ok()
+        });
+        has_key(value.as_bytes())
+            || decoded
+                .is_some_and(|pair| pair.split(':').any(|part| SecretKey::parse(part).is_some()))
     })
 }
 
@@ -259,7 +328,9 @@ fn drill_of<B>(request: &Request<B>) -> Result<Option<DrillId>, Failure> {
         Some(Allowed::Anyone | Allowed::Public) => Ok(None),
         Some(allowed) if allowed.includes(Role::Drill) => {
             let drill = value.to_str().ok().and_then(DrillId::parse);
-            drill.map(Some).ok_or_else(|| Failure::invalid(DRILL_KEY, "must be a decimal number above 0"))
+            drill
+                .map(Some)
+                .ok_or_else(|| Failure::invalid(DRILL_KEY, "must be a decimal number above 0"))
         }
         _ => Err(Failure::new(Reason::NotPermitted, "a drill may not call this method")),
     }
@@ -268,7 +339,8 @@ fn drill_of<B>(request: &Request<B>) -> Result<Option<DrillId>, Failure> {
 /// Returns the API key of a call. A token of another system, such as a proxy's, is ignored.
 pub(crate) fn bearer_key(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = headers.get(AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
-    Some(token.trim()).filter(|token| scheme.eq_ignore_ascii_case("bearer") && token.starts_with(api_key::PREFIX))
+    Some(token.trim())
+        .filter(|token| scheme.eq_ignore_ascii_case("bearer") && token.starts_with(api_key::PREFIX))
 }
 
 /// The services of a port, behind its access check.
@@ -293,7 +365,11 @@ impl Service<Request<Body>> for Guarded {
         let remote = request.extensions().get::<Remote>().cloned().unwrap_or_default();
         match self.access.authorize(&mut request, &remote) {
             Ok(revocable) => {
-                let routes = if drill_ledger::of(&request).is_some() { &mut self.drills } else { &mut self.real };
+                let routes = if drill_ledger::of(&request).is_some() {
+                    &mut self.drills
+                } else {
+                    &mut self.real
+                };
                 routes.call(request).map_ok(|response| revocable.watch(response)).boxed()
             }
             Err(failure) => ready(Ok(failure.status().into_http())).boxed(),

@@ -37,11 +37,13 @@ impl Identity {
         let holder = match path.split_once('/') {
             None if path == NODE => Holder::Node,
             None => return None,
-            Some((role, name)) => Holder::Client(Caller::new(Role::named(role).ok()?, name, Credential::Certificate).ok()?),
+            Some((role, name)) => Holder::Client(
+                Caller::new(Role::named(role).ok()?, name, Credential::Certificate).ok()?,
+            ),
         };
         // The name appears in log lines and errors.
-        let is_plain =
-            !cluster.is_empty() && cluster.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte));
+        let is_plain = !cluster.is_empty()
+            && cluster.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte));
         is_plain.then(|| Self { cluster: cluster.to_owned(), holder })
     }
 }
@@ -51,7 +53,9 @@ impl fmt::Display for Identity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.holder {
             Holder::Node => write!(f, "{SCHEME}{}/{NODE}", self.cluster),
-            Holder::Client(caller) => write!(f, "{SCHEME}{}/{}/{}", self.cluster, caller.role.name(), caller.name()),
+            Holder::Client(caller) => {
+                write!(f, "{SCHEME}{}/{}/{}", self.cluster, caller.role.name(), caller.name())
+            }
         }
     }
 }
@@ -77,8 +81,11 @@ impl Certificate {
     /// # Errors
     /// `der` is not an X.509 certificate.
     pub fn parse(der: &[u8]) -> Result<Self, String> {
-        let (_, parsed) = X509Certificate::from_der(der).map_err(|error| format!("is not an X.509 certificate: {error}"))?;
-        let names = parsed.subject_alternative_name().map_err(|error| format!("has invalid alternative names: {error}"))?;
+        let (_, parsed) = X509Certificate::from_der(der)
+            .map_err(|error| format!("is not an X.509 certificate: {error}"))?;
+        let names = parsed
+            .subject_alternative_name()
+            .map_err(|error| format!("has invalid alternative names: {error}"))?;
         let mut uris = Vec::new();
         let mut hosts = Vec::new();
         for name in names.iter().flat_map(|names| &names.value.general_names) {
@@ -86,8 +93,9 @@ impl Certificate {
                 GeneralName::URI(uri) => uris.push(uri.to_owned()),
                 GeneralName::DNSName(host) => hosts.push(host.to_owned()),
                 GeneralName::IPAddress(bytes) => {
-                    let address =
-                        <[u8; 4]>::try_from(bytes).map(IpAddr::from).or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from));
+                    let address = <[u8; 4]>::try_from(bytes)
+                        .map(IpAddr::from)
+                        .or_else(|_| <[u8; 16]>::try_from(bytes).map(IpAddr::from));
                     hosts.extend(address.map(|address| address.to_string()));
                 }
                 _ => {}
@@ -95,7 +103,8 @@ impl Certificate {
         }
         let mut ids = uris.iter().filter(|uri| uri.starts_with(SCHEME));
         let only_id = ids.next().filter(|_| ids.next().is_none());
-        let seconds = |time: x509_parser::time::ASN1Time| u64::try_from(time.timestamp()).unwrap_or(0);
+        let seconds =
+            |time: x509_parser::time::ASN1Time| u64::try_from(time.timestamp()).unwrap_or(0);
         Ok(Self {
             identity: only_id.and_then(|uri| Identity::parse(uri)),
             subject: parsed.subject().to_string(),
@@ -121,9 +130,12 @@ impl Certificate {
     pub fn holder_in(&self, cluster: &str) -> Result<Holder, String> {
         match &self.identity {
             Some(identity) if identity.cluster == cluster => Ok(identity.holder),
-            Some(identity) => Err(format!("the certificate is of cluster {}, not {cluster}", identity.cluster)),
+            Some(identity) => {
+                Err(format!("the certificate is of cluster {}, not {cluster}", identity.cluster))
+            }
             None => Err(format!(
-                "the certificate has no identity: it needs exactly one URI name such as {SCHEME}{cluster}/ROLE/NAME"
+                "the certificate has no identity: it needs exactly one URI name such as \
+                 {SCHEME}{cluster}/ROLE/NAME"
             )),
         }
     }
@@ -133,7 +145,9 @@ impl Certificate {
     pub fn check_node_of(&self, cluster: &str) -> Result<(), String> {
         match self.holder_in(cluster)? {
             Holder::Node => Ok(()),
-            Holder::Client(caller) => Err(format!("the certificate is that of a client, {caller}, not of a node")),
+            Holder::Client(caller) => {
+                Err(format!("the certificate is that of a client, {caller}, not of a node"))
+            }
         }
     }
 }
@@ -145,7 +159,10 @@ mod tests {
     #[test]
     fn only_the_two_forms_are_identities() {
         for uri in ["spiffe://prod/node", "spiffe://stamps.example/portal/shop-1"] {
-            assert_eq!(Identity::parse(uri).map(|identity| identity.to_string()).as_deref(), Some(uri));
+            assert_eq!(
+                Identity::parse(uri).map(|identity| identity.to_string()).as_deref(),
+                Some(uri)
+            );
         }
         let others = [
             "prod/node/1",

@@ -28,9 +28,14 @@ pub(super) fn any_host() -> ServerName<'static> {
     ServerName::from(std::net::Ipv4Addr::LOCALHOST)
 }
 
-pub(super) fn handshake(client: Arc<ClientConfig>, server: Arc<ServerConfig>, host: ServerName<'static>) -> Result<(), Error> {
+pub(super) fn handshake(
+    client: Arc<ClientConfig>,
+    server: Arc<ServerConfig>,
+    host: ServerName<'static>,
+) -> Result<(), Error> {
     let failed = |error: std::io::Error| Error::General(error.to_string());
-    let mut ends: [Connection; 2] = [ClientConnection::new(client, host)?.into(), ServerConnection::new(server)?.into()];
+    let mut ends: [Connection; 2] =
+        [ClientConnection::new(client, host)?.into(), ServerConnection::new(server)?.into()];
     while ends.iter().any(|end| end.is_handshaking()) {
         let [from, to] = &mut ends;
         let mut flight = Vec::new();
@@ -53,7 +58,9 @@ pub(super) fn handshake(client: Arc<ClientConfig>, server: Arc<ServerConfig>, ho
 /// Returns `host` as a client would send it, if the pair's certificate is valid for it.
 fn verified_host(pair: &KeyPair, host: &str) -> Option<ServerName<'static>> {
     let name = ServerName::try_from(host.trim_matches(['[', ']']).replace('*', "any")).ok()?;
-    verify_server_name(&ParsedCertificate::try_from(&pair.chain()[0]).ok()?, &name).ok().map(|()| name)
+    verify_server_name(&ParsedCertificate::try_from(&pair.chain()[0]).ok()?, &name)
+        .ok()
+        .map(|()| name)
 }
 
 pub(super) fn hosts_of(pair: &KeyPair) -> Vec<String> {
@@ -67,22 +74,35 @@ pub(super) fn first_host(pair: &KeyPair) -> Option<ServerName<'static>> {
 
 impl Findings {
     /// `hosts` are those at which clients are known to call the server.
-    pub(super) fn of_server(pair: &KeyPair, authorities: &[CertificateDer<'_>], hosts: &[String]) -> Self {
+    pub(super) fn of_server(
+        pair: &KeyPair,
+        authorities: &[CertificateDer<'_>],
+        hosts: &[String],
+    ) -> Self {
         let chain = pair.chain();
         let named = hosts_of(pair);
         let is_refused = |host: &&String| verified_host(pair, host).is_none();
         let mut mistakes = diagnosis::for_other_libraries(chain, authorities);
         mistakes.extend(hosts.iter().filter(is_refused).map(|host| {
-            format!("tls.crt is not valid for {host}, at which clients call this node: add that name, or correct the address")
+            format!(
+                "tls.crt is not valid for {host}, at which clients call this node: add that name, \
+                 or correct the address"
+            )
         }));
         if first_host(pair).is_none() {
-            mistakes
-                .push("tls.crt has no usable DNS name or IP address among its alternative names, so clients refuse it".into());
+            mistakes.push(
+                "tls.crt has no usable DNS name or IP address among its alternative names, so \
+                 clients refuse it"
+                    .into(),
+            );
         }
         let mut warnings = diagnosis::of_authorities(authorities);
         warnings.extend(diagnosis::of_ed25519(chain, authorities));
         warnings.extend(named.iter().filter(is_refused).map(|host| {
-            format!("tls.crt has {host:?} as a DNS name, which matches nothing: an IP address needs a name of the type IP")
+            format!(
+                "tls.crt has {host:?} as a DNS name, which matches nothing: an IP address needs a \
+                 name of the type IP"
+            )
         }));
         Self { mistakes, warnings }
     }
@@ -94,7 +114,8 @@ impl Findings {
     pub(crate) fn of_https(pair: &KeyPair) -> Result<Self, String> {
         let client = key_pair::client(Servers::Itself(pair.chain()[0].clone()), None);
         let server = pair.server(rustls::server::WebPkiClientVerifier::no_client_auth(), &[]);
-        handshake(client, server, any_host()).map_err(|error| diagnosis::of_own(&pair.chain()[0], &error))?;
+        handshake(client, server, any_host())
+            .map_err(|error| diagnosis::of_own(&pair.chain()[0], &error))?;
         let mut findings = Self::of_server(pair, &[], &[]);
         findings.mistakes.extend(diagnosis::of_public_server(pair.chain()));
         Ok(findings)
@@ -104,13 +125,18 @@ impl Findings {
     ///
     /// # Errors
     /// It could call no node that has the same CAs.
-    pub(crate) fn of_client(pair: Option<&KeyPair>, encoded: &[CertificateDer<'static>]) -> Result<Self, String> {
+    pub(crate) fn of_client(
+        pair: Option<&KeyPair>,
+        encoded: &[CertificateDer<'static>],
+    ) -> Result<Self, String> {
         let authorities = Authorities::new(encoded)?;
         let warnings = diagnosis::of_authorities(encoded);
         if let Some(pair) = pair {
             let client = key_pair::client(Servers::Itself(pair.chain()[0].clone()), Some(pair));
-            let server = pair.server(Arc::new(Clients { authorities, need_certificate: true }), &[]);
-            let explain = |error| diagnosis::of_refusal(&error, pair.chain(), encoded, &[Purpose::Client]);
+            let server =
+                pair.server(Arc::new(Clients { authorities, need_certificate: true }), &[]);
+            let explain =
+                |error| diagnosis::of_refusal(&error, pair.chain(), encoded, &[Purpose::Client]);
             handshake(client, server, any_host()).map_err(explain)?;
         } else if warnings.len() == encoded.len() {
             return Err(warnings.join("; "));
@@ -120,7 +146,8 @@ impl Findings {
 
     #[must_use]
     pub(crate) fn map(self, describe: impl Fn(&str) -> String) -> Self {
-        let all = |problems: Vec<String>| problems.iter().map(|problem| describe(problem)).collect();
+        let all =
+            |problems: Vec<String>| problems.iter().map(|problem| describe(problem)).collect();
         Self { mistakes: all(self.mistakes), warnings: all(self.warnings) }
     }
 
@@ -134,8 +161,13 @@ impl Findings {
 ///
 /// # Errors
 /// Says why they do not.
-pub fn trusts(authorities: &[CertificateDer<'static>], chain: &[CertificateDer<'_>]) -> Result<(), String> {
+pub fn trusts(
+    authorities: &[CertificateDer<'static>],
+    chain: &[CertificateDer<'_>],
+) -> Result<(), String> {
     let (own, rest) = chain.split_first().ok_or("tls.crt is empty")?;
     let verified = Authorities::new(authorities)?.verify_client(own, rest, UnixTime::now());
-    verified.map(drop).map_err(|error| diagnosis::of_refusal(&error, chain, authorities, &[Purpose::Client]))
+    verified
+        .map(drop)
+        .map_err(|error| diagnosis::of_refusal(&error, chain, authorities, &[Purpose::Client]))
 }

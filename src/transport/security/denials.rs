@@ -20,7 +20,8 @@ pub enum Denial {
 }
 
 impl Denial {
-    pub const ALL: [Self; 4] = [Self::Handshake, Self::TlsRequired, Self::CredentialsInvalid, Self::NotPermitted];
+    pub const ALL: [Self; 4] =
+        [Self::Handshake, Self::TlsRequired, Self::CredentialsInvalid, Self::NotPermitted];
 
     #[must_use]
     pub const fn name(self) -> &'static str {
@@ -66,7 +67,12 @@ impl Allowance {
             tokio::spawn(async move {
                 tokio::time::sleep(DENIALS_LEFT_OUT_DELAY).await;
                 let count = left_out.swap(0, Ordering::Relaxed);
-                tracing::warn!(event = "denials_not_logged", callers, count, "too many different denials to log each");
+                tracing::warn!(
+                    event = "denials_not_logged",
+                    callers,
+                    count,
+                    "too many different denials to log each"
+                );
             });
         }
     }

@@ -30,7 +30,8 @@ const SIGNATURES: [&str; 7] = [
 ];
 /// Key usage, alternative names, basic and name constraints, CRL distribution points, and extended
 /// key usage.
-const CRITICAL_EXTENSIONS: [&str; 6] = ["2.5.29.15", "2.5.29.17", "2.5.29.19", "2.5.29.30", "2.5.29.31", "2.5.29.37"];
+const CRITICAL_EXTENSIONS: [&str; 6] =
+    ["2.5.29.15", "2.5.29.17", "2.5.29.19", "2.5.29.30", "2.5.29.31", "2.5.29.37"];
 const NOT_ISSUED: &str = "tls.crt was not issued by a CA in ca.crt";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,18 +54,29 @@ struct Link<'a> {
 }
 
 fn parse<'a>(place: Place, encoded: &'a [CertificateDer<'_>]) -> impl Iterator<Item = Link<'a>> {
-    encoded.iter().filter_map(move |der| Some(Link { place, certificate: X509Certificate::from_der(der).ok()?.1 }))
+    encoded.iter().filter_map(move |der| {
+        Some(Link { place, certificate: X509Certificate::from_der(der).ok()?.1 })
+    })
 }
 
 /// Follows the issuers' names from the first certificate of `chain`, as far as a CA.
-fn path<'a>(chain: &'a [CertificateDer<'_>], authorities: &'a [CertificateDer<'_>]) -> Vec<Link<'a>> {
+fn path<'a>(
+    chain: &'a [CertificateDer<'_>],
+    authorities: &'a [CertificateDer<'_>],
+) -> Vec<Link<'a>> {
     let (own, intermediates) = chain.split_at(chain.len().min(1));
     let mut path: Vec<_> = parse(Place::Own, own).collect();
-    let mut rest: Vec<_> = parse(Place::Authority, authorities).chain(parse(Place::Intermediate, intermediates)).collect();
+    let mut rest: Vec<_> = parse(Place::Authority, authorities)
+        .chain(parse(Place::Intermediate, intermediates))
+        .collect();
     rest.sort_by_key(|link| link.validity_problem().is_some());
     while let Some(last) = path.last().filter(|last| last.place != Place::Authority) {
         let issuer = last.certificate.issuer().as_raw();
-        let Some(index) = rest.iter().position(|link| link.certificate.subject().as_raw() == issuer) else { break };
+        let Some(index) =
+            rest.iter().position(|link| link.certificate.subject().as_raw() == issuer)
+        else {
+            break;
+        };
         path.push(rest.remove(index));
     }
     path
@@ -97,17 +109,24 @@ impl Link<'_> {
     fn validity_problem(&self) -> Option<String> {
         let validity = self.certificate.validity();
         let now = UnixTime::now().as_secs();
-        let [from, until] = [validity.not_before, validity.not_after].map(|time| u64::try_from(time.timestamp()).unwrap_or(0));
+        let [from, until] = [validity.not_before, validity.not_after]
+            .map(|time| u64::try_from(time.timestamp()).unwrap_or(0));
         let expired = (now > until).then(|| format!("expired at {}", format_time(until)));
-        expired.or_else(|| (now < from).then(|| format!("becomes valid only at {}", format_time(from))))
+        expired.or_else(|| {
+            (now < from).then(|| format!("becomes valid only at {}", format_time(from)))
+        })
     }
 
     fn key_problem(&self) -> Option<String> {
         let key = self.certificate.public_key();
-        let curve = key.algorithm.parameters.as_ref().and_then(|parameters| parameters.as_oid().ok());
+        let curve =
+            key.algorithm.parameters.as_ref().and_then(|parameters| parameters.as_oid().ok());
         let bits = key.parsed().map_or(0, |key| key.key_size());
-        let is_supported_size =
-            if self.place == Place::Own { [2048, 3072, 4096].contains(&bits) } else { (2048..=8192).contains(&bits) };
+        let is_supported_size = if self.place == Place::Own {
+            [2048, 3072, 4096].contains(&bits)
+        } else {
+            (2048..=8192).contains(&bits)
+        };
         let kind = match (key.algorithm.algorithm.to_id_string().as_str(), curve) {
             (ED25519, _) => return None,
             (RSA, _) if is_supported_size => return None,
@@ -118,20 +137,24 @@ impl Link<'_> {
             (ECDSA, None) => "ECDSA without a named curve".to_owned(),
             _ => name_of(&key.algorithm.algorithm),
         };
-        Some(format!("has an unsupported key, {kind}: use ECDSA P-256 or P-384, or RSA of 2048, 3072 or 4096 bits"))
+        Some(format!(
+            "has an unsupported key, {kind}: use ECDSA P-256 or P-384, or RSA of 2048, 3072 or \
+             4096 bits"
+        ))
     }
 
     fn constraint_problem(&self) -> Option<String> {
         let constraints = self.certificate.name_constraints().ok()??.value;
-        let mut subtrees = constraints.permitted_subtrees.iter().chain(&constraints.excluded_subtrees).flatten();
+        let mut subtrees =
+            constraints.permitted_subtrees.iter().chain(&constraints.excluded_subtrees).flatten();
         let kind = subtrees.find_map(|subtree| match subtree.base {
             GeneralName::URI(_) => Some("URIs"),
             GeneralName::DirectoryName(_) => Some("directory names"),
             _ => None,
         })?;
         Some(format!(
-            "has a name constraint on {kind}, which is not supported: remove it, and use a CA that issues only for this cluster, \
-             or restrict the names in the CA's own policy"
+            "has a name constraint on {kind}, which is not supported: remove it, and use a CA \
+             that issues only for this cluster, or restrict the names in the CA's own policy"
         ))
     }
 
@@ -139,21 +162,35 @@ impl Link<'_> {
     fn encoding_problem(&self) -> Option<String> {
         let certificate = Some(&self.certificate).filter(|_| self.place != Place::Authority)?;
         if certificate.version() != X509Version::V3 {
-            return Some("has no extensions (X.509 version 1): issue it with its alternative names and key usages".to_owned());
+            return Some(
+                "has no extensions (X.509 version 1): issue it with its alternative names and key \
+                 usages"
+                    .to_owned(),
+            );
         }
-        let unknown = certificate.extensions().iter().find(|it| it.critical && !is_among(&it.oid, &CRITICAL_EXTENSIONS))?;
-        Some(format!("has the unsupported critical extension {}: issue it without the critical flag", name_of(&unknown.oid)))
+        let unknown = certificate
+            .extensions()
+            .iter()
+            .find(|it| it.critical && !is_among(&it.oid, &CRITICAL_EXTENSIONS))?;
+        Some(format!(
+            "has the unsupported critical extension {}: issue it without the critical flag",
+            name_of(&unknown.oid)
+        ))
     }
 
     fn signature_problem(&self) -> Option<String> {
         let algorithm = &self.certificate.signature_algorithm.algorithm;
         (self.place != Place::Authority && !is_among(algorithm, &SIGNATURES)).then(|| {
-            format!("is signed with {}, which is not supported: have it signed with SHA-256 or SHA-384", name_of(algorithm))
+            format!(
+                "is signed with {}, which is not supported: have it signed with SHA-256 or SHA-384",
+                name_of(algorithm)
+            )
         })
     }
 
     fn usage_problem(&self, purpose: Purpose) -> Option<String> {
-        let usages = self.certificate.extended_key_usage().ok().flatten().map(|usages| usages.value);
+        let usages =
+            self.certificate.extended_key_usage().ok().flatten().map(|usages| usages.value);
         let (is_allowed, name) = match purpose {
             Purpose::Server => (usages.is_none_or(|usages| usages.server_auth), "server"),
             Purpose::Client => (usages.is_none_or(|usages| usages.client_auth), "client"),
@@ -161,8 +198,11 @@ impl Link<'_> {
         match (self.place, self.certificate.is_ca()) {
             (Place::Authority, _) => None,
             (Place::Own, true) => Some("is a CA's certificate: issue one with CA:FALSE".to_owned()),
-            (Place::Intermediate, false) => Some("is not a CA's certificate: it lacks CA:TRUE".to_owned()),
-            _ => (!is_allowed).then(|| format!("lacks the extended key usage for {name} authentication")),
+            (Place::Intermediate, false) => {
+                Some("is not a CA's certificate: it lacks CA:TRUE".to_owned())
+            }
+            _ => (!is_allowed)
+                .then(|| format!("lacks the extended key usage for {name} authentication")),
         }
     }
 
@@ -170,9 +210,14 @@ impl Link<'_> {
     fn problem_for_other_libraries(&self) -> Option<String> {
         let usage = self.certificate.key_usage().ok().flatten().map(|usage| usage.value);
         let lacks = match self.place {
-            Place::Own => usage.is_some_and(|usage| !usage.digital_signature()).then_some("the key usage digitalSignature"),
-            _ if usage.is_some_and(|usage| !usage.key_cert_sign()) => Some("the key usage keyCertSign"),
-            _ => (self.certificate.version() == X509Version::V3 && !self.certificate.is_ca()).then_some("CA:TRUE"),
+            Place::Own => usage
+                .is_some_and(|usage| !usage.digital_signature())
+                .then_some("the key usage digitalSignature"),
+            _ if usage.is_some_and(|usage| !usage.key_cert_sign()) => {
+                Some("the key usage keyCertSign")
+            }
+            _ => (self.certificate.version() == X509Version::V3 && !self.certificate.is_ca())
+                .then_some("CA:TRUE"),
         };
         lacks.map(|what| format!("lacks {what}, so most clients refuse it: issue it again"))
     }
@@ -188,21 +233,36 @@ pub(super) fn of_refusal(
     let path = path(chain, authorities);
     // From the CA down, because a CA's unsupported key also shows in the signature that it made.
     let found = path.iter().rev().find_map(|link| {
-        let problem = link.validity_problem().or_else(|| link.key_problem()).or_else(|| link.constraint_problem());
-        let problem = problem.or_else(|| link.encoding_problem()).or_else(|| link.signature_problem());
-        Some(link.says(&problem.or_else(|| purposes.iter().find_map(|purpose| link.usage_problem(*purpose)))?))
+        let problem = link
+            .validity_problem()
+            .or_else(|| link.key_problem())
+            .or_else(|| link.constraint_problem());
+        let problem =
+            problem.or_else(|| link.encoding_problem()).or_else(|| link.signature_problem());
+        Some(
+            link.says(
+                &problem
+                    .or_else(|| purposes.iter().find_map(|purpose| link.usage_problem(*purpose)))?,
+            ),
+        )
     });
     if let Some(last) = path.last().filter(|last| last.place != Place::Authority) {
         let issuer = last.certificate.issuer().to_string();
-        return format!("{NOT_ISSUED}: add the issuer {issuer:?} to ca.crt, or to tls.crt if it is an intermediate");
+        return format!(
+            "{NOT_ISSUED}: add the issuer {issuer:?} to ca.crt, or to tls.crt if it is an \
+             intermediate"
+        );
     }
     found.unwrap_or_else(|| match error {
-        Error::InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature) => {
+        Error::InvalidCertificate(
+            CertificateError::UnknownIssuer | CertificateError::BadSignature,
+        ) => {
             format!("{NOT_ISSUED}, but by another of the same name")
         }
         // rustls does not export the type of these errors.
         error if format!("{error:?}").contains("NameConstraintViolation") => {
-            "tls.crt has a DNS name or an IP address that its CA's name constraints forbid".to_owned()
+            "tls.crt has a DNS name or an IP address that its CA's name constraints forbid"
+                .to_owned()
         }
         error if format!("{error:?}").contains("PathLenConstraintViolated") => {
             "tls.crt has more intermediates than its CA's path length allows".to_owned()
@@ -213,27 +273,35 @@ pub(super) fn of_refusal(
 
 /// Explains why rustls cannot read the holder's own certificate.
 pub(super) fn of_own(own: &CertificateDer<'_>, error: &Error) -> String {
-    let problem = parse(Place::Own, std::slice::from_ref(own)).find_map(|link| link.encoding_problem());
+    let problem =
+        parse(Place::Own, std::slice::from_ref(own)).find_map(|link| link.encoding_problem());
     format!("tls.crt {}", problem.unwrap_or_else(|| format!("is unusable: {error}")))
 }
 
 /// Explains why rustls cannot use the private key that belongs to `chain`.
 pub(super) fn of_key(chain: &[CertificateDer<'_>]) -> String {
     let own = parse(Place::Own, chain).min_by_key(|link| link.certificate.is_ca());
-    let is_ecdsa = own.as_ref().is_some_and(|own| is_among(&own.certificate.public_key().algorithm.algorithm, &[ECDSA]));
+    let is_ecdsa = own
+        .as_ref()
+        .is_some_and(|own| is_among(&own.certificate.public_key().algorithm.algorithm, &[ECDSA]));
     match own.and_then(|own| own.key_problem()) {
         Some(problem) => format!("the pair of tls.key and tls.crt {problem}"),
-        None if is_ecdsa => "tls.key lacks its public key, as when Java's keytool made it, or is another certificate's: add \
-                             that with `openssl ec -in tls.key -param_enc named_curve -out NEW`"
+        None if is_ecdsa => "tls.key lacks its public key, as when Java's keytool made it, or is \
+                             another certificate's: add that with `openssl ec -in tls.key \
+                             -param_enc named_curve -out NEW`"
             .to_owned(),
         None => "tls.key is damaged, or is not the key of tls.crt".to_owned(),
     }
 }
 
 /// Returns what other TLS libraries refuse in a server's chain.
-pub(super) fn for_other_libraries(chain: &[CertificateDer<'_>], authorities: &[CertificateDer<'_>]) -> Vec<String> {
+pub(super) fn for_other_libraries(
+    chain: &[CertificateDer<'_>],
+    authorities: &[CertificateDer<'_>],
+) -> Vec<String> {
     let path = path(chain, authorities);
-    let is_own_ca = |link: &Link<'_>| link.place != Place::Own && link.certificate == path[0].certificate;
+    let is_own_ca =
+        |link: &Link<'_>| link.place != Place::Own && link.certificate == path[0].certificate;
     path.iter()
         .filter(|link| !is_own_ca(link))
         .filter_map(|link| Some(link.says(&link.problem_for_other_libraries()?)))
@@ -245,21 +313,35 @@ pub(super) fn of_public_server(chain: &[CertificateDer<'_>]) -> Vec<String> {
     let own = parse(Place::Own, chain).next().filter(|own| !own.certificate.is_ca());
     let unfit = own.and_then(|own| Some(own.says(&own.usage_problem(Purpose::Server)?)));
     // Clients bring their own copy of a root, and may know another way to it.
-    let issuer = path(chain, &[]).into_iter().nth(1).filter(|link| link.certificate.subject() != link.certificate.issuer());
-    unfit.into_iter().chain(issuer.and_then(|issuer| Some(issuer.says(&issuer.validity_problem()?)))).collect()
+    let issuer = path(chain, &[])
+        .into_iter()
+        .nth(1)
+        .filter(|link| link.certificate.subject() != link.certificate.issuer());
+    unfit
+        .into_iter()
+        .chain(issuer.and_then(|issuer| Some(issuer.says(&issuer.validity_problem()?))))
+        .collect()
 }
 
 /// Warns of an Ed25519 key on the path of a server's certificate.
-pub(super) fn of_ed25519(chain: &[CertificateDer<'_>], authorities: &[CertificateDer<'_>]) -> Option<String> {
-    let has_ed25519 = |link: &&Link<'_>| is_among(&link.certificate.public_key().algorithm.algorithm, &[ED25519]);
-    let problem = "has an Ed25519 key, which browsers and some gRPC libraries refuse: prefer ECDSA P-256";
+pub(super) fn of_ed25519(
+    chain: &[CertificateDer<'_>],
+    authorities: &[CertificateDer<'_>],
+) -> Option<String> {
+    let has_ed25519 =
+        |link: &&Link<'_>| is_among(&link.certificate.public_key().algorithm.algorithm, &[ED25519]);
+    let problem =
+        "has an Ed25519 key, which browsers and some gRPC libraries refuse: prefer ECDSA P-256";
     path(chain, authorities).iter().find(has_ed25519).map(|link| link.says(problem))
 }
 
 /// Names each CA whose certificates are refused.
 pub(super) fn of_authorities(authorities: &[CertificateDer<'_>]) -> Vec<String> {
     let unusable = parse(Place::Authority, authorities).filter_map(|link| {
-        let problem = link.validity_problem().or_else(|| link.key_problem()).or_else(|| link.constraint_problem())?;
+        let problem = link
+            .validity_problem()
+            .or_else(|| link.key_problem())
+            .or_else(|| link.constraint_problem())?;
         Some(link.says(&format!("is not trusted, because it {problem}")))
     });
     unusable.collect()

@@ -40,14 +40,18 @@ impl From<io::Error> for HandshakeError {
             Some(AlertReceived(Alert::UnknownCA | Alert::DecryptError)) => {
                 "the server refused our certificate, because it does not trust its CA".to_owned()
             }
-            Some(AlertReceived(Alert::CertificateRequired)) => "the server requires a client certificate".to_owned(),
-            Some(InvalidCertificate(CertificateError::UnknownIssuer | CertificateError::BadSignature)) => {
-                "the server's certificate was not issued by a CA in our ca.crt".to_owned()
+            Some(AlertReceived(Alert::CertificateRequired)) => {
+                "the server requires a client certificate".to_owned()
             }
+            Some(InvalidCertificate(
+                CertificateError::UnknownIssuer | CertificateError::BadSignature,
+            )) => "the server's certificate was not issued by a CA in our ca.crt".to_owned(),
             Some(InvalidCertificate(CertificateError::Expired)) => {
                 "the server's CA in our ca.crt has expired, or is not valid yet".to_owned()
             }
-            Some(InvalidCertificate(problem)) => format!("the server's certificate is invalid: {problem}"),
+            Some(InvalidCertificate(problem)) => {
+                format!("the server's certificate is invalid: {problem}")
+            }
             Some(InvalidMessage(_)) => "the server does not speak TLS".to_owned(),
             Some(General(problem)) => format!("the server is refused: {problem}"),
             _ => format!("the TLS handshake failed: {error}"),
@@ -70,14 +74,18 @@ impl Dialer {
     /// Returns the dialer of a node with these certificates.
     #[must_use]
     pub fn of_node(tls: Option<&Tls>) -> Self {
-        tls.filter(|tls| tls.mode != TlsMode::Accept).map_or(Self::Plaintext, |tls| Self::Node(tls.clone()))
+        tls.filter(|tls| tls.mode != TlsMode::Accept)
+            .map_or(Self::Plaintext, |tls| Self::Node(tls.clone()))
     }
 
     /// Returns the dialer of a client that trusts `authorities`, and identifies itself with `pair`.
     ///
     /// # Errors
     /// A CA's certificate is unusable.
-    pub fn of_client(authorities: &[CertificateDer<'static>], pair: Option<&KeyPair>) -> Result<Self, String> {
+    pub fn of_client(
+        authorities: &[CertificateDer<'static>],
+        pair: Option<&KeyPair>,
+    ) -> Result<Self, String> {
         Ok(Self::Client(key_pair::client(Servers::Host(Authorities::new(authorities)?), pair)))
     }
 
@@ -85,7 +93,12 @@ impl Dialer {
     ///
     /// # Errors
     /// Either side refused the other.
-    pub async fn secure(&self, tcp: TcpStream, host: &str, is_grpc: bool) -> Result<Stream, HandshakeError> {
+    pub async fn secure(
+        &self,
+        tcp: TcpStream,
+        host: &str,
+        is_grpc: bool,
+    ) -> Result<Stream, HandshakeError> {
         let (config, node) = match self {
             Self::Plaintext => return Ok(Stream::open(Open::of(tcp))),
             Self::Client(config) => (config.clone(), None),
@@ -95,20 +108,29 @@ impl Dialer {
             }
         };
         let name = ServerName::try_from(host.trim_matches(['[', ']']).to_owned());
-        let name = name.map_err(|_| HandshakeError(format!("{host:?} is not a valid name for TLS")))?;
+        let name =
+            name.map_err(|_| HandshakeError(format!("{host:?} is not a valid name for TLS")))?;
         let protocols = if is_grpc { vec![HTTP2.to_vec()] } else { Vec::new() };
-        let connected =
-            timeout(TLS_HANDSHAKE_TIMEOUT, TlsConnector::from(config).with_alpn(protocols).connect(name, tcp)).await;
-        let mut stream = connected.map_err(|_| HandshakeError("the TLS handshake timed out".to_owned()))??;
+        let connected = timeout(
+            TLS_HANDSHAKE_TIMEOUT,
+            TlsConnector::from(config).with_alpn(protocols).connect(name, tcp),
+        )
+        .await;
+        let mut stream =
+            connected.map_err(|_| HandshakeError("the TLS handshake timed out".to_owned()))??;
         if is_grpc && let Ok(first) = timeout(TLS_ACCEPTANCE_WAIT, stream.fill_buf()).await {
             first?;
         }
-        let Some((chain @ [own, ..], (tls, certificates))) = stream.get_ref().1.peer_certificates().zip(node) else {
+        let Some((chain @ [own, ..], (tls, certificates))) =
+            stream.get_ref().1.peer_certificates().zip(node)
+        else {
             return Ok(Stream::open(Open::of(stream)));
         };
         let own = Certificate::parse(own).map_err(HandshakeError)?;
         if tls.refused_since(&own.public_key).is_some() {
-            return Err(HandshakeError(format!("the server's certificate {KEY_REFUSED}, and needs to be issued again")));
+            return Err(HandshakeError(format!(
+                "the server's certificate {KEY_REFUSED}, and needs to be issued again"
+            )));
         }
         let trust = Some(Trust::new(tls, certificates, chain, &own));
         Ok(Stream::open(Open { trust, ..Open::of(stream) }))

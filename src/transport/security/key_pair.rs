@@ -20,19 +20,29 @@ use crate::input::pem;
 /// There is none, or one is incomplete. The text continues a sentence about the file.
 pub fn read_certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, String> {
     // The parser's own errors quote the file, which may hold a key.
-    let certificates: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem::of_certificates(pem)?.as_bytes()).collect();
+    let certificates: Result<Vec<_>, _> =
+        CertificateDer::pem_slice_iter(pem::of_certificates(pem)?.as_bytes()).collect();
     let certificates = certificates.map_err(|_| "is incomplete, or is not in PEM format")?;
     certificates.iter().try_for_each(|der| Certificate::parse(der).map(drop))?;
-    if certificates.is_empty() { Err("contains no certificate in PEM format".to_owned()) } else { Ok(certificates) }
+    if certificates.is_empty() {
+        Err("contains no certificate in PEM format".to_owned())
+    } else {
+        Ok(certificates)
+    }
 }
 
 /// Orders a chain as TLS sends it: the certificate at `own`, each one's issuer, and then the rest.
-pub(crate) fn order_chain(mut rest: Vec<CertificateDer<'static>>, own: usize) -> Vec<CertificateDer<'static>> {
+pub(crate) fn order_chain(
+    mut rest: Vec<CertificateDer<'static>>,
+    own: usize,
+) -> Vec<CertificateDer<'static>> {
     let mut chain = Vec::new();
     let mut next = Some(own);
     while let Some(der) = next.map(|index| rest.remove(index)) {
         let issuer = Certificate::parse(&der).map(|certificate| certificate.issuer);
-        next = rest.iter().position(|other| Certificate::parse(other).map(|other| other.subject) == issuer);
+        next = rest
+            .iter()
+            .position(|other| Certificate::parse(other).map(|other| other.subject) == issuer);
         chain.push(der);
     }
     chain.extend(rest);
@@ -49,24 +59,35 @@ impl KeyPair {
     /// # Errors
     /// A file is invalid, the two do not belong together, or the certificate is not valid now.
     pub fn from_pem(certificate: &str, key: &str) -> Result<Self, String> {
-        let chain = read_certificates(certificate).map_err(|problem| format!("tls.crt {problem}"))?;
-        let parsed = chain.iter().map(|der| Certificate::parse(der)).collect::<Result<Vec<_>, _>>()?;
+        let chain =
+            read_certificates(certificate).map_err(|problem| format!("tls.crt {problem}"))?;
+        let parsed =
+            chain.iter().map(|der| Certificate::parse(der)).collect::<Result<Vec<_>, _>>()?;
         let keys = read_keys(key, &chain)?;
         let now = UnixTime::now().as_secs();
         let key_of = |certificate: &Certificate| {
-            keys.iter().find(|key| key.public_key().is_some_and(|public| blake3::hash(&public) == certificate.public_key))
+            keys.iter().find(|key| {
+                key.public_key()
+                    .is_some_and(|public| blake3::hash(&public) == certificate.public_key)
+            })
         };
-        let pairs = parsed.iter().enumerate().filter_map(|(index, own)| Some((index, own, key_of(own)?)));
-        let (index, &Certificate { not_before, not_after, .. }, key) =
-            pairs.min_by_key(|(_, own, _)| !own.is_valid_at(now)).ok_or("tls.key is not the key of tls.crt")?;
+        let pairs =
+            parsed.iter().enumerate().filter_map(|(index, own)| Some((index, own, key_of(own)?)));
+        let (index, &Certificate { not_before, not_after, .. }, key) = pairs
+            .min_by_key(|(_, own, _)| !own.is_valid_at(now))
+            .ok_or("tls.key is not the key of tls.crt")?;
         if now > not_after {
             return Err(format!("tls.crt expired {} s ago", now - not_after));
         }
         if now < not_before {
-            return Err(format!("tls.crt becomes valid only in {} s: check this machine's clock", not_before - now));
+            return Err(format!(
+                "tls.crt becomes valid only in {} s: check this machine's clock",
+                not_before - now
+            ));
         }
         let chain = order_chain(chain, index);
-        ParsedCertificate::try_from(&chain[0]).map_err(|error| diagnosis::of_own(&chain[0], &error))?;
+        ParsedCertificate::try_from(&chain[0])
+            .map_err(|error| diagnosis::of_own(&chain[0], &error))?;
         Ok(Self(Arc::new(CertifiedKey::new(chain, key.clone()))))
     }
 
@@ -84,9 +105,15 @@ impl KeyPair {
         Arc::new(self.0.clone().into())
     }
 
-    pub(super) fn server(&self, clients: Arc<dyn ClientCertVerifier>, protocols: &[&[u8]]) -> Arc<ServerConfig> {
-        let builder = ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
-        let builder = builder.expect("ring supports the default versions").with_client_cert_verifier(clients);
+    pub(super) fn server(
+        &self,
+        clients: Arc<dyn ClientCertVerifier>,
+        protocols: &[&[u8]],
+    ) -> Arc<ServerConfig> {
+        let builder =
+            ServerConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
+        let builder =
+            builder.expect("ring supports the default versions").with_client_cert_verifier(clients);
         let mut config = builder.with_cert_resolver(self.resolver());
         config.alpn_protocols = protocols.iter().map(|protocol| protocol.to_vec()).collect();
         // A resumed session would skip the check of a certificate that has expired meanwhile.
@@ -98,7 +125,8 @@ impl KeyPair {
 
 /// Returns the configuration of a client that identifies itself with `pair`.
 pub(super) fn client(servers: Servers, pair: Option<&KeyPair>) -> Arc<ClientConfig> {
-    let builder = ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
+    let builder =
+        ClientConfig::builder_with_provider(provider()).with_safe_default_protocol_versions();
     let builder = builder.expect("ring supports the default versions").dangerous();
     let builder = builder.with_custom_certificate_verifier(Arc::new(servers));
     Arc::new(match pair {
@@ -110,14 +138,21 @@ pub(super) fn client(servers: Servers, pair: Option<&KeyPair>) -> Arc<ClientConf
 /// Returns the usable keys of `tls.key`. `chain` only explains why there is none.
 fn read_keys(text: &str, chain: &[CertificateDer<'_>]) -> Result<Vec<Arc<dyn SigningKey>>, String> {
     let text = pem::tidy(text);
-    let encoded: Vec<_> = PrivateKeyDer::pem_slice_iter(text.as_bytes()).map_while(Result::ok).collect();
+    let encoded: Vec<_> =
+        PrivateKeyDer::pem_slice_iter(text.as_bytes()).map_while(Result::ok).collect();
     if encoded.is_empty() {
         return Err(match text.contains("ENCRYPTED") {
-            true => "tls.key is encrypted: write an unencrypted private key with `openssl pkey -in tls.key -out NEW`",
+            true => {
+                "tls.key is encrypted: write an unencrypted private key with `openssl pkey -in \
+                 tls.key -out NEW`"
+            }
             false => "tls.key contains no complete, unencrypted private key in PEM format",
         }
         .to_owned());
     }
-    let keys: Vec<_> = encoded.into_iter().filter_map(|key| provider().key_provider.load_private_key(key).ok()).collect();
+    let keys: Vec<_> = encoded
+        .into_iter()
+        .filter_map(|key| provider().key_provider.load_private_key(key).ok())
+        .collect();
     if keys.is_empty() { Err(diagnosis::of_key(chain)) } else { Ok(keys) }
 }

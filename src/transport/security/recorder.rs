@@ -98,7 +98,9 @@ impl Recorder {
             let change = LifeCycleChange::RecordKeyUse { id, at }.into();
             match (self.propose)(ClusterCommand::ChangeAccess { change, caller: None }).await {
                 Ok(()) => {
-                    if let Some(known) = self.uses.lock().get_mut(&id).filter(|known| known.at == at) {
+                    if let Some(known) =
+                        self.uses.lock().get_mut(&id).filter(|known| known.at == at)
+                    {
                         known.is_pending = false;
                         return;
                     }
@@ -111,7 +113,11 @@ impl Recorder {
 
     /// Commits the record of an export. Repeats within a minute share one, or a program that reads
     /// until nothing is new would never end.
-    pub(super) async fn record_export(&self, export: Export, caller: Caller) -> Result<(), MemberError> {
+    pub(super) async fn record_export(
+        &self,
+        export: Export,
+        caller: Caller,
+    ) -> Result<(), MemberError> {
         let repeat = format!("{export:?} {caller:?}");
         if export != Export::Backup && self.exports.lock().has(&repeat) {
             return Ok(());
@@ -143,7 +149,9 @@ mod tests {
         let mut state = AccessState::default();
         let id = [1; 8];
         let holder = Caller::new(Role::Clerk, "a", Credential::ApiKey).unwrap();
-        state.apply(AccessChange::CreateKey { id, secret: [2; 32], holder }, LedgerTime(0)).unwrap();
+        state
+            .apply(AccessChange::CreateKey { id, secret: [2; 32], holder }, LedgerTime(0))
+            .unwrap();
         let note = async |times: &[u64]| {
             times.iter().for_each(|at| recorder.note_use(id, &state, LedgerTime(*at)));
             tokio::task::yield_now().await;

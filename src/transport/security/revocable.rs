@@ -49,20 +49,35 @@ impl Grant {
             Basis::LocalSocket => return Ok(()),
             Basis::Key(id) => match (state.keys.get(id), state.expiry_of(id)) {
                 (Some(key), _) if key.revoked_at.is_some() => ("API key", "is revoked".to_owned()),
-                (Some(_), Some(expires_at)) if expires_at <= now => ("API key", format!("expired at {}", date(expires_at))),
+                (Some(_), Some(expires_at)) if expires_at <= now => {
+                    ("API key", format!("expired at {}", date(expires_at)))
+                }
                 (Some(_), _) => return Ok(()),
                 (None, _) => ("API key", "is revoked or has expired".to_owned()),
             },
-            Basis::Certificate { public_key, valid_from } => match state.name_revoked_until(&self.caller) {
-                _ if state.revoked_certificates.contains_key(public_key) => ("certificate", "is revoked".to_owned()),
-                // Both have one instant in common, and a doubt is settled against the certificate.
-                Some(until) if *valid_from <= until => {
-                    ("certificate", format!("is revoked, like each of that name whose validity begins by {}", date(until)))
+            Basis::Certificate { public_key, valid_from } => {
+                match state.name_revoked_until(&self.caller) {
+                    _ if state.revoked_certificates.contains_key(public_key) => {
+                        ("certificate", "is revoked".to_owned())
+                    }
+                    // Both have one instant in common, and a doubt is settled against the
+                    // certificate.
+                    Some(until) if *valid_from <= until => (
+                        "certificate",
+                        format!(
+                            "is revoked, like each of that name whose validity begins by {}",
+                            date(until)
+                        ),
+                    ),
+                    _ => return Ok(()),
                 }
-                _ => return Ok(()),
-            },
+            }
         };
-        Err(format!("the {kind} {} of {} {ended}", hex::encode(self.credential_id().unwrap_or_default()), self.caller))
+        Err(format!(
+            "the {kind} {} of {} {ended}",
+            hex::encode(self.credential_id().unwrap_or_default()),
+            self.caller
+        ))
     }
 }
 
@@ -82,16 +97,23 @@ impl Revocable {
 
     /// Withholds a response if its credentials were revoked or expired while the call waited.
     pub(crate) fn recheck(self, response: Response<Body>) -> Response<Body> {
-        let ended =
-            self.0.and_then(|(grant, policy)| grant.check(&policy.ledger.access().0, LedgerTime(clock::unix_ms())).err());
-        ended.map_or(response, |ended| Failure::new(Reason::CredentialsInvalid, ended).status().into_http())
+        let ended = self.0.and_then(|(grant, policy)| {
+            grant.check(&policy.ledger.access().0, LedgerTime(clock::unix_ms())).err()
+        });
+        ended.map_or(response, |ended| {
+            Failure::new(Reason::CredentialsInvalid, ended).status().into_http()
+        })
     }
 
     /// Makes a response end with `ACCESS_REVOKED` once its credentials are revoked or expire.
     pub(crate) fn watch(self, response: Response<Body>) -> Response<Body> {
-        let Some((grant, policy)) = self.0.filter(|_| !response.body().is_end_stream()) else { return response };
+        let Some((grant, policy)) = self.0.filter(|_| !response.body().is_end_stream()) else {
+            return response;
+        };
         let checked_from = Instant::now() + REVOCATION_CHECK_INTERVAL;
-        response.map(|body| Body::new(WatchedBody { body: Some(body), grant, policy, checked_from, checks: None }))
+        response.map(|body| {
+            Body::new(WatchedBody { body: Some(body), grant, policy, checked_from, checks: None })
+        })
     }
 }
 
@@ -110,7 +132,10 @@ impl HttpBody for WatchedBody {
     type Data = Bytes;
     type Error = Status;
 
-    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
         let Self { body: open, grant, policy, checked_from, checks } = &mut *self;
         let Some(body) = open else { return Poll::Ready(None) };
         if Instant::now() >= *checked_from {
@@ -120,13 +145,16 @@ impl HttpBody for WatchedBody {
                 *open = None;
                 let mut trailers = hyper::HeaderMap::new();
                 let status = Failure::new(Reason::AccessRevoked, ended).status();
-                return Poll::Ready(Some(status.add_header(&mut trailers).map(|()| Frame::trailers(trailers))));
+                return Poll::Ready(Some(
+                    status.add_header(&mut trailers).map(|()| Frame::trailers(trailers)),
+                ));
             }
             policy.note_use(grant, &state, level, now);
         }
         let frame = Pin::new(body).poll_frame(context);
         if frame.is_pending() {
-            let checks = checks.get_or_insert_with(|| interval_at(*checked_from, REVOCATION_CHECK_INTERVAL));
+            let checks =
+                checks.get_or_insert_with(|| interval_at(*checked_from, REVOCATION_CHECK_INTERVAL));
             while checks.poll_tick(context).is_ready() {}
         }
         frame
@@ -149,8 +177,12 @@ mod tests {
         let mut state = AccessState::default();
         let caller = Caller::new(Role::Clerk, "desk", Credential::ApiKey).unwrap();
         let revoked = RevokedName { holder: caller, valid_from_until: LedgerTime(0) };
-        let key =
-            LifeCycleChange::CreateExpiringKey { id: [1; 8], secret: [2; 32], holder: caller, expires_at: LedgerTime(2_000) };
+        let key = LifeCycleChange::CreateExpiringKey {
+            id: [1; 8],
+            secret: [2; 32],
+            holder: caller,
+            expires_at: LedgerTime(2_000),
+        };
         for change in [LifeCycleChange::RevokeName(revoked), key] {
             state.apply(change.into(), LedgerTime(0)).unwrap();
         }
@@ -158,7 +190,8 @@ mod tests {
         assert_eq!(check(Basis::Key([1; 8]), 1_999), Ok(()));
         let expired = "the API key 0101010101010101 of clerk desk expired at 1970-01-01T00:00:02Z";
         assert_eq!(check(Basis::Key([1; 8]), 2_000), Err(expired.to_owned()));
-        let valid_from = |ms| Basis::Certificate { public_key: [3; 32], valid_from: LedgerTime(ms) };
+        let valid_from =
+            |ms| Basis::Certificate { public_key: [3; 32], valid_from: LedgerTime(ms) };
         assert!(check(valid_from(REVOKED_NAME_MARGIN_MS), u64::MAX).is_err());
         assert_eq!(check(valid_from(REVOKED_NAME_MARGIN_MS + 1), u64::MAX), Ok(()));
     }

@@ -40,18 +40,37 @@ impl Identified {
     }
 
     fn deny(&self, what: &str) -> Failure {
-        self.policy.denials.deny(Denial::NotPermitted, self.from, format!("{} may {what}", self.caller))
+        self.policy.denials.deny(
+            Denial::NotPermitted,
+            self.from,
+            format!("{} may {what}", self.caller),
+        )
     }
 
     fn deny_account(&self, verb: &str) -> Failure {
-        let prefix = self.caller.accounts().map_or_else(|| format!("{}.", self.caller.name()), str::to_owned);
-        self.deny(&format!("{verb} accounts that start with {prefix}")).with("account_prefix", prefix)
+        let prefix = self
+            .caller
+            .accounts()
+            .map_or_else(|| format!("{}.", self.caller.name()), str::to_owned);
+        self.deny(&format!("{verb} accounts that start with {prefix}"))
+            .with("account_prefix", prefix)
     }
 }
 
 impl Rights {
-    pub(super) fn new(grant: &Grant, drill: Option<DrillId>, from: Option<IpAddr>, policy: Arc<Policy>) -> Self {
-        Self(Some(Identified { caller: grant.caller, credential_id: grant.credential_id(), drill, from, policy }))
+    pub(super) fn new(
+        grant: &Grant,
+        drill: Option<DrillId>,
+        from: Option<IpAddr>,
+        policy: Arc<Policy>,
+    ) -> Self {
+        Self(Some(Identified {
+            caller: grant.caller,
+            credential_id: grant.credential_id(),
+            drill,
+            from,
+            policy,
+        }))
     }
 
     /// Returns the rights that [`super::Access`] attached to a request.
@@ -78,7 +97,9 @@ impl Rights {
     /// `NOT_PERMITTED`.
     pub(crate) fn check_account(&self, account: &AccountId) -> Result<(), Failure> {
         match &self.0 {
-            Some(identified) if !identified.caller.sees_account(account) => Err(identified.deny_account("read only")),
+            Some(identified) if !identified.caller.sees_account(account) => {
+                Err(identified.deny_account("read only"))
+            }
             _ => Ok(()),
         }
     }
@@ -92,18 +113,25 @@ impl Rights {
     /// # Errors
     /// `NOT_PERMITTED`.
     pub(crate) fn attribute(&self, command: Command) -> Result<Command, Failure> {
-        let Some(identified @ Identified { caller, drill, .. }) = &self.0 else { return Ok(command) };
+        let Some(identified @ Identified { caller, drill, .. }) = &self.0 else {
+            return Ok(command);
+        };
         // The handler directs the command to its drill, and the ledger checks the caller again.
         if drill.is_none() && !caller.may_give(&command) {
             return Err(match (caller.role, &command) {
-                (Role::Portal, Command::PlaceOrder { .. }) => identified.deny_account("order only for"),
-                (Role::Portal, _) if command.as_stamp().is_some() => identified.deny_account("stamp only from"),
-                (Role::Gateway, Command::RecordPayment { .. } | Command::RecordDetailedPayment { .. }) => {
-                    identified.deny(&format!("only record payments of the gateway {}", caller.name()))
+                (Role::Portal, Command::PlaceOrder { .. }) => {
+                    identified.deny_account("order only for")
                 }
-                (Role::Gateway, Command::ReversePayment { .. } | Command::Refund(_)) => {
-                    identified.deny(&format!("do this only for payments of the gateway {}", caller.name()))
+                (Role::Portal, _) if command.as_stamp().is_some() => {
+                    identified.deny_account("stamp only from")
                 }
+                (
+                    Role::Gateway,
+                    Command::RecordPayment { .. } | Command::RecordDetailedPayment { .. },
+                ) => identified
+                    .deny(&format!("only record payments of the gateway {}", caller.name())),
+                (Role::Gateway, Command::ReversePayment { .. } | Command::Refund(_)) => identified
+                    .deny(&format!("do this only for payments of the gateway {}", caller.name())),
                 _ => identified.deny("not give this command"),
             });
         }
@@ -127,7 +155,12 @@ impl Rights {
             Ok(()) => {}
             // A leader whose history is in doubt proposes nothing, and an export helps to judge it.
             Err(MemberError::InProgress(_)) => self.log_unrecorded(export),
-            Err(_) => return Err(Failure::new(Reason::NoLeader, "no leader recorded the export in the audit trail")),
+            Err(_) => {
+                return Err(Failure::new(
+                    Reason::NoLeader,
+                    "no leader recorded the export in the audit trail",
+                ));
+            }
         }
         Ok(())
     }
@@ -140,7 +173,9 @@ impl Rights {
     }
 
     async fn try_to_record(&self, export: Export) -> Result<(), MemberError> {
-        let Some(identified) = self.0.as_ref().filter(|it| it.drill.is_none() && it.level() >= FeatureLevel::TWO) else {
+        let Some(identified) =
+            self.0.as_ref().filter(|it| it.drill.is_none() && it.level() >= FeatureLevel::TWO)
+        else {
             return Ok(());
         };
         let Some(recorder) = identified.policy.recorder.get() else { return Ok(()) };
@@ -165,17 +200,27 @@ impl Rights {
     ///
     /// # Errors
     /// Continues a sentence about the certificate.
-    pub(crate) fn holder_of(&self, certificate: &Certificate, chain: &[CertificateDer<'_>]) -> Result<Holder, String> {
+    pub(crate) fn holder_of(
+        &self,
+        certificate: &Certificate,
+        chain: &[CertificateDer<'_>],
+    ) -> Result<Holder, String> {
         let tls = self.0.as_ref().and_then(|identified| identified.policy.tls.as_ref());
         let trusted = tls.ok_or("is of another cluster: this one does not use TLS")?.current();
-        let identity = certificate.identity.as_ref().ok_or("names no role and no node, so no cluster accepts it")?;
+        let identity = certificate
+            .identity
+            .as_ref()
+            .ok_or("names no role and no node, so no cluster accepts it")?;
         if identity.cluster != trusted.cluster {
             return Err(format!("is of cluster {}, not {}", identity.cluster, trusted.cluster));
         }
         // The chain of any other certificate fails for its dates alone.
-        let is_valid_now = (certificate.not_before..certificate.not_after).contains(&(clock::unix_ms() / 1_000));
+        let is_valid_now =
+            (certificate.not_before..certificate.not_after).contains(&(clock::unix_ms() / 1_000));
         if is_valid_now && !chain.is_empty() && !trusted.trusts(chain) {
-            return Err("is not from a CA that this cluster trusts, or its intermediate certificates are missing".to_owned());
+            return Err("is not from a CA that this cluster trusts, or its intermediate \
+                        certificates are missing"
+                .to_owned());
         }
         Ok(identity.holder)
     }

@@ -43,10 +43,18 @@ impl Trust {
         chain: &[CertificateDer<'static>],
         own: &Certificate,
     ) -> Self {
-        let handshake_began = UnixTime::now().as_secs().saturating_sub(TLS_HANDSHAKE_TIMEOUT.as_secs() + 1);
+        let handshake_began =
+            UnixTime::now().as_secs().saturating_sub(TLS_HANDSHAKE_TIMEOUT.as_secs() + 1);
         let verified_until = verified_with.next_expiry(chain, handshake_began);
         let public_key = Some(own.public_key).filter(|key| tls.refused_since(key).is_none());
-        Self { tls: tls.clone(), verified_with, chain: chain.to_vec(), public_key, verified_until, until: own.not_after }
+        Self {
+            tls: tls.clone(),
+            verified_with,
+            chain: chain.to_vec(),
+            public_key,
+            verified_until,
+            until: own.not_after,
+        }
     }
 
     fn check(&mut self) -> io::Result<()> {
@@ -58,14 +66,24 @@ impl Trust {
             self.verified_with = self.tls.current();
             if !self.verified_with.trusts(&self.chain) {
                 // An idle connection gets here long after the reload, and must not get more time.
-                let end = if has_expiry { self.verified_until } else { self.verified_with.loaded_at + grace };
+                let end = if has_expiry {
+                    self.verified_until
+                } else {
+                    self.verified_with.loaded_at + grace
+                };
                 self.until = self.until.min(end);
             }
             self.verified_until = self.verified_with.next_expiry(&self.chain, now);
         }
-        let is_refused = self.public_key.and_then(|key| self.tls.refused_since(&key)).is_some_and(|since| now > since + grace);
+        let is_refused = self
+            .public_key
+            .and_then(|key| self.tls.refused_since(&key))
+            .is_some_and(|since| now > since + grace);
         if now > self.until || is_refused {
-            return Err(io::Error::new(ErrorKind::PermissionDenied, "the certificate has expired, or is no longer trusted"));
+            return Err(io::Error::new(
+                ErrorKind::PermissionDenied,
+                "the certificate has expired, or is no longer trusted",
+            ));
         }
         Ok(())
     }
@@ -97,7 +115,9 @@ impl Stream {
         Self(State::Open(open))
     }
 
-    pub(super) fn opening(handshake: impl Future<Output = io::Result<Open>> + Send + 'static) -> Self {
+    pub(super) fn opening(
+        handshake: impl Future<Output = io::Result<Open>> + Send + 'static,
+    ) -> Self {
         Self(State::Opening(Box::pin(handshake)))
     }
 
@@ -112,12 +132,20 @@ impl Stream {
             self.0 = State::Failed;
             self.0 = State::Open(opened?);
         }
-        Poll::Ready(if let State::Open(open) = &mut self.0 { Ok(open) } else { Err(ErrorKind::NotConnected.into()) })
+        Poll::Ready(if let State::Open(open) = &mut self.0 {
+            Ok(open)
+        } else {
+            Err(ErrorKind::NotConnected.into())
+        })
     }
 }
 
 impl AsyncRead for Stream {
-    fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        into: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
         let open = ready!(self.poll_open(context))?;
         open.trust.as_mut().map_or(Ok(()), Trust::check)?;
         Pin::new(&mut open.io).poll_read(context, into)
@@ -125,7 +153,11 @@ impl AsyncRead for Stream {
 }
 
 impl AsyncWrite for Stream {
-    fn poll_write(mut self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
         Pin::new(&mut ready!(self.poll_open(context))?.io).poll_write(context, bytes)
     }
 
@@ -143,10 +175,18 @@ impl AsyncWrite for Stream {
 
     fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         // Nothing is written before the handshake ends.
-        if let State::Open(open) = &mut self.0 { Pin::new(&mut open.io).poll_flush(context) } else { Poll::Ready(Ok(())) }
+        if let State::Open(open) = &mut self.0 {
+            Pin::new(&mut open.io).poll_flush(context)
+        } else {
+            Poll::Ready(Ok(()))
+        }
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        if let State::Open(open) = &mut self.0 { Pin::new(&mut open.io).poll_shutdown(context) } else { Poll::Ready(Ok(())) }
+        if let State::Open(open) = &mut self.0 {
+            Pin::new(&mut open.io).poll_shutdown(context)
+        } else {
+            Poll::Ready(Ok(()))
+        }
     }
 }

@@ -57,7 +57,9 @@ pub(crate) fn install_provider() {
 fn first_to_expire(certificates: &[CertificateDer<'_>]) -> Validity {
     let parsed = certificates.iter().filter_map(|der| Certificate::parse(der).ok());
     let first = parsed.min_by_key(|certificate| certificate.not_after);
-    first.map(|first| Validity { not_before: first.not_before, not_after: first.not_after }).unwrap_or_default()
+    first
+        .map(|first| Validity { not_before: first.not_before, not_after: first.not_after })
+        .unwrap_or_default()
 }
 
 /// The certificate of an HTTPS port, which asks clients for none.
@@ -98,9 +100,12 @@ impl NodeCertificates {
     pub fn new(pair: &KeyPair, authorities: &[CertificateDer<'static>]) -> Result<Self, String> {
         let own = pair.certificate()?;
         let identity = own.identity.clone().filter(|identity| identity.holder == Holder::Node);
-        let cluster = identity.ok_or("tls.crt is not a node's: it needs exactly one URI name, spiffe://CLUSTER/node")?.cluster;
+        let cluster = identity
+            .ok_or("tls.crt is not a node's: it needs exactly one URI name, spiffe://CLUSTER/node")?
+            .cluster;
         let trusted = Authorities::new(authorities)?;
-        let clients = |need_certificate| Arc::new(Clients { authorities: trusted.clone(), need_certificate });
+        let clients =
+            |need_certificate| Arc::new(Clients { authorities: trusted.clone(), need_certificate });
         let certificates = Self {
             validity: first_to_expire(pair.chain()),
             ca_validity: first_to_expire(authorities),
@@ -114,7 +119,14 @@ impl NodeCertificates {
             pair: pair.clone(),
             authorities: trusted,
         };
-        let explain = |error| diagnosis::of_refusal(&error, pair.chain(), authorities, &[Purpose::Server, Purpose::Client]);
+        let explain = |error| {
+            diagnosis::of_refusal(
+                &error,
+                pair.chain(),
+                authorities,
+                &[Purpose::Server, Purpose::Client],
+            )
+        };
         certificates.call_itself().map_err(explain)?;
         Ok(certificates)
     }
@@ -141,7 +153,9 @@ impl NodeCertificates {
 
     /// Whether a client's or a node's certificate chains to one of these CAs.
     pub(crate) fn trusts(&self, chain: &[CertificateDer<'_>]) -> bool {
-        chain.split_first().is_some_and(|(own, rest)| self.authorities.verify_client(own, rest, UnixTime::now()).is_ok())
+        chain.split_first().is_some_and(|(own, rest)| {
+            self.authorities.verify_client(own, rest, UnixTime::now()).is_ok()
+        })
     }
 
     /// Returns the first expiry, from `since` on, of a CA or of a certificate of `chain`. Both are
@@ -172,7 +186,11 @@ impl std::fmt::Debug for Tls {
 impl Tls {
     #[must_use]
     pub fn new(certificates: NodeCertificates, mode: TlsMode) -> Self {
-        Self { mode, current: Arc::new(ArcSwap::from_pointee(certificates)), refused: Arc::default() }
+        Self {
+            mode,
+            current: Arc::new(ArcSwap::from_pointee(certificates)),
+            refused: Arc::default(),
+        }
     }
 
     #[must_use]
@@ -211,7 +229,9 @@ impl Tls {
         let known = self.refused.load();
         let now = UnixTime::now().as_secs();
         let others = keys.filter(|key| !self.is_own(key));
-        self.refused.store(Arc::new(others.map(|key| (key, known.get(&key).copied().unwrap_or(now))).collect()));
+        self.refused.store(Arc::new(
+            others.map(|key| (key, known.get(&key).copied().unwrap_or(now))).collect(),
+        ));
     }
 
     pub(super) fn refused_since(&self, public_key: &PublicKeyHash) -> Option<u64> {

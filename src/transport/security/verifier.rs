@@ -9,11 +9,16 @@ use std::sync::Arc;
 
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
-use rustls::crypto::{CryptoProvider, WebPkiSupportedAlgorithms, ring, verify_tls12_signature, verify_tls13_signature};
+use rustls::crypto::{
+    CryptoProvider, WebPkiSupportedAlgorithms, ring, verify_tls12_signature, verify_tls13_signature,
+};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
-use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore, SignatureScheme};
+use rustls::{
+    CertificateError, DigitallySignedStruct, DistinguishedName, Error, RootCertStore,
+    SignatureScheme,
+};
 
 use super::certificate::Certificate;
 
@@ -48,8 +53,17 @@ impl Authorities {
     }
 
     /// Runs `verify` with the CAs that are valid at `now`.
-    fn verify_at<T>(&self, now: UnixTime, verify: impl Fn(RootCertStore) -> Result<T, Error>) -> Result<T, Error> {
-        let valid = self.roots.roots.iter().zip(&self.parsed).filter(|(_, ca)| ca.is_valid_at(now.as_secs()));
+    fn verify_at<T>(
+        &self,
+        now: UnixTime,
+        verify: impl Fn(RootCertStore) -> Result<T, Error>,
+    ) -> Result<T, Error> {
+        let valid = self
+            .roots
+            .roots
+            .iter()
+            .zip(&self.parsed)
+            .filter(|(_, ca)| ca.is_valid_at(now.as_secs()));
         let valid: RootCertStore = valid.map(|(root, _)| root.clone()).collect();
         let has_others = valid.len() < self.roots.len();
         verify(valid).map_err(|error| match has_others && verify(self.roots.clone()).is_ok() {
@@ -67,8 +81,13 @@ impl Authorities {
     ) -> Result<ClientCertVerified, Error> {
         self.verify_at(now, |roots| {
             // Only an empty store cannot be built.
-            let verifier = WebPkiClientVerifier::builder_with_provider(roots.into(), provider()).build();
-            verifier.map_err(|_| CertificateError::UnknownIssuer)?.verify_client_cert(own, intermediates, now)
+            let verifier =
+                WebPkiClientVerifier::builder_with_provider(roots.into(), provider()).build();
+            verifier.map_err(|_| CertificateError::UnknownIssuer)?.verify_client_cert(
+                own,
+                intermediates,
+                now,
+            )
         })
     }
 }
@@ -151,14 +170,19 @@ impl ServerCertVerifier for Servers {
         let parsed = ParsedCertificate::try_from(own)?;
         let verify_chain = |authorities: &Authorities| {
             let all = algorithms().all;
-            authorities
-                .verify_at(now, |roots| verify_server_cert_signed_by_trust_anchor(&parsed, &roots, intermediates, now, all))
+            authorities.verify_at(now, |roots| {
+                verify_server_cert_signed_by_trust_anchor(&parsed, &roots, intermediates, now, all)
+            })
         };
         match self {
-            Self::Host(authorities) => verify_chain(authorities).and_then(|()| verify_server_name(&parsed, host))?,
+            Self::Host(authorities) => {
+                verify_chain(authorities).and_then(|()| verify_server_name(&parsed, host))?
+            }
             Self::NodeOf(authorities, cluster) => {
                 verify_chain(authorities)?;
-                Certificate::parse(own).and_then(|peer| peer.check_node_of(cluster)).map_err(Error::General)?;
+                Certificate::parse(own)
+                    .and_then(|peer| peer.check_node_of(cluster))
+                    .map_err(Error::General)?;
             }
             Self::Itself(expected) if expected.as_ref() == own.as_ref() => {}
             Self::Itself(_) => return Err(CertificateError::UnknownIssuer.into()),

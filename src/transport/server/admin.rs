@@ -63,28 +63,48 @@ pub async fn serve_admin(
     let http1 = http1::Server::new(protocols::HTTP1_LIMITS, || (), signals.stop.clone());
     let in_rest = {
         let port = port.clone();
-        move |request: Request<Incoming>, remote: &Remote| port.respond_in_rest(request.map(Body::new), remote)
+        move |request: Request<Incoming>, remote: &Remote| {
+            port.respond_in_rest(request.map(Body::new), remote)
+        }
     };
-    let incoming = protocols::split(unlimited_connections(listener), (http1.clone(), in_rest), Semaphore::MAX_PERMITS, || ());
+    let incoming = protocols::split(
+        unlimited_connections(listener),
+        (http1.clone(), in_rest),
+        Semaphore::MAX_PERMITS,
+        || (),
+    );
     let http2 = settings()
         .http2_max_header_list_size(limits::HTTP2_HEADER_BYTES_MAX)
         .initial_stream_window_size(limits::PUBLIC_STREAM_WINDOW_BYTES)
         .initial_connection_window_size(limits::PUBLIC_CONNECTION_WINDOW_BYTES)
-        .serve_with_incoming_shutdown(port, incoming.map(Ok::<_, Infallible>), stopped(signals.stop));
+        .serve_with_incoming_shutdown(
+            port,
+            incoming.map(Ok::<_, Infallible>),
+            stopped(signals.stop),
+        );
     tokio::try_join!(http2, http1.drained().map(Ok))?;
     Ok(())
 }
 
 /// Returns the services of the real ledger, and those of the drills.
-fn services(admin: Admin, node: Arc<dyn Diagnostics>, signals: &Signals) -> Result<[Routes; 2], ServeError> {
+fn services(
+    admin: Admin,
+    node: Arc<dyn Diagnostics>,
+    signals: &Signals,
+) -> Result<[Routes; 2], ServeError> {
     let console = admin.console(node.clone());
-    let support = accepting!(SupportServiceServer::new(admin.support(node)), CLIENT_MESSAGE_BYTES_MAX);
-    let payments_of = |admin: &Admin| accepting!(PaymentServiceServer::new(admin.payments()), CALL_BYTES_MAX);
+    let support =
+        accepting!(SupportServiceServer::new(admin.support(node)), CLIENT_MESSAGE_BYTES_MAX);
+    let payments_of =
+        |admin: &Admin| accepting!(PaymentServiceServer::new(admin.payments()), CALL_BYTES_MAX);
     let refunds_of = |admin: Admin| accepting!(RefundServiceServer::new(admin), CALL_BYTES_MAX);
-    let quotas_of = |admin: &Admin| accepting!(QuotaServiceServer::new(admin.quotas()), CALL_BYTES_MAX);
-    let secrets_of = |admin: Admin| accepting!(DrillLedgerServiceServer::new(admin), CALL_BYTES_MAX);
+    let quotas_of =
+        |admin: &Admin| accepting!(QuotaServiceServer::new(admin.quotas()), CALL_BYTES_MAX);
+    let secrets_of =
+        |admin: Admin| accepting!(DrillLedgerServiceServer::new(admin), CALL_BYTES_MAX);
     let service_of = |admin| accepting!(AdminServiceServer::new(admin), CLIENT_MESSAGE_BYTES_MAX);
-    let [for_service, for_payments, for_refunds, for_quotas, for_secrets] = [(); 5].map(|()| admin.clone());
+    let [for_service, for_payments, for_refunds, for_quotas, for_secrets] =
+        [(); 5].map(|()| admin.clone());
     let drills = Routes::new(PerDrill::new(move |drill| service_of(for_service.of_drill(drill))))
         .add_service(PerDrill::new(move |drill| payments_of(&for_payments.of_drill(drill))))
         .add_service(PerDrill::new(move |drill| refunds_of(for_refunds.of_drill(drill))))
@@ -93,14 +113,20 @@ fn services(admin: Admin, node: Arc<dyn Diagnostics>, signals: &Signals) -> Resu
         .add_service(support.clone());
     let real = standard_services(proto::OPERATOR_DESCRIPTORS, signals)?
         .add_service(accepting!(BackupServiceServer::new(admin.backups()), CALL_BYTES_MAX))
-        .add_service(accepting!(MemberServiceServer::new(admin.members()), CLIENT_MESSAGE_BYTES_MAX))
+        .add_service(accepting!(
+            MemberServiceServer::new(admin.members()),
+            CLIENT_MESSAGE_BYTES_MAX
+        ))
         .add_service(accepting!(KeyServiceServer::new(admin.keys()), CLIENT_MESSAGE_BYTES_MAX))
         .add_service(accepting!(CredentialServiceServer::new(admin.keys()), CALL_BYTES_MAX))
         .add_service(accepting!(LeaseServiceServer::new(admin.clone()), CALL_BYTES_MAX))
         .add_service(payments_of(&admin))
         .add_service(refunds_of(admin.clone()))
         .add_service(quotas_of(&admin))
-        .add_service(accepting!(EndpointServiceServer::new(admin.endpoints()), limits::ENDPOINT_REQUEST_BYTES_MAX))
+        .add_service(accepting!(
+            EndpointServiceServer::new(admin.endpoints()),
+            limits::ENDPOINT_REQUEST_BYTES_MAX
+        ))
         .add_service(accepting!(RecoveryServiceServer::new(admin.clone()), CALL_BYTES_MAX))
         .add_service(secrets_of(admin.clone()))
         .add_service(support)
@@ -119,11 +145,17 @@ struct AdminPort {
 }
 
 impl AdminPort {
-    fn respond_in_rest(&self, request: Request<Body>, remote: &Remote) -> BoxFuture<'static, Response<Body>> {
+    fn respond_in_rest(
+        &self,
+        request: Request<Body>,
+        remote: &Remote,
+    ) -> BoxFuture<'static, Response<Body>> {
         self.rest.respond(request, remote, |mut call| {
             call.extensions_mut().insert(remote.clone());
             if let Some(decoder) = Decoder::take_from(&mut call) {
-                let limited = |body| LimitedBody::unary(body, CALL_BYTES_MAX, limits::CALL_BODY_TIMEOUT).boxed();
+                let limited = |body| {
+                    LimitedBody::unary(body, CALL_BYTES_MAX, limits::CALL_BODY_TIMEOUT).boxed()
+                };
                 call = call.map(|body| decoder.decode_lazily(limited(body), CALL_BYTES_MAX));
             }
             self.grpc.clone().call(call)
@@ -142,12 +174,21 @@ impl Service<Request<Body>> for AdminPort {
 
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
         if rest::is_grpc(&request) {
-            let trace = Trace::of_call(&request, &request.extensions().get::<Remote>().cloned().unwrap_or_default());
+            let trace = Trace::of_call(
+                &request,
+                &request.extensions().get::<Remote>().cloned().unwrap_or_default(),
+            );
             if let Err(failure) = deadline::check(request.headers()) {
-                return std::future::ready(Ok(trace.end_served(failure.status().into_http()))).boxed();
+                return std::future::ready(Ok(trace.end_served(failure.status().into_http())))
+                    .boxed();
             }
             let explain = super::explaining(Port::Admin, request.uri().path());
-            return self.grpc.call(request).map_ok(explain).map_ok(|response| trace.end_served(response)).boxed();
+            return self
+                .grpc
+                .call(request)
+                .map_ok(explain)
+                .map_ok(|response| trace.end_served(response))
+                .boxed();
         }
         let remote = request.extensions_mut().remove::<Remote>().unwrap_or_default();
         self.respond_in_rest(request, &remote).map(Ok).boxed()

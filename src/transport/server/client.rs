@@ -56,8 +56,10 @@ pub async fn serve_client<N: LedgerNode>(
     calls: Arc<CallMetrics>,
     signals: Signals,
 ) -> Result<(), ServeError> {
-    let refunder = Refunder::new(handler.clone(), Apis::default(), Settings::default(), Arc::default());
-    serve_client_with_links(listener.into(), handler, refunder, Arc::default(), calls, signals).await
+    let refunder =
+        Refunder::new(handler.clone(), Apis::default(), Settings::default(), Arc::default());
+    serve_client_with_links(listener.into(), handler, refunder, Arc::default(), calls, signals)
+        .await
 }
 
 /// Like [`serve_client`], for a node that can call the gateways to make payout links.
@@ -83,7 +85,12 @@ pub(crate) async fn serve_client_with_links<N: LedgerNode>(
     let http1 = http1::Server::new(protocols::HTTP1_LIMITS, || (), signals.stop.clone());
     let count_rejected = move || calls.client_connections_turned_away.add(1);
     let incoming = connections(listener, limits::CLIENT_SOCKETS_MAX, count_rejected.clone());
-    let incoming = protocols::split(incoming, (http1.clone(), in_rest.clone()), limits::CLIENT_CONNECTIONS_MAX, count_rejected);
+    let incoming = protocols::split(
+        incoming,
+        (http1.clone(), in_rest.clone()),
+        limits::CLIENT_CONNECTIONS_MAX,
+        count_rejected,
+    );
     let in_http2 = move |request: Request<Incoming>, remote: &Remote| {
         if rest::is_grpc(&request) {
             Trace::of_call(&request, remote).end_call(grpc(request.map(Body::new), remote))
@@ -116,15 +123,27 @@ fn event_service<N: LedgerNode>(
     let in_flight = Arc::<InFlight>::default();
     let stop = signals.stop.clone();
     let service_of = move |handler: Handler<N>, calls: &Arc<CallMetrics>| {
-        let events =
-            Events { handler, calls: calls.clone(), feed: feed.clone(), in_flight: in_flight.clone(), stop: stop.clone() };
+        let events = Events {
+            handler,
+            calls: calls.clone(),
+            feed: feed.clone(),
+            in_flight: in_flight.clone(),
+            stop: stop.clone(),
+        };
         accepting!(EventServiceServer::new(events), limits::CALL_BYTES_MAX)
     };
     let callbacks = || NodeCallbacks::new(handler.node().clone());
-    let real = LoadShed::new(service_of(handler.clone(), calls), Arc::default(), calls.clone(), callbacks());
+    let real = LoadShed::new(
+        service_of(handler.clone(), calls),
+        Arc::default(),
+        calls.clone(),
+        callbacks(),
+    );
     let drills = per_drill(handler.clone(), calls, service_of);
     let drills = LoadShed::new(drills, Arc::default(), calls.of_drills().clone(), callbacks());
-    move |request| if drill_ledger::of(&request).is_some() { drills.call(request) } else { real.call(request) }
+    move |request| {
+        if drill_ledger::of(&request).is_some() { drills.call(request) } else { real.call(request) }
+    }
 }
 
 /// Returns the function that checks, admits and serves one gRPC call.
@@ -141,27 +160,65 @@ fn grpc_services<N: LedgerNode>(
     let stop = signals.stop.clone();
     let callbacks = || NodeCallbacks::new(node.clone());
     let events = event_service(&handler, feed, calls, signals);
-    let stamps = StampServiceServer::new(Issuance::new(handler.clone(), calls.clone(), stop.clone()));
-    let stamps = LoadShed::new(accepting!(stamps, limits::CALL_BYTES_MAX), limiter.clone(), calls.clone(), callbacks());
-    let receipts = ReceiptServiceServer::new(Issuance::new(handler.clone(), calls.clone(), stop.clone()));
-    let receipts = LoadShed::new(accepting!(receipts, limits::CALL_BYTES_MAX), limiter.clone(), calls.clone(), callbacks());
+    let stamps =
+        StampServiceServer::new(Issuance::new(handler.clone(), calls.clone(), stop.clone()));
+    let stamps = LoadShed::new(
+        accepting!(stamps, limits::CALL_BYTES_MAX),
+        limiter.clone(),
+        calls.clone(),
+        callbacks(),
+    );
+    let receipts =
+        ReceiptServiceServer::new(Issuance::new(handler.clone(), calls.clone(), stop.clone()));
+    let receipts = LoadShed::new(
+        accepting!(receipts, limits::CALL_BYTES_MAX),
+        limiter.clone(),
+        calls.clone(),
+        callbacks(),
+    );
     let links = PayoutLinkServiceServer::new(PayoutLinks { refunder, calls: calls.clone() });
-    let links = LoadShed::new(accepting!(links, limits::CALL_BYTES_MAX), limiter.clone(), calls.clone(), callbacks());
+    let links = LoadShed::new(
+        accepting!(links, limits::CALL_BYTES_MAX),
+        limiter.clone(),
+        calls.clone(),
+        callbacks(),
+    );
     let documents_of = {
         let stop = stop.clone();
         move |handler: Handler<N>, calls: &Arc<CallMetrics>| {
-            accepting!(DocumentServiceServer::new(Issuance::new(handler, calls.clone(), stop.clone())), limits::CALL_BYTES_MAX)
+            accepting!(
+                DocumentServiceServer::new(Issuance::new(handler, calls.clone(), stop.clone())),
+                limits::CALL_BYTES_MAX
+            )
         }
     };
-    let documents = LoadShed::new(documents_of(handler.clone(), calls), limiter.clone(), calls.clone(), callbacks());
+    let documents = LoadShed::new(
+        documents_of(handler.clone(), calls),
+        limiter.clone(),
+        calls.clone(),
+        callbacks(),
+    );
     let drill_documents = per_drill(handler.clone(), calls, documents_of);
-    let drill_documents = LoadShed::new(drill_documents, limiter.clone(), calls.of_drills().clone(), callbacks());
+    let drill_documents =
+        LoadShed::new(drill_documents, limiter.clone(), calls.of_drills().clone(), callbacks());
     let service_of = move |handler: Handler<N>, calls: &Arc<CallMetrics>| {
-        let service = IssuanceServiceServer::new(Issuance::new(handler, calls.clone(), stop.clone()));
-        accepting!(service, limits::CLIENT_MESSAGE_BYTES_MAX).max_encoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX)
+        let service =
+            IssuanceServiceServer::new(Issuance::new(handler, calls.clone(), stop.clone()));
+        accepting!(service, limits::CLIENT_MESSAGE_BYTES_MAX)
+            .max_encoding_message_size(limits::CLIENT_MESSAGE_BYTES_MAX)
     };
-    let real = LoadShed::new(service_of(handler.clone(), calls), limiter.clone(), calls.clone(), callbacks());
-    let drills = LoadShed::new(per_drill(handler, calls, service_of), limiter, calls.of_drills().clone(), callbacks());
+    let real = LoadShed::new(
+        service_of(handler.clone(), calls),
+        limiter.clone(),
+        calls.clone(),
+        callbacks(),
+    );
+    let drills = LoadShed::new(
+        per_drill(handler, calls, service_of),
+        limiter,
+        calls.of_drills().clone(),
+        callbacks(),
+    );
     let standard = standard_services(proto::CLIENT_DESCRIPTORS, signals)?.prepare();
     let access = listener.access.clone();
     let public_url = listener.public_url.as_deref().map(|url| PublicUrl::Configured(url.into()));
@@ -170,16 +227,21 @@ fn grpc_services<N: LedgerNode>(
             Ok(revocable) => revocable,
             Err(failure) => return real.deny(failure, request),
         };
-        let sharer = Sharer::new(request.extensions().get().and_then(Rights::caller), remote.address());
+        let sharer =
+            Sharer::new(request.extensions().get().and_then(Rights::caller), remote.address());
         request.extensions_mut().insert(sharer);
         let is_drill = drill_ledger::of(&request).is_some();
         let call = |request| if is_drill { drills.call(request) } else { real.call(request) };
         match request.uri().path() {
-            SUBMIT_STREAM => Ok(call(request)?.map_ok(|response| revocable.watch(response)).boxed()),
+            SUBMIT_STREAM => {
+                Ok(call(request)?.map_ok(|response| revocable.watch(response)).boxed())
+            }
             path if path.starts_with(ISSUANCE) => call(request),
             path if path.starts_with(DOCUMENTS) && is_drill => drill_documents.call(request),
             path if path.starts_with(DOCUMENTS) => documents.call(request),
-            path if path.starts_with(EVENTS) => Ok(events(request)?.map_ok(|response| revocable.recheck(response)).boxed()),
+            path if path.starts_with(EVENTS) => {
+                Ok(events(request)?.map_ok(|response| revocable.recheck(response)).boxed())
+            }
             path if path.starts_with(PAYOUT_LINKS) => links.call(request),
             path if path.starts_with(RECEIPTS) => receipts.call(request),
             path if path.starts_with(STAMPS) => {

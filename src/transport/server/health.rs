@@ -39,20 +39,29 @@ fn status(is_serving: bool) -> ServingStatus {
 
 #[tonic::async_trait]
 impl health_server::Health for Health {
-    async fn check(&self, request: Request<HealthCheckRequest>) -> Result<Response<HealthCheckResponse>, Status> {
+    async fn check(
+        &self,
+        request: Request<HealthCheckRequest>,
+    ) -> Result<Response<HealthCheckResponse>, Status> {
         if !self.knows(request.get_ref()) {
             return Err(Status::not_found("this port has no such service"));
         }
-        Ok(Response::new(response(status(*self.signals.serving.borrow() && !*self.signals.stop.borrow()))))
+        Ok(Response::new(response(status(
+            *self.signals.serving.borrow() && !*self.signals.stop.borrow(),
+        ))))
     }
 
     type WatchStream = BoxStream<'static, Result<HealthCheckResponse, Status>>;
 
-    async fn watch(&self, request: Request<HealthCheckRequest>) -> Result<Response<Self::WatchStream>, Status> {
+    async fn watch(
+        &self,
+        request: Request<HealthCheckRequest>,
+    ) -> Result<Response<Self::WatchStream>, Status> {
         let is_known = self.knows(request.get_ref());
         let Signals { serving, stop } = self.signals.clone();
         // A watch that stayed open would keep the port from closing.
-        let until_stop = WatchStream::new(serving).chain(stream::pending()).take_until(stopped(stop));
+        let until_stop =
+            WatchStream::new(serving).chain(stream::pending()).take_until(stopped(stop));
         let mut last = None;
         let changes = until_stop.chain(stream::iter([false])).filter_map(move |is_serving| {
             let now = if is_known { status(is_serving) } else { ServingStatus::ServiceUnknown };

@@ -65,7 +65,10 @@ pub struct Signals {
 fn explaining(port: Port, path: &str) -> impl FnOnce(Response<Body>) -> Response<Body> + use<> {
     let redirection = port.redirection(path);
     move |response| match redirection {
-        Some(message) if Status::from_header_map(response.headers()).is_some_and(|it| it.code() == Code::Unimplemented) => {
+        Some(message)
+            if Status::from_header_map(response.headers())
+                .is_some_and(|it| it.code() == Code::Unimplemented) =>
+        {
             Failure::new(Reason::Unsupported, message).status().into_http()
         }
         _ => of_library::explain(response),
@@ -99,7 +102,11 @@ pub async fn serve_peer_service(
         .max_decoding_message_size(limits::PEER_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(limits::PEER_MESSAGE_BYTES_MAX);
     let service = InterceptedService::new(service, gate);
-    let guarded = Guarded { access: listener.access.clone(), real: Routes::new(service).prepare(), drills: Routes::default() };
+    let guarded = Guarded {
+        access: listener.access.clone(),
+        real: Routes::new(service).prepare(),
+        drills: Routes::default(),
+    };
     let incoming = unlimited_connections(listener).map(Ok::<_, std::io::Error>);
     Ok(settings().serve_with_incoming_shutdown(guarded, incoming, stopped(stop)).await?)
 }

@@ -21,15 +21,21 @@ impl Reflection {
     /// Describes a port's own services, the standard ones, and the details that errors carry.
     pub(super) fn new(descriptors: &[u8]) -> Result<Self, String> {
         let mut pool = DescriptorPool::global();
-        let standard = [tonic_health::pb::FILE_DESCRIPTOR_SET, pb::v1::FILE_DESCRIPTOR_SET, pb::v1alpha::FILE_DESCRIPTOR_SET];
+        let standard = [
+            tonic_health::pb::FILE_DESCRIPTOR_SET,
+            pb::v1::FILE_DESCRIPTOR_SET,
+            pb::v1alpha::FILE_DESCRIPTOR_SET,
+        ];
         for encoded in standard.into_iter().chain([descriptors]) {
             pool.decode_file_descriptor_set(encoded).map_err(|error| error.to_string())?;
         }
-        let mut details = FileDescriptorSet::decode(tonic_types::pb::FILE_DESCRIPTOR_SET).map_err(|error| error.to_string())?;
+        let mut details = FileDescriptorSet::decode(tonic_types::pb::FILE_DESCRIPTOR_SET)
+            .map_err(|error| error.to_string())?;
         details.file.retain(|file| file.package() == "google.rpc");
         for file in &mut details.file {
             // A client that has these files already knows them by their usual paths.
-            file.name = Some(format!("google/rpc/{}", file.name().trim_start_matches("google/rpc/")));
+            file.name =
+                Some(format!("google/rpc/{}", file.name().trim_start_matches("google/rpc/")));
         }
         pool.add_file_descriptor_set(details).map_err(|error| error.to_string())?;
         Ok(Self(pool))
@@ -42,18 +48,27 @@ impl Reflection {
     pub(super) fn add_to(self, routes: Routes) -> Routes {
         let v1 = pb::v1::server_reflection_server::ServerReflectionServer::new(self.clone());
         let v1alpha = pb::v1alpha::server_reflection_server::ServerReflectionServer::new(self);
-        routes.add_service(accepting!(v1, limits::CALL_BYTES_MAX)).add_service(accepting!(v1alpha, limits::CALL_BYTES_MAX))
+        routes
+            .add_service(accepting!(v1, limits::CALL_BYTES_MAX))
+            .add_service(accepting!(v1alpha, limits::CALL_BYTES_MAX))
     }
 
     /// Returns the file that defines a service, a message, an enum, or a member of one.
     fn file_with_symbol(&self, symbol: &str) -> Option<FileDescriptor> {
         let pool = &self.0;
         let (parent, member) = symbol.rsplit_once('.').unwrap_or_default();
-        let service =
-            pool.get_service_by_name(parent).filter(|service| service.methods().any(|method| method.name() == member));
-        let message = pool.get_message_by_name(parent).filter(|message| message.get_field_by_name(member).is_some());
+        let service = pool
+            .get_service_by_name(parent)
+            .filter(|service| service.methods().any(|method| method.name() == member));
+        let message = pool
+            .get_message_by_name(parent)
+            .filter(|message| message.get_field_by_name(member).is_some());
         (service.or_else(|| pool.get_service_by_name(symbol)).map(|service| service.parent_file()))
-            .or_else(|| message.or_else(|| pool.get_message_by_name(symbol)).map(|message| message.parent_file()))
+            .or_else(|| {
+                message
+                    .or_else(|| pool.get_message_by_name(symbol))
+                    .map(|message| message.parent_file())
+            })
             .or_else(|| pool.get_enum_by_name(symbol).map(|found| found.parent_file()))
     }
 }
@@ -63,7 +78,8 @@ fn with_imports(file: FileDescriptor) -> Vec<Vec<u8>> {
     let mut files = vec![file];
     let mut next = 0;
     while let Some(file) = files.get(next) {
-        let imports: Vec<_> = file.dependencies().filter(|import| !files.contains(import)).collect();
+        let imports: Vec<_> =
+            file.dependencies().filter(|import| !files.contains(import)).collect();
         files.extend(imports);
         next += 1;
     }
@@ -77,24 +93,39 @@ macro_rules! serve_version {
             use pb::$version::server_reflection_request::MessageRequest as Asked;
             use pb::$version::server_reflection_response::MessageResponse as Answer;
             use pb::$version::{
-                ErrorResponse, ExtensionNumberResponse, FileDescriptorResponse, ListServiceResponse, ServerReflectionRequest,
-                ServerReflectionResponse, ServiceResponse, server_reflection_server,
+                ErrorResponse, ExtensionNumberResponse, FileDescriptorResponse,
+                ListServiceResponse, ServerReflectionRequest, ServerReflectionResponse,
+                ServiceResponse, server_reflection_server,
             };
 
             fn answer(described: &Reflection, asked: &Asked) -> Option<Answer> {
-                let files =
-                    |file| Answer::FileDescriptorResponse(FileDescriptorResponse { file_descriptor_proto: with_imports(file) });
+                let files = |file| {
+                    Answer::FileDescriptorResponse(FileDescriptorResponse {
+                        file_descriptor_proto: with_imports(file),
+                    })
+                };
                 match asked {
                     Asked::FileByFilename(name) => described.0.get_file_by_name(name).map(files),
-                    Asked::FileContainingSymbol(symbol) => described.file_with_symbol(symbol).map(files),
+                    Asked::FileContainingSymbol(symbol) => {
+                        described.file_with_symbol(symbol).map(files)
+                    }
                     // None of the files extends a message.
                     Asked::FileContainingExtension(_) => None,
-                    Asked::AllExtensionNumbersOfType(name) => described.0.get_message_by_name(name).map(|_| {
-                        let none = ExtensionNumberResponse { base_type_name: name.clone(), extension_number: Vec::new() };
-                        Answer::AllExtensionNumbersResponse(none)
-                    }),
+                    Asked::AllExtensionNumbersOfType(name) => {
+                        described.0.get_message_by_name(name).map(|_| {
+                            let none = ExtensionNumberResponse {
+                                base_type_name: name.clone(),
+                                extension_number: Vec::new(),
+                            };
+                            Answer::AllExtensionNumbersResponse(none)
+                        })
+                    }
                     Asked::ListServices(_) => {
-                        let service = described.service_names().into_iter().map(|name| ServiceResponse { name }).collect();
+                        let service = described
+                            .service_names()
+                            .into_iter()
+                            .map(|name| ServiceResponse { name })
+                            .collect();
                         Some(Answer::ListServicesResponse(ListServiceResponse { service }))
                     }
                 }
@@ -102,7 +133,8 @@ macro_rules! serve_version {
 
             #[tonic::async_trait]
             impl server_reflection_server::ServerReflection for Reflection {
-                type ServerReflectionInfoStream = BoxStream<'static, Result<ServerReflectionResponse, Status>>;
+                type ServerReflectionInfoStream =
+                    BoxStream<'static, Result<ServerReflectionResponse, Status>>;
 
                 async fn server_reflection_info(
                     &self,
@@ -110,9 +142,14 @@ macro_rules! serve_version {
                 ) -> Result<Response<Self::ServerReflectionInfoStream>, Status> {
                     let described = self.clone();
                     let responses = requests.into_inner().map_ok(move |request| {
-                        let found = request.message_request.as_ref().and_then(|asked| answer(&described, asked));
-                        let missing =
-                            ErrorResponse { error_code: Code::NotFound.into(), error_message: "not found".to_owned() };
+                        let found = request
+                            .message_request
+                            .as_ref()
+                            .and_then(|asked| answer(&described, asked));
+                        let missing = ErrorResponse {
+                            error_code: Code::NotFound.into(),
+                            error_message: "not found".to_owned(),
+                        };
                         ServerReflectionResponse {
                             valid_host: request.host.clone(),
                             original_request: Some(request),

@@ -18,7 +18,8 @@ macro_rules! files {
     ($($path:literal),* $(,)?) => { &[$(($path, include_str!($path))),*] };
 }
 
-const SHARED: &[File] = files!["shared/base.css", "shared/dom.js", "shared/icon.svg", "shared/time.js"];
+const SHARED: &[File] =
+    files!["shared/base.css", "shared/dom.js", "shared/icon.svg", "shared/time.js"];
 const CONSOLE: &[File] = files![
     "console/chart.js",
     "console/cluster/events.js",
@@ -50,14 +51,21 @@ const CONSOLE: &[File] = files![
     "console/text.js",
     "console/widgets.js",
 ];
-const VERIFY: &[File] =
-    files!["verify/card.js", "verify/check.js", "verify/file.js", "verify/main.js", "verify/text.js", "verify/verify.css"];
+const VERIFY: &[File] = files![
+    "verify/card.js",
+    "verify/check.js",
+    "verify/file.js",
+    "verify/main.js",
+    "verify/text.js",
+    "verify/verify.css"
+];
 
 pub(super) const HTML: &str = "text/html; charset=utf-8";
 /// Trusted Types without a policy make the browser refuse every API that parses a string as markup.
-const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
-    connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; \
-    require-trusted-types-for 'script'; trusted-types 'none'";
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; \
+                                       img-src 'self'; connect-src 'self'; base-uri 'none'; \
+                                       form-action 'none'; frame-ancestors 'none'; \
+                                       require-trusted-types-for 'script'; trusted-types 'none'";
 const PROTECTIONS: [(HeaderName, &str); 3] = [
     (header::CONTENT_SECURITY_POLICY, CONTENT_SECURITY_POLICY),
     (header::X_FRAME_OPTIONS, "DENY"),
@@ -99,7 +107,10 @@ fn asset(name: &str, own: &[File]) -> Option<Response<Body>> {
 pub(crate) fn response(content_type: &str, body: Bytes) -> Response<Body> {
     let mut response = Response::new(Body::new(Full::new(body)));
     let headers = response.headers_mut();
-    headers.insert(header::CONTENT_TYPE, content_type.parse().expect("our own content types are valid header values"));
+    headers.insert(
+        header::CONTENT_TYPE,
+        content_type.parse().expect("our own content types are valid header values"),
+    );
     headers.insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store"));
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     response
@@ -107,7 +118,8 @@ pub(crate) fn response(content_type: &str, body: Bytes) -> Response<Body> {
 
 pub(super) fn protected(content_type: &str, content: impl Into<Bytes>) -> Response<Body> {
     let mut page = response(content_type, content.into());
-    page.headers_mut().extend(PROTECTIONS.map(|(name, value)| (name, HeaderValue::from_static(value))));
+    page.headers_mut()
+        .extend(PROTECTIONS.map(|(name, value)| (name, HeaderValue::from_static(value))));
     page
 }
 
@@ -128,20 +140,36 @@ mod tests {
             assert!(of_admin_port(&format!("/console/assets/{name}")).is_some(), "{name}");
             assert!(of_client_port(&format!("/verify/assets/{name}")).is_none(), "{name}");
         }
-        for path in ["/", "/console/", "/verifyx", "/verify/api/", "/verify/assets/../../console/", "/verify/assets/biome.json"]
-        {
+        for path in [
+            "/",
+            "/console/",
+            "/verifyx",
+            "/verify/api/",
+            "/verify/assets/../../console/",
+            "/verify/assets/biome.json",
+        ] {
             assert!(of_client_port(path).is_none(), "{path}");
         }
-        assert!(of_admin_port("/verify/").is_none() && of_admin_port("/console/api/none").is_none());
+        assert!(
+            of_admin_port("/verify/").is_none() && of_admin_port("/console/api/none").is_none()
+        );
     }
 
     #[test]
     fn every_response_forbids_framing_referrers_and_foreign_content() {
         let pages = ["/", "/console/", "/console/assets/shared/icon.svg"].map(of_admin_port);
-        for page in pages.into_iter().chain(["/verify", "/verify/", "/verify/a/b"].map(of_client_port)) {
+        for page in
+            pages.into_iter().chain(["/verify", "/verify/", "/verify/a/b"].map(of_client_port))
+        {
             let headers = page.unwrap().into_parts().0.headers;
-            assert!(headers["content-security-policy"].to_str().unwrap().starts_with("default-src 'none'; "));
-            let others = ["x-frame-options", "referrer-policy", "x-content-type-options"].map(|name| &headers[name]);
+            assert!(
+                headers["content-security-policy"]
+                    .to_str()
+                    .unwrap()
+                    .starts_with("default-src 'none'; ")
+            );
+            let others = ["x-frame-options", "referrer-policy", "x-content-type-options"]
+                .map(|name| &headers[name]);
             assert_eq!(others, ["DENY", "no-referrer", "nosniff"]);
         }
     }

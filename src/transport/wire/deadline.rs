@@ -35,14 +35,18 @@ pub fn requested(metadata: &MetadataMap) -> Option<Duration> {
 /// `NOT_IN_TIME`.
 pub(crate) fn check(headers: &HeaderMap) -> Result<(), Failure> {
     if requested_in(headers) == Some(Duration::ZERO) {
-        return Err(Failure::new(Reason::NotInTime, "the deadline had passed when the call arrived: allow more time"));
+        return Err(Failure::new(
+            Reason::NotInTime,
+            "the deadline had passed when the call arrived: allow more time",
+        ));
     }
     Ok(())
 }
 
 /// Returns how long to wait for the request body. The call's own time starts once it has been read.
 pub(crate) fn body_timeout(headers: &HeaderMap) -> Duration {
-    requested_in(headers).map_or(limits::CALL_BODY_TIMEOUT, |asked| asked.min(limits::CALL_BODY_TIMEOUT))
+    requested_in(headers)
+        .map_or(limits::CALL_BODY_TIMEOUT, |asked| asked.min(limits::CALL_BODY_TIMEOUT))
 }
 
 fn requested_in(headers: &HeaderMap) -> Option<Duration> {

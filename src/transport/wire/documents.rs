@@ -9,13 +9,20 @@ use crate::proto::v1;
 use crate::storage::{StampCursor, StampQuery, UsedStamp};
 
 /// Returns the code, whose tag is still unchecked, the document and the sealed file.
-pub(crate) fn record_seal(request: &v1::RecordSealRequest) -> Result<(SerialCode, DocumentDigest, DocumentDigest), BadField> {
-    let mistyped = |_| BadField::new("code", "is mistyped: give the code of the stamping's response unchanged");
+pub(crate) fn record_seal(
+    request: &v1::RecordSealRequest,
+) -> Result<(SerialCode, DocumentDigest, DocumentDigest), BadField> {
+    let mistyped = |_| {
+        BadField::new("code", "is mistyped: give the code of the stamping's response unchanged")
+    };
     let code = serial_code::normalize(&request.code).map_err(mistyped)?;
     let document = DocumentDigest::new(&request.document_sha256).field("document_sha256")?;
     let file = DocumentDigest::new(&request.sealed_sha256).field("sealed_sha256")?;
     if file == document || is_placeholder(file.as_bytes()) {
-        return Err(BadField::new("sealed_sha256", "must be the digest of the file with the label and the signature"));
+        return Err(BadField::new(
+            "sealed_sha256",
+            "must be the digest of the file with the label and the signature",
+        ));
     }
     Ok((code, document, file))
 }
@@ -29,7 +36,10 @@ pub(crate) fn stamp_query(request: &v1::ListAccountStampsRequest) -> Result<Stam
         from: None,
     };
     if !request.page_token.is_empty() {
-        let invalid = BadField::new("page_token", "must be empty, or a next_page_token of a request with the same filters");
+        let invalid = BadField::new(
+            "page_token",
+            "must be empty, or a next_page_token of a request with the same filters",
+        );
         query.from = Some(cursor(&query, &request.page_token).ok_or(invalid)?);
     }
     Ok(query)
@@ -40,7 +50,10 @@ fn token_prefix(query: &StampQuery) -> char {
     if query.document.is_some() || query.reference.is_some() { 'f' } else { 'a' }
 }
 
-pub(crate) fn page_token(query: &StampQuery, StampCursor { order, stamping, serial }: StampCursor) -> String {
+pub(crate) fn page_token(
+    query: &StampQuery,
+    StampCursor { order, stamping, serial }: StampCursor,
+) -> String {
     format!("{}{order}-{stamping}-{serial}", token_prefix(query))
 }
 
@@ -49,7 +62,11 @@ fn cursor(query: &StampQuery, token: &str) -> Option<StampCursor> {
     let place = |text: &str| -> Option<Place> { validate::page_after(text).ok().flatten() };
     let (order, rest) = token.strip_prefix(token_prefix(query))?.split_once('-')?;
     let (stamping, serial) = rest.split_once('-')?;
-    Some(StampCursor { order: place(order)?, stamping: place(stamping)?, serial: serial.parse().ok()? })
+    Some(StampCursor {
+        order: place(order)?,
+        stamping: place(stamping)?,
+        serial: serial.parse().ok()?,
+    })
 }
 
 /// `code` is empty for a caller that gets no codes.

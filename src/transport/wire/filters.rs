@@ -69,7 +69,8 @@ impl PaymentFilter {
         view: &V,
         payment: Payment,
     ) -> Result<Option<(Payment, Option<Refund>)>, V::Error> {
-        let is_of_gateway = self.gateway.as_ref().is_none_or(|gateway| *gateway == payment.name.gateway);
+        let is_of_gateway =
+            self.gateway.as_ref().is_none_or(|gateway| *gateway == payment.name.gateway);
         if !is_of_gateway
             || !self.recorded.holds(payment.recorded_at)
             || self.order.is_some_and(|order| order != payment.order)
@@ -78,10 +79,15 @@ impl PaymentFilter {
             return Ok(None);
         }
         let refund = view.refund(&payment.name)?;
-        Ok(matches_any(&self.states, wire::payment_state_of(&payment, refund.as_ref())).then_some((payment, refund)))
+        Ok(matches_any(&self.states, wire::payment_state_of(&payment, refund.as_ref()))
+            .then_some((payment, refund)))
     }
 
-    fn matches_account<V: LedgerView>(&self, view: &V, payment: &Payment) -> Result<bool, V::Error> {
+    fn matches_account<V: LedgerView>(
+        &self,
+        view: &V,
+        payment: &Payment,
+    ) -> Result<bool, V::Error> {
         let Some(account) = &self.account else { return Ok(true) };
         Ok(view.order(payment.order)?.is_some_and(|order| order.account == *account))
     }

@@ -8,8 +8,8 @@ use crate::domain::payment::refund_command::{PaidOut, RefundCommand, RefundOutco
 use crate::domain::recovery::LostStamping;
 use crate::domain::stamping::{DocumentCommand, DocumentRef, SealedFile, Seals, StampSource};
 use crate::domain::{
-    Command, DocumentDigest, DrillId, LedgerTime, OrderId, Outcome, PaymentDetails, PaymentName, PaymentOutcome,
-    ReversedPayment, Rupiah, SettlementReference,
+    Command, DocumentDigest, DrillId, LedgerTime, OrderId, Outcome, PaymentDetails, PaymentName,
+    PaymentOutcome, ReversedPayment, Rupiah, SettlementReference,
 };
 use crate::proto::admin::ledger_event::Event;
 use crate::proto::admin::logged_command::Command as Logged;
@@ -28,15 +28,17 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
             payment_window_ms: ms(terms.payment_window_ms()),
             floor: terms.floor(),
         }),
-        Command::PlaceOrder { order, account, series, quantity } => Logged::PlaceOrder(v1::PlaceOrderRequest {
-            order_id: order.to_string(),
-            account_id: account.as_str().to_owned(),
-            series_code: series.as_str().to_owned(),
-            quantity: quantity.get(),
-        }),
-        Command::RecordPayment { payment, order, amount } => {
-            Logged::RecordPayment(payments::record_request(payment, *order, *amount, &PaymentDetails::default()))
+        Command::PlaceOrder { order, account, series, quantity } => {
+            Logged::PlaceOrder(v1::PlaceOrderRequest {
+                order_id: order.to_string(),
+                account_id: account.as_str().to_owned(),
+                series_code: series.as_str().to_owned(),
+                quantity: quantity.get(),
+            })
         }
+        Command::RecordPayment { payment, order, amount } => Logged::RecordPayment(
+            payments::record_request(payment, *order, *amount, &PaymentDetails::default()),
+        ),
         Command::RecordDetailedPayment { payment, order, amount, details } => {
             Logged::RecordPayment(payments::record_request(payment, *order, *amount, details))
         }
@@ -49,35 +51,51 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
         Command::VoidForSellerFault { order } => {
             Logged::VoidForSellerFault(v1::VoidOrderRequest { order_id: order.to_string() })
         }
-        Command::CancelOrder { order } => Logged::CancelOrder(v1::CancelOrderRequest { order_id: order.to_string() }),
-        Command::VoidOrder { order } => Logged::VoidOrder(v1::VoidOrderRequest { order_id: order.to_string() }),
-        Command::StampDocument { order, document } => logged_stamp(&StampSource::Order(*order), *document, None),
+        Command::CancelOrder { order } => {
+            Logged::CancelOrder(v1::CancelOrderRequest { order_id: order.to_string() })
+        }
+        Command::VoidOrder { order } => {
+            Logged::VoidOrder(v1::VoidOrderRequest { order_id: order.to_string() })
+        }
+        Command::StampDocument { order, document } => {
+            logged_stamp(&StampSource::Order(*order), *document, None)
+        }
         Command::StampFromAccount { account, document } => {
             logged_stamp(&StampSource::Account(account.clone()), *document, None)
         }
         Command::Document(command) => match &**command {
-            DocumentCommand::Stamp { source, document, reference } => logged_stamp(source, *document, Some(*reference)),
+            DocumentCommand::Stamp { source, document, reference } => {
+                logged_stamp(source, *document, Some(*reference))
+            }
             DocumentCommand::RecordSeal(sealed) => Logged::RecordSeal(sealed_file(sealed)),
         },
-        Command::SettleRefund { payment, amount, reference } => Logged::SettleRefund(settlement(payment, *amount, reference)),
+        Command::SettleRefund { payment, amount, reference } => {
+            Logged::SettleRefund(settlement(payment, *amount, reference))
+        }
         Command::SetPolicy(terms) => Logged::SetPolicy(admin::SetPolicyRequest {
             version: terms.version(),
             void_refund_percent: terms.void_refund_percent().get(),
             void_window_ms: ms(terms.void_window_ms()),
         }),
-        Command::ExpireOrders { limit } => Logged::ExpireOrders(admin::ExpireOrders { limit: *limit }),
-        Command::RecordRestore { old_cluster, at_ms } => Logged::RecordRestore(admin::RecordRestore {
-            old_cluster_id: uuid::Uuid::from_bytes(*old_cluster).to_string(),
-            restored_at_ms: ms(*at_ms),
-        }),
+        Command::ExpireOrders { limit } => {
+            Logged::ExpireOrders(admin::ExpireOrders { limit: *limit })
+        }
+        Command::RecordRestore { old_cluster, at_ms } => {
+            Logged::RecordRestore(admin::RecordRestore {
+                old_cluster_id: uuid::Uuid::from_bytes(*old_cluster).to_string(),
+                restored_at_ms: ms(*at_ms),
+            })
+        }
         Command::Drill(drill) => {
-            let command = Some(Box::new(admin::LoggedCommand { command: Some(logged_command(&drill.1)) }));
+            let command =
+                Some(Box::new(admin::LoggedCommand { command: Some(logged_command(&drill.1)) }));
             Logged::Drill(Box::new(admin::DrillCommand { drill_id: drill.0.get(), command }))
         }
         Command::Attributed(attributed) => logged_command(&attributed.1),
-        Command::SkipSerials { series, floor } => {
-            Logged::SkipSerials(admin::SkipSerials { series_code: series.as_str().to_owned(), floor: *floor })
-        }
+        Command::SkipSerials { series, floor } => Logged::SkipSerials(admin::SkipSerials {
+            series_code: series.as_str().to_owned(),
+            floor: *floor,
+        }),
         Command::RotateSerialKey { from, to } => Logged::RotateSerialKey(key_rotation(*from, *to)),
         Command::Recovery(command) => Logged::Recovery(recovery::logged(command)),
         Command::Portal(command) => portals::logged(command),
@@ -86,7 +104,11 @@ pub fn logged_command(command: &Command) -> admin::logged_command::Command {
 }
 
 /// The log does not keep `allow_placeholder`, which only the node that took the request reads.
-fn logged_stamp(source: &StampSource, document: DocumentDigest, reference: Option<DocumentRef>) -> Logged {
+fn logged_stamp(
+    source: &StampSource,
+    document: DocumentDigest,
+    reference: Option<DocumentRef>,
+) -> Logged {
     let document_sha256 = document.as_bytes().to_vec();
     let document_ref = DocumentRef::text_of(reference);
     match source {
@@ -147,38 +169,53 @@ fn command_events(audited: &AuditedCommand, drill: Option<DrillId>, now: LedgerT
             let expired = |order: &_| Event::OrderExpired(order_ended(order));
             return audited.expired.iter().map(expired).collect();
         }
-        (Command::PlaceOrder { order, account, series, quantity }, Outcome::OrderPlaced { amount, expires_at }) => {
-            Event::OrderPlaced(admin::OrderPlaced {
-                order_id: order.to_string(),
-                account_id: account.as_str().to_owned(),
-                series_code: series.as_str().to_owned(),
-                quantity: quantity.get(),
-                amount_idr: idr(*amount),
-                expires_at_ms: ms(expires_at.0),
-            })
-        }
+        (
+            Command::PlaceOrder { order, account, series, quantity },
+            Outcome::OrderPlaced { amount, expires_at },
+        ) => Event::OrderPlaced(admin::OrderPlaced {
+            order_id: order.to_string(),
+            account_id: account.as_str().to_owned(),
+            series_code: series.as_str().to_owned(),
+            quantity: quantity.get(),
+            amount_idr: idr(*amount),
+            expires_at_ms: ms(expires_at.0),
+        }),
         (Command::RecordPayment { payment, order, amount }, Outcome::PaymentRecorded(outcome)) => {
             payment_recorded(payment, *order, *amount, Rupiah::ZERO, outcome)
         }
-        (Command::RecordDetailedPayment { payment, order, amount, details }, Outcome::PaymentRecorded(outcome)) => {
-            payment_recorded(payment, *order, *amount, details.fee, outcome)
-        }
+        (
+            Command::RecordDetailedPayment { payment, order, amount, details },
+            Outcome::PaymentRecorded(outcome),
+        ) => payment_recorded(payment, *order, *amount, details.fee, outcome),
         (_, Outcome::PaymentReversed(reversed)) => return reversal_events(reversed),
         (Command::Recovery(command), outcome) => return recovery::events(command, outcome, now),
         (Command::Refund(command), outcome) => refund_event(command, outcome),
         (_, Outcome::EntryCorrected(correction)) => {
-            let voided = correction.voids_order.then(|| order_voided(correction.order, Rupiah::ZERO));
-            return once(Event::EntryCorrected(super::correction(correction))).chain(voided).collect();
+            let voided =
+                correction.voids_order.then(|| order_voided(correction.order, Rupiah::ZERO));
+            return once(Event::EntryCorrected(super::correction(correction)))
+                .chain(voided)
+                .collect();
         }
         (Command::CancelOrder { order }, _) => Event::OrderCancelled(order_ended(order)),
-        (Command::VoidOrder { order } | Command::VoidForSellerFault { order }, Outcome::OrderVoided { refund }) => {
-            order_voided(*order, *refund)
-        }
-        (command, outcome @ (Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. })) => {
-            return LostStamping::made_by(command, outcome, now).iter().map(document_stamped).collect();
+        (
+            Command::VoidOrder { order } | Command::VoidForSellerFault { order },
+            Outcome::OrderVoided { refund },
+        ) => order_voided(*order, *refund),
+        (
+            command,
+            outcome @ (Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. }),
+        ) => {
+            return LostStamping::made_by(command, outcome, now)
+                .iter()
+                .map(document_stamped)
+                .collect();
         }
         (Command::SkipSerials { series, .. }, Outcome::SerialsSkipped(gap)) => {
-            Event::SerialsSkipped(admin::SerialsSkipped { series_code: series.to_string(), gap: Some(super::serial_gap(*gap)) })
+            Event::SerialsSkipped(admin::SerialsSkipped {
+                series_code: series.to_string(),
+                gap: Some(super::serial_gap(*gap)),
+            })
         }
         (command, _) => match logged_command(command) {
             Logged::OpenSeries(terms) => Event::SeriesOpened(terms),
@@ -198,22 +235,35 @@ fn command_events(audited: &AuditedCommand, drill: Option<DrillId>, now: LedgerT
 fn refund_event(command: &RefundCommand, outcome: &Outcome) -> Event {
     match (command, outcome) {
         (
-            RefundCommand::Of(payment, RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), reference, .. }),
+            RefundCommand::Of(
+                payment,
+                RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), reference, .. },
+            ),
             Outcome::RefundSettled,
         ) => refund_settled(payment, *amount, reference),
         (_, Outcome::Refund(outcome)) => match &**outcome {
-            RefundOutcome::TransferFailed(failed) => Event::TransferFailed(refunds::transfer_failed(failed)),
+            RefundOutcome::TransferFailed(failed) => {
+                Event::TransferFailed(refunds::transfer_failed(failed))
+            }
             RefundOutcome::Done => Event::RefundStep(refunds::logged(command)),
         },
         _ => Event::RefundStep(refunds::logged(command)),
     }
 }
 
-pub(super) fn refund_settled(payment: &PaymentName, amount: Rupiah, reference: &SettlementReference) -> Event {
+pub(super) fn refund_settled(
+    payment: &PaymentName,
+    amount: Rupiah,
+    reference: &SettlementReference,
+) -> Event {
     Event::RefundSettled(settlement(payment, amount, reference))
 }
 
-fn settlement(payment: &PaymentName, amount: Rupiah, reference: &SettlementReference) -> admin::SettleRefundRequest {
+fn settlement(
+    payment: &PaymentName,
+    amount: Rupiah,
+    reference: &SettlementReference,
+) -> admin::SettleRefundRequest {
     admin::SettleRefundRequest {
         gateway: payment.gateway.to_string(),
         payment_id: payment.payment_id.to_string(),
@@ -247,8 +297,13 @@ pub(super) fn payment_recorded(
 fn reversal_events(reversed: &ReversedPayment) -> Vec<Event> {
     let ReversedPayment { payment, order, reversal } = reversed;
     let voided = reversal.voids_order.then(|| order_voided(*order, Rupiah::ZERO));
-    let settled = reversal.settles_refund.then(|| refund_settled(payment, reversal.refund_part, &reversal.reference));
-    once(Event::PaymentReversed(super::reversed_payment(reversed))).chain(voided).chain(settled).collect()
+    let settled = reversal
+        .settles_refund
+        .then(|| refund_settled(payment, reversal.refund_part, &reversal.reference));
+    once(Event::PaymentReversed(super::reversed_payment(reversed)))
+        .chain(voided)
+        .chain(settled)
+        .collect()
 }
 
 pub(super) fn document_stamped(stamping: &LostStamping) -> Event {

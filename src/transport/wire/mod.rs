@@ -20,14 +20,14 @@ pub(crate) use history::{events, seals};
 pub use payments::{correction, payment_state_of, reversed_payment};
 pub use refunds::refund;
 pub(crate) use refunds::{
-    approval, payment_with_refund, refund_context, refund_in, refund_payer, refund_policy, refund_state, refund_with_status,
-    transfer_failed,
+    approval, payment_with_refund, refund_context, refund_in, refund_payer, refund_policy,
+    refund_state, refund_with_status, transfer_failed,
 };
 
 use crate::domain::stamping::{DocumentRef, Origin};
 use crate::domain::{
-    KeyCheck, Order, OrderState, Payment, PaymentName, PaymentOutcome, Place, Policy, PolicyTerms, Refund, RefundReason,
-    Rupiah, SerialGap, SerialRange, Series, Stamping, Totals,
+    KeyCheck, Order, OrderState, Payment, PaymentName, PaymentOutcome, Place, Policy, PolicyTerms,
+    Refund, RefundReason, Rupiah, SerialGap, SerialRange, Series, Stamping, Totals,
 };
 use crate::proto::{admin, v1};
 
@@ -80,7 +80,10 @@ pub fn serial_range(range: &SerialRange, codes: Vec<String>) -> v1::SerialRange 
 
 #[must_use]
 pub fn payment_name(name: &PaymentName) -> v1::PaymentName {
-    v1::PaymentName { gateway: name.gateway.as_str().to_owned(), payment_id: name.payment_id.as_str().to_owned() }
+    v1::PaymentName {
+        gateway: name.gateway.as_str().to_owned(),
+        payment_id: name.payment_id.as_str().to_owned(),
+    }
 }
 
 #[must_use]
@@ -186,7 +189,10 @@ pub fn stamping(stamping: &Stamping) -> admin::Stamping {
         other_serials: stamping
             .serials()
             .skip(1)
-            .map(|(series, number)| admin::StampSerial { series_code: series.to_string(), number: number.get() })
+            .map(|(series, number)| admin::StampSerial {
+                series_code: series.to_string(),
+                number: number.get(),
+            })
             .collect(),
         document_ref: DocumentRef::text_of(stamping.reference),
     }

@@ -3,8 +3,8 @@
 use super::{idr, ms, payment_name, payment_outcome, payment_state, position};
 use crate::domain::payment::method::PaymentMethod;
 use crate::domain::{
-    Correction, CorrectionReason, OrderId, Payment, PaymentDetails, PaymentName, Place, Refund, Reversal, ReversalKind,
-    ReversedAmount, ReversedPayment, Rupiah, SettlementReference, Undone,
+    Correction, CorrectionReason, OrderId, Payment, PaymentDetails, PaymentName, Place, Refund,
+    Reversal, ReversalKind, ReversedAmount, ReversedPayment, Rupiah, SettlementReference, Undone,
 };
 use crate::proto::admin::reverse_payment_request::Amount;
 use crate::proto::{admin, v1};
@@ -108,7 +108,11 @@ pub(super) fn reverse_request(
     }
 }
 
-pub(super) fn correct_request(payment: &PaymentName, entry: Place, reason: &CorrectionReason) -> admin::CorrectEntryRequest {
+pub(super) fn correct_request(
+    payment: &PaymentName,
+    entry: Place,
+    reason: &CorrectionReason,
+) -> admin::CorrectEntryRequest {
     admin::CorrectEntryRequest {
         gateway: payment.gateway.to_string(),
         payment_id: payment.payment_id.to_string(),

@@ -11,15 +11,23 @@ pub(super) fn logged(command: &PortalCommand) -> Logged {
             portal: portal.map(|portal| portal.to_string()).unwrap_or_default(),
             terms: Some(quota_terms(*terms)),
         }),
-        PortalCommand::ChangeEndpoint { portal, .. } | PortalCommand::RecordDeliveries { portal, .. } => {
-            Logged::Endpoint(admin::EndpointCommand { portal: portal.to_string(), command: command.name().to_owned() })
+        PortalCommand::ChangeEndpoint { portal, .. }
+        | PortalCommand::RecordDeliveries { portal, .. } => {
+            Logged::Endpoint(admin::EndpointCommand {
+                portal: portal.to_string(),
+                command: command.name().to_owned(),
+            })
         }
     }
 }
 
 pub(crate) const fn quota_terms(terms: QuotaTerms) -> admin::QuotaTerms {
     let QuotaTerms { version, portal, account } = terms;
-    admin::QuotaTerms { version, portal_limit: quota_limit(portal), account_limit: quota_limit(account) }
+    admin::QuotaTerms {
+        version,
+        portal_limit: quota_limit(portal),
+        account_limit: quota_limit(account),
+    }
 }
 
 pub(crate) const fn quota_limit(limit: Limit) -> Option<admin::QuotaLimit> {

@@ -1,9 +1,13 @@
 //! The commands of a recovery on the wire. Their events are those of the ordinary commands that
 //! they stand for, so a consumer needs to know nothing of them.
 
-use super::history::{document_stamped, order_ended, order_voided, payment_recorded, refund_settled, sealed_file};
+use super::history::{
+    document_stamped, order_ended, order_voided, payment_recorded, refund_settled, sealed_file,
+};
 use super::{correction, idr, ms, payment_name, payments, serial_range};
-use crate::domain::recovery::{LostSale, RecoveryCommand, RecoveryOutcome, RecoveryTerms, SaleEffects};
+use crate::domain::recovery::{
+    LostSale, RecoveryCommand, RecoveryOutcome, RecoveryTerms, SaleEffects,
+};
 use crate::domain::stamping::DocumentRef;
 use crate::domain::{LedgerTime, Outcome, PaymentOutcome, SeriesCode};
 use crate::proto::admin;
@@ -21,20 +25,29 @@ pub(super) fn logged(command: &RecoveryCommand) -> admin::RecoveryCommand {
         RecoveryCommand::Resume => Logged::Resume(admin::ResumeTrafficRequest::default()),
         RecoveryCommand::Finish => Logged::Finish(admin::FinishRecoveryRequest::default()),
         RecoveryCommand::RestoreSale(sale) => Logged::RestoreSale(admin::LostSale {
-            payment: Some(payments::record_request(&sale.payment, sale.order, sale.amount, &sale.details)),
+            payment: Some(payments::record_request(
+                &sale.payment,
+                sale.order,
+                sale.amount,
+                &sale.details,
+            )),
             account_id: sale.account.as_ref().map(ToString::to_string).unwrap_or_default(),
             serials: Some(serial_range(&sale.serials, Vec::new())),
         }),
-        RecoveryCommand::RestoreStamping(stamping) => Logged::RestoreStamping(admin::LostStamping {
-            order_id: stamping.order.to_string(),
-            document_sha256: stamping.document.as_bytes().to_vec(),
-            series_code: stamping.series.to_string(),
-            number: stamping.number.get(),
-            stamped_at_ms: ms(stamping.at.0),
-            document_ref: DocumentRef::text_of(stamping.reference),
-        }),
+        RecoveryCommand::RestoreStamping(stamping) => {
+            Logged::RestoreStamping(admin::LostStamping {
+                order_id: stamping.order.to_string(),
+                document_sha256: stamping.document.as_bytes().to_vec(),
+                series_code: stamping.series.to_string(),
+                number: stamping.number.get(),
+                stamped_at_ms: ms(stamping.at.0),
+                document_ref: DocumentRef::text_of(stamping.reference),
+            })
+        }
         RecoveryCommand::RestoreSeal(sealed) => Logged::RestoreSeal(sealed_file(sealed)),
-        RecoveryCommand::ReapplyPayment { payment } => Logged::ReapplyPayment(payment_name(payment)),
+        RecoveryCommand::ReapplyPayment { payment } => {
+            Logged::ReapplyPayment(payment_name(payment))
+        }
         RecoveryCommand::RecordLostPayout { payment, amount, reference } => {
             Logged::RecordLostPayout(admin::RecordLostPayoutRequest {
                 gateway: payment.gateway.to_string(),
@@ -61,14 +74,21 @@ pub(super) fn logged(command: &RecoveryCommand) -> admin::RecoveryCommand {
 
 /// Returns the events of a command that took effect at `now`, unless it was a reversal.
 pub(super) fn events(command: &RecoveryCommand, outcome: &Outcome, now: LedgerTime) -> Vec<Event> {
-    let outcome = if let Outcome::Recovery(outcome) = outcome { &**outcome } else { &RecoveryOutcome::Done };
+    let outcome =
+        if let Outcome::Recovery(outcome) = outcome { &**outcome } else { &RecoveryOutcome::Done };
     match (command, outcome) {
-        (RecoveryCommand::RestoreSale(sale), RecoveryOutcome::Sold(effects)) => sale_events(Some(sale), effects, now),
+        (RecoveryCommand::RestoreSale(sale), RecoveryOutcome::Sold(effects)) => {
+            sale_events(Some(sale), effects, now)
+        }
         (_, RecoveryOutcome::Sold(effects)) => sale_events(None, effects, now),
         (RecoveryCommand::RestoreStamping(stamping), _) => vec![document_stamped(stamping)],
         (RecoveryCommand::RestoreSeal(sealed), _) => vec![Event::SealRecorded(sealed_file(sealed))],
         (RecoveryCommand::RecordLostPayout { payment, amount, reference }, _) => {
-            let voided = if let RecoveryOutcome::VoidedAndSettled { order } = outcome { Some(*order) } else { None };
+            let voided = if let RecoveryOutcome::VoidedAndSettled { order } = outcome {
+                Some(*order)
+            } else {
+                None
+            };
             let settled = refund_settled(payment, *amount, reference);
             voided.map(|order| order_voided(order, *amount)).into_iter().chain([settled]).collect()
         }
@@ -91,10 +111,12 @@ fn sale_events(sale: Option<&LostSale>, effects: &SaleEffects, now: LedgerTime) 
             events.push(Event::OrderExpired(order_ended(&sale.order)));
         }
     }
-    events.extend(effects.corrected.as_ref().map(|corrected| Event::EntryCorrected(correction(corrected))));
-    let recorded = effects.recorded.as_ref();
     events.extend(
-        recorded.map(|(payment, amount, fee, outcome)| payment_recorded(payment, effects.order, *amount, *fee, outcome)),
+        effects.corrected.as_ref().map(|corrected| Event::EntryCorrected(correction(corrected))),
     );
+    let recorded = effects.recorded.as_ref();
+    events.extend(recorded.map(|(payment, amount, fee, outcome)| {
+        payment_recorded(payment, effects.order, *amount, *fee, outcome)
+    }));
     events
 }

@@ -26,7 +26,10 @@ pub fn refund(refund: &Refund) -> v1::Refund {
         claimed_at_ms: ms(claim.at.0),
         amount_idr: idr(claim.amount),
     };
-    let part = |part: &PaidPart| v1::PaidPart { settlement: Some(settlement(&part.settlement)), amount_idr: idr(part.amount) };
+    let part = |part: &PaidPart| v1::PaidPart {
+        settlement: Some(settlement(&part.settlement)),
+        amount_idr: idr(part.amount),
+    };
     v1::Refund {
         payment: Some(payment_name(&refund.payment)),
         order_id: refund.order.to_string(),
@@ -49,9 +52,15 @@ pub(crate) fn refund_context(totals: &Totals) -> RefundContext {
     totals.refund_context(totals.ledger_time.max(LedgerTime(clock::unix_ms())))
 }
 
-pub(crate) fn refund_with_status(of: &Refund, payment: &Payment, context: &RefundContext) -> v1::Refund {
+pub(crate) fn refund_with_status(
+    of: &Refund,
+    payment: &Payment,
+    context: &RefundContext,
+) -> v1::Refund {
     let status = context.status(of, payment);
-    let deadline = payment.method.and_then(|method| method.refund_deadline(&payment.name.gateway, payment.recorded_at));
+    let deadline = payment
+        .method
+        .and_then(|method| method.refund_deadline(&payment.name.gateway, payment.recorded_at));
     v1::Refund {
         state: refund_state(status.state).into(),
         payer: refund_payer(status.payer).into(),
@@ -66,12 +75,20 @@ pub(crate) fn refund_with_status(of: &Refund, payment: &Payment, context: &Refun
 /// Converts a refund of `view`, with its status.
 pub(crate) fn refund_in<V: LedgerView>(view: &V, of: &Refund) -> Result<v1::Refund, V::Error> {
     let context = refund_context(&view.totals()?);
-    Ok(view.payment(&of.payment)?.map_or_else(|| refund(of), |payment| refund_with_status(of, &payment, &context)))
+    Ok(view
+        .payment(&of.payment)?
+        .map_or_else(|| refund(of), |payment| refund_with_status(of, &payment, &context)))
 }
 
 /// Converts a payment with its refund, if it has one.
-pub(crate) fn payment_with_refund((payment, refund): &(Payment, Option<Refund>), context: &RefundContext) -> v1::Payment {
-    super::payment(payment, refund.as_ref().map(|refund| refund_with_status(refund, payment, context)))
+pub(crate) fn payment_with_refund(
+    (payment, refund): &(Payment, Option<Refund>),
+    context: &RefundContext,
+) -> v1::Payment {
+    super::payment(
+        payment,
+        refund.as_ref().map(|refund| refund_with_status(refund, payment, context)),
+    )
 }
 
 pub(crate) const fn refund_state(state: RefundState) -> v1::RefundState {
@@ -163,18 +180,24 @@ pub(crate) fn approval(approval: &Approval) -> admin::Approval {
 fn manual_entry(entry: &ManualEntry) -> admin::ManualEntry {
     use manual_entry::reversal::Amount;
     let entry = match entry {
-        ManualEntry::Payment { order, amount } => {
-            Entry::Payment(manual_entry::Payment { order_id: order.to_string(), amount_idr: idr(*amount) })
-        }
+        ManualEntry::Payment { order, amount } => Entry::Payment(manual_entry::Payment {
+            order_id: order.to_string(),
+            amount_idr: idr(*amount),
+        }),
         ManualEntry::Settlement { amount, reference } => {
-            Entry::Settlement(manual_entry::Settlement { amount_idr: idr(*amount), reference: reference.to_string() })
+            Entry::Settlement(manual_entry::Settlement {
+                amount_idr: idr(*amount),
+                reference: reference.to_string(),
+            })
         }
         ManualEntry::Correction { entry } => Entry::Correction(position(*entry)),
-        ManualEntry::Reversal { reference, kind, amount } => Entry::Reversal(manual_entry::Reversal {
-            reference: reference.to_string(),
-            kind: payments::reversal_kind(*kind).into(),
-            amount: stated(*amount, Amount::AmountIdr, Amount::TotalIdr),
-        }),
+        ManualEntry::Reversal { reference, kind, amount } => {
+            Entry::Reversal(manual_entry::Reversal {
+                reference: reference.to_string(),
+                kind: payments::reversal_kind(*kind).into(),
+                amount: stated(*amount, Amount::AmountIdr, Amount::TotalIdr),
+            })
+        }
         ManualEntry::FailedTransfer { reference } => Entry::FailedTransfer(reference.to_string()),
         ManualEntry::AbandonedAttempt { number } => Entry::AbandonedAttempt(*number),
     };
@@ -182,7 +205,11 @@ fn manual_entry(entry: &ManualEntry) -> admin::ManualEntry {
 }
 
 /// Converts the amount of a reversal to the `oneof` that has these two variants.
-pub(super) fn stated<T>(amount: ReversedAmount, part: fn(i64) -> T, total: fn(i64) -> T) -> Option<T> {
+pub(super) fn stated<T>(
+    amount: ReversedAmount,
+    part: fn(i64) -> T,
+    total: fn(i64) -> T,
+) -> Option<T> {
     match amount {
         ReversedAmount::Part(amount) => Some(part(idr(amount))),
         ReversedAmount::Total(amount) => Some(total(idr(amount))),
@@ -208,19 +235,26 @@ fn logged_step(step: &RefundStep) -> Logged {
         RefundStep::Abandon { number } => Logged::Abandon(*number),
         RefundStep::OpenDispute { reference } => Logged::OpenDispute(reference.to_string()),
         RefundStep::FailTransfer { reference } => Logged::FailTransfer(reference.to_string()),
-        RefundStep::Defer { attempts, obstacle } => {
-            Logged::Defer(logged::Defer { attempts: *attempts, obstacle: obstacle.name().to_owned() })
-        }
-        RefundStep::Start { number, channel, amount } => {
-            Logged::Start(logged::Start { number: *number, link: channel.link(), amount_idr: idr(*amount) })
-        }
-        RefundStep::Resend { number, sends } => Logged::Resend(logged::Resend { number: *number, sends: *sends }),
-        RefundStep::Accept { number, channel, amount, reference } => Logged::Accept(logged::Accept {
+        RefundStep::Defer { attempts, obstacle } => Logged::Defer(logged::Defer {
+            attempts: *attempts,
+            obstacle: obstacle.name().to_owned(),
+        }),
+        RefundStep::Start { number, channel, amount } => Logged::Start(logged::Start {
             number: *number,
             link: channel.link(),
             amount_idr: idr(*amount),
-            reference: reference.to_string(),
         }),
+        RefundStep::Resend { number, sends } => {
+            Logged::Resend(logged::Resend { number: *number, sends: *sends })
+        }
+        RefundStep::Accept { number, channel, amount, reference } => {
+            Logged::Accept(logged::Accept {
+                number: *number,
+                link: channel.link(),
+                amount_idr: idr(*amount),
+                reference: reference.to_string(),
+            })
+        }
         RefundStep::Fail { number, sends, obstacle, reference } => Logged::Fail(logged::Fail {
             number: *number,
             sends: *sends,
@@ -230,7 +264,12 @@ fn logged_step(step: &RefundStep) -> Logged {
         RefundStep::RecordPayout { number, paid, reference } => {
             let (link, amount) = paid.link_and_amount();
             let amount = stated(amount, Amount::AmountIdr, Amount::TotalIdr);
-            Logged::RecordPayout(logged::RecordPayout { number: *number, link, reference: reference.to_string(), amount })
+            Logged::RecordPayout(logged::RecordPayout {
+                number: *number,
+                link,
+                reference: reference.to_string(),
+                amount,
+            })
         }
     }
 }

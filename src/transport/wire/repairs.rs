@@ -26,5 +26,10 @@ pub(crate) fn repair(repair: &storage::Repair) -> admin::Repair {
 
 pub(crate) fn fork(fork: &storage::Fork) -> admin::Fork {
     // Both enums have the same numbers.
-    admin::Fork { node_id: fork.node_id, other_node_id: fork.other_node_id, log_index: fork.log_index, cause: fork.cause }
+    admin::Fork {
+        node_id: fork.node_id,
+        other_node_id: fork.other_node_id,
+        log_index: fork.log_index,
+        cause: fork.cause,
+    }
 }

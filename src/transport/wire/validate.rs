@@ -13,9 +13,9 @@ use crate::domain::series::SeriesTerms;
 use crate::domain::stamping::reference::is_derived_key;
 use crate::domain::stamping::{DocumentRef, StampSource};
 use crate::domain::{
-    AccountId, Command, CorrectionReason, DocumentDigest, Gateway, KeyCheck, LedgerTime, OrderId, PaymentDetails, PaymentId,
-    PaymentName, Place, PolicyTerms, Quantity, ReversalKind, ReversedAmount, Rupiah, SeriesCode, SettlementReference,
-    StampNumber,
+    AccountId, Command, CorrectionReason, DocumentDigest, Gateway, KeyCheck, LedgerTime, OrderId,
+    PaymentDetails, PaymentId, PaymentName, Place, PolicyTerms, Quantity, ReversalKind,
+    ReversedAmount, Rupiah, SeriesCode, SettlementReference, StampNumber,
 };
 use crate::input::gateway::is_reserved_order_id;
 use crate::input::personal;
@@ -106,20 +106,30 @@ pub fn record_payment(request: &v1::RecordPaymentRequest) -> Result<Command, Bad
     let order = order_id(&request.order_id)?;
     let amount = Rupiah::payment(request.amount_idr).field("amount_idr")?;
     let negative = |_| BadField { field: "fee_idr", limit: Limit::Text("must not be negative") };
-    let exclusive_id = (!request.exclusive_id.is_empty()).then(|| PaymentId::new(&request.exclusive_id));
+    let exclusive_id =
+        (!request.exclusive_id.is_empty()).then(|| PaymentId::new(&request.exclusive_id));
     let details = PaymentDetails {
         fee: Rupiah::from_idr(request.fee_idr.try_into().map_err(negative)?),
-        other_ids: request.other_ids.iter().map(|id| PaymentId::new(id)).collect::<Result<_, _>>().field("other_ids")?,
+        other_ids: request
+            .other_ids
+            .iter()
+            .map(|id| PaymentId::new(id))
+            .collect::<Result<_, _>>()
+            .field("other_ids")?,
         exclusive_id: exclusive_id.transpose().field("exclusive_id")?,
-        method: (!request.method.is_empty()).then(|| payment_method(&request.method)).transpose()?,
+        method: (!request.method.is_empty())
+            .then(|| payment_method(&request.method))
+            .transpose()?,
     };
-    details.check(amount).map_err(|(field, limit)| BadField { field, limit: Limit::Value(limit) })?;
+    details
+        .check(amount)
+        .map_err(|(field, limit)| BadField { field, limit: Limit::Value(limit) })?;
     Ok(Command::record_payment(payment, order, amount, details))
 }
 
 fn payment_method(name: &str) -> Result<PaymentMethod, BadField> {
-    let limit = "must be empty, virtual_account, retail_outlet, qris, gopay, shopeepay, dana, ovo, linkaja, astrapay, card, \
-                 kredivo, akulaku or other";
+    let limit = "must be empty, virtual_account, retail_outlet, qris, gopay, shopeepay, dana, \
+                 ovo, linkaja, astrapay, card, kredivo, akulaku or other";
     PaymentMethod::named(name).ok_or(BadField::new("method", limit))
 }
 
@@ -138,8 +148,12 @@ pub fn reverse_payment(request: &admin::ReversePaymentRequest) -> Result<Command
         reference: SettlementReference::new(&request.reference).field("reference")?,
         kind: reversal_kind(request.kind())?,
         amount: match request.amount {
-            Some(Amount::AmountIdr(idr)) => ReversedAmount::Part(Rupiah::payment(idr).field("amount_idr")?),
-            Some(Amount::TotalIdr(idr)) => ReversedAmount::Total(Rupiah::payment(idr).field("total_idr")?),
+            Some(Amount::AmountIdr(idr)) => {
+                ReversedAmount::Part(Rupiah::payment(idr).field("amount_idr")?)
+            }
+            Some(Amount::TotalIdr(idr)) => {
+                ReversedAmount::Total(Rupiah::payment(idr).field("total_idr")?)
+            }
             None => ReversedAmount::Whole,
         },
     })
@@ -178,14 +192,23 @@ pub fn stamp_from_account(request: &v1::StampFromAccountRequest) -> Result<Comma
     stamp(account, &request.document_sha256, &request.document_ref, request.allow_placeholder)
 }
 
-fn stamp(source: StampSource, sha256: &[u8], reference: &str, allows_placeholder: bool) -> Result<Command, BadField> {
+fn stamp(
+    source: StampSource,
+    sha256: &[u8],
+    reference: &str,
+    allows_placeholder: bool,
+) -> Result<Command, BadField> {
     let document = DocumentDigest::new(sha256).field("document_sha256")?;
     if is_derived_key(document) {
-        return Err(BadField::new("document_sha256", "is a value that the ledger reserves: send the SHA-256 of the document"));
+        return Err(BadField::new(
+            "document_sha256",
+            "is a value that the ledger reserves: send the SHA-256 of the document",
+        ));
     }
     if is_placeholder(document.as_bytes()) && !allows_placeholder {
-        let limit = "stands for no document: it is all zeros, or the digest of an empty file or of text such as \"undefined\" \
-                     (hash the document's bytes, or set allow_placeholder)";
+        let limit = "stands for no document: it is all zeros, or the digest of an empty file or \
+                     of text such as \"undefined\" (hash the document's bytes, or set \
+                     allow_placeholder)";
         return Err(BadField::new("document_sha256", limit));
     }
     Ok(Command::stamp(source, document, new_document_ref(reference)?))
@@ -194,9 +217,13 @@ fn stamp(source: StampSource, sha256: &[u8], reference: &str, allows_placeholder
 /// Parses a reference that is to be stored. Empty text means none.
 pub(crate) fn new_document_ref(text: &str) -> Result<Option<DocumentRef>, BadField> {
     let reference = DocumentRef::optional(text).field("document_ref")?;
-    let limit = "must not look like a phone, identity or tax number, because it is stored permanently (if it is none, prefix it \
-                 with a letter)";
-    if personal::has_personal_form(text) { Err(BadField::new("document_ref", limit)) } else { Ok(reference) }
+    let limit = "must not look like a phone, identity or tax number, because it is stored \
+                 permanently (if it is none, prefix it with a letter)";
+    if personal::has_personal_form(text) {
+        Err(BadField::new("document_ref", limit))
+    } else {
+        Ok(reference)
+    }
 }
 
 /// Parses the optional document digest of a verification request.
@@ -216,7 +243,9 @@ pub fn account_id(text: &str) -> Result<AccountId, BadField> {
 }
 
 fn new_order_id(text: &str) -> Result<OrderId, BadField> {
-    let limit = Limit::Text("must not be a UUID of version 8: those are reserved for orders of other systems");
+    let limit = Limit::Text(
+        "must not be a UUID of version 8: those are reserved for orders of other systems",
+    );
     let order = order_id(text)?;
     if is_reserved_order_id(order) { Err(BadField { field: "order_id", limit }) } else { Ok(order) }
 }
@@ -226,10 +255,15 @@ fn new_order_id(text: &str) -> Result<OrderId, BadField> {
 /// stay readable. `issuance::new_ids` checks the part after a portal's prefix.
 fn new_account_id(text: &str) -> Result<AccountId, BadField> {
     let limit = Limit::Text(
-        "must not be 10 to 16 digits without a letter: that may be a phone or identity number (if it is not, prefix it with a letter)",
+        "must not be 10 to 16 digits without a letter: that may be a phone or identity number (if \
+         it is not, prefix it with a letter)",
     );
     let account = account_id(text)?;
-    if personal::has_personal_length(text) { Err(BadField { field: "account_id", limit }) } else { Ok(account) }
+    if personal::has_personal_length(text) {
+        Err(BadField { field: "account_id", limit })
+    } else {
+        Ok(account)
+    }
 }
 
 pub fn payment_name(gateway: &str, payment_id: &str) -> Result<PaymentName, BadField> {
@@ -241,9 +275,14 @@ pub fn payment_name(gateway: &str, payment_id: &str) -> Result<PaymentName, BadF
 
 pub fn consistency(wire: i32) -> Result<Consistency, BadField> {
     match v1::ReadConsistency::try_from(wire) {
-        Ok(v1::ReadConsistency::Unspecified | v1::ReadConsistency::Linearizable) => Ok(Consistency::Linearizable),
+        Ok(v1::ReadConsistency::Unspecified | v1::ReadConsistency::Linearizable) => {
+            Ok(Consistency::Linearizable)
+        }
         Ok(v1::ReadConsistency::Stale) => Ok(Consistency::Stale),
-        Err(_) => Err(BadField { field: "consistency", limit: Limit::Text("must be one of the values of ReadConsistency") }),
+        Err(_) => Err(BadField {
+            field: "consistency",
+            limit: Limit::Text("must be one of the values of ReadConsistency"),
+        }),
     }
 }
 
@@ -252,7 +291,11 @@ pub fn batch_size(commands: usize) -> Result<(), BadField> {
     if (1..=limits::BATCH_COMMANDS_MAX).contains(&commands) {
         return Ok(());
     }
-    let limit = InvalidValue::Range { min: 1, max: limits::BATCH_COMMANDS_MAX as u64, got: commands as i128 };
+    let limit = InvalidValue::Range {
+        min: 1,
+        max: limits::BATCH_COMMANDS_MAX as u64,
+        got: commands as i128,
+    };
     Err(BadField { field: "commands", limit: Limit::Value(limit) })
 }
 
@@ -274,25 +317,36 @@ pub fn batch_command(index: usize, command: &v1::Command) -> Result<Command, Fai
 
 /// The error does not repeat the text, which may be a key.
 pub fn key_check(text: &str) -> Result<KeyCheck, BadField> {
-    hex::FromHex::from_hex(text)
-        .map_err(|_| BadField { field: "key_check", limit: Limit::Text("must be 16 hexadecimal digits") })
+    hex::FromHex::from_hex(text).map_err(|_| BadField {
+        field: "key_check",
+        limit: Limit::Text("must be 16 hexadecimal digits"),
+    })
 }
 
 /// `key_check` identifies the serial key of the series.
-pub fn open_series(request: &admin::OpenSeriesRequest, key_check: KeyCheck) -> Result<Command, BadField> {
+pub fn open_series(
+    request: &admin::OpenSeriesRequest,
+    key_check: KeyCheck,
+) -> Result<Command, BadField> {
     let code = SeriesCode::new(&request.series_code).field("series_code")?;
     let first_number = StampNumber::new(request.first_number).field("first_number")?;
     let capacity = request.capacity;
     let face_value_idr = request.face_value_idr;
     let window_ms = request.payment_window_ms;
-    let terms = SeriesTerms::new(code, first_number, capacity, face_value_idr, window_ms, key_check);
+    let terms =
+        SeriesTerms::new(code, first_number, capacity, face_value_idr, window_ms, key_check);
     let terms = terms.and_then(|terms| terms.with_floor(request.floor));
-    terms.map(Command::OpenSeries).map_err(|term| BadField { field: term.field, limit: Limit::Value(term.limit) })
+    terms
+        .map(Command::OpenSeries)
+        .map_err(|term| BadField { field: term.field, limit: Limit::Value(term.limit) })
 }
 
 pub fn set_policy(request: &admin::SetPolicyRequest) -> Result<Command, BadField> {
-    let terms = PolicyTerms::new(request.version, request.void_refund_percent, request.void_window_ms);
-    terms.map(Command::SetPolicy).map_err(|term| BadField { field: term.field, limit: Limit::Value(term.limit) })
+    let terms =
+        PolicyTerms::new(request.version, request.void_refund_percent, request.void_window_ms);
+    terms
+        .map(Command::SetPolicy)
+        .map_err(|term| BadField { field: term.field, limit: Limit::Value(term.limit) })
 }
 
 pub fn settle_refund(request: &admin::SettleRefundRequest) -> Result<Command, BadField> {
@@ -308,12 +362,17 @@ pub fn page_size(asked: u32) -> Result<usize, BadField> {
     match asked {
         0 => Ok(limits::PAGE_SIZE_DEFAULT as usize),
         asked if asked <= max => Ok(asked as usize),
-        got => Err(InvalidValue::Range { min: 0, max: max.into(), got: got.into() }).field("page_size"),
+        got => {
+            Err(InvalidValue::Range { min: 0, max: max.into(), got: got.into() }).field("page_size")
+        }
     }
 }
 
 /// Treats an empty string as absent.
-fn optional<T>(text: &str, parse: impl Fn(&str) -> Result<T, InvalidValue>) -> Result<Option<T>, InvalidValue> {
+fn optional<T>(
+    text: &str,
+    parse: impl Fn(&str) -> Result<T, InvalidValue>,
+) -> Result<Option<T>, InvalidValue> {
     if text.is_empty() { Ok(None) } else { parse(text).map(Some) }
 }
 
@@ -322,11 +381,17 @@ fn period(from: i64, until: i64, names: [&'static str; 2]) -> Result<Period, Bad
     let bound = |ms, unset, field| match u64::try_from(ms) {
         Ok(0) => Ok(LedgerTime(unset)),
         Ok(ms) => Ok(LedgerTime(ms)),
-        Err(_) => Err(BadField { field, limit: Limit::Text("must be 0 or a Unix time in milliseconds") }),
+        Err(_) => {
+            Err(BadField { field, limit: Limit::Text("must be 0 or a Unix time in milliseconds") })
+        }
     };
-    let period = Period { from: bound(from, 0, names[0])?, until: bound(until, u64::MAX, names[1])? };
+    let period =
+        Period { from: bound(from, 0, names[0])?, until: bound(until, u64::MAX, names[1])? };
     if period.from >= period.until {
-        return Err(BadField { field: names[1], limit: Limit::Text("must be later than the start of the period") });
+        return Err(BadField {
+            field: names[1],
+            limit: Limit::Text("must be later than the start of the period"),
+        });
     }
     Ok(period)
 }
@@ -340,7 +405,10 @@ pub(super) fn distinct_values<T: TryFrom<i32> + Default + PartialEq>(
     let mut values = Vec::new();
     for value in asked {
         // 0 is UNSPECIFIED, which is also the default.
-        let value = T::try_from(*value).ok().filter(|value| *value != T::default()).ok_or(BadField::new(field, allowed))?;
+        let value = T::try_from(*value)
+            .ok()
+            .filter(|value| *value != T::default())
+            .ok_or(BadField::new(field, allowed))?;
         if values.contains(&value) {
             return Err(BadField::new(field, "must not repeat a value"));
         }
@@ -357,17 +425,29 @@ pub fn order_filter(request: &admin::ListOrdersRequest) -> Result<OrderFilter, B
     Ok(OrderFilter {
         states: order_states(&request.states)?,
         account: optional(&request.account_id, AccountId::new).field("account_id")?,
-        placed: period(request.placed_from_ms, request.placed_until_ms, ["placed_from_ms", "placed_until_ms"])?,
+        placed: period(
+            request.placed_from_ms,
+            request.placed_until_ms,
+            ["placed_from_ms", "placed_until_ms"],
+        )?,
     })
 }
 
 pub fn payment_filter(request: &admin::ListPaymentsRequest) -> Result<PaymentFilter, BadField> {
     Ok(PaymentFilter {
-        states: distinct_values("states", &request.states, "must be PaymentState values other than UNSPECIFIED")?,
+        states: distinct_values(
+            "states",
+            &request.states,
+            "must be PaymentState values other than UNSPECIFIED",
+        )?,
         gateway: optional(&request.gateway, Gateway::new).field("gateway")?,
         account: optional(&request.account_id, AccountId::new).field("account_id")?,
         order: optional(&request.order_id, OrderId::parse).field("order_id")?,
-        recorded: period(request.recorded_from_ms, request.recorded_until_ms, ["recorded_from_ms", "recorded_until_ms"])?,
+        recorded: period(
+            request.recorded_from_ms,
+            request.recorded_until_ms,
+            ["recorded_from_ms", "recorded_until_ms"],
+        )?,
     })
 }
 
@@ -376,9 +456,9 @@ pub fn page_after(token: &str) -> Result<Option<Place>, BadField> {
     if token.is_empty() {
         return Ok(None);
     }
-    let place = token
-        .split_once('.')
-        .and_then(|(log_index, offset)| Some(Place { log_index: log_index.parse().ok()?, offset: offset.parse().ok()? }));
+    let place = token.split_once('.').and_then(|(log_index, offset)| {
+        Some(Place { log_index: log_index.parse().ok()?, offset: offset.parse().ok()? })
+    });
     let limit = Limit::Text("must be empty or a next_page_token");
     place.map(Some).ok_or(BadField { field: "page_token", limit })
 }
@@ -386,7 +466,9 @@ pub fn page_after(token: &str) -> Result<Option<Place>, BadField> {
 /// # Errors
 /// `INVALID_FIELD` if the length is not `N`.
 pub fn fixed_bytes<const N: usize>(field: &'static str, bytes: &[u8]) -> Result<[u8; N], Failure> {
-    bytes.try_into().map_err(|_| Failure::invalid(field, format_args!("must have {N} bytes, has {}", bytes.len())))
+    bytes.try_into().map_err(|_| {
+        Failure::invalid(field, format_args!("must have {N} bytes, has {}", bytes.len()))
+    })
 }
 
 /// Validates the lifetime of a join token, in milliseconds.
@@ -397,7 +479,9 @@ pub fn token_validity(valid_for_ms: i64) -> Result<u64, Failure> {
     let min = limits::JOIN_TOKEN_VALID_MS_MIN;
     let max = limits::JOIN_TOKEN_VALID_MS_MAX;
     let valid = u64::try_from(valid_for_ms).ok().filter(|valid| (min..=max).contains(valid));
-    valid.ok_or_else(|| Failure::invalid("valid_for_ms", format_args!("must be {min} to {max}, is {valid_for_ms}")))
+    valid.ok_or_else(|| {
+        Failure::invalid("valid_for_ms", format_args!("must be {min} to {max}, is {valid_for_ms}"))
+    })
 }
 
 /// # Errors
@@ -409,19 +493,36 @@ pub fn log_filter_duration(for_ms: i64) -> Result<Duration, Failure> {
 /// # Errors
 /// `INVALID_FIELD` if the interval is out of range.
 pub fn metrics_interval(metrics_apart_ms: i64) -> Result<Duration, Failure> {
-    duration_in_range("metrics_apart_ms", metrics_apart_ms, Duration::ZERO, limits::DEBUG_METRICS_INTERVAL_MAX)
+    duration_in_range(
+        "metrics_apart_ms",
+        metrics_apart_ms,
+        Duration::ZERO,
+        limits::DEBUG_METRICS_INTERVAL_MAX,
+    )
 }
 
-fn duration_in_range(field: &'static str, given_ms: i64, min: Duration, max: Duration) -> Result<Duration, Failure> {
-    let given = u64::try_from(given_ms).ok().map(Duration::from_millis).filter(|given| (min..=max).contains(given));
+fn duration_in_range(
+    field: &'static str,
+    given_ms: i64,
+    min: Duration,
+    max: Duration,
+) -> Result<Duration, Failure> {
+    let given = u64::try_from(given_ms)
+        .ok()
+        .map(Duration::from_millis)
+        .filter(|given| (min..=max).contains(given));
     let bounds = (min.as_millis(), max.as_millis());
-    given.ok_or_else(|| Failure::invalid(field, format_args!("must be {} to {}, is {given_ms}", bounds.0, bounds.1)))
+    given.ok_or_else(|| {
+        Failure::invalid(field, format_args!("must be {} to {}, is {given_ms}", bounds.0, bounds.1))
+    })
 }
 
 /// Checks a node's `host:port`. The host may be a name, which is resolved for each connection.
 #[must_use]
 pub fn is_host_port(address: &str) -> bool {
-    let is_good = |(host, port): (&str, &str)| !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port != 0);
+    let is_good = |(host, port): (&str, &str)| {
+        !host.is_empty() && port.parse::<u16>().is_ok_and(|port| port != 0)
+    };
     address.len() <= limits::ADDRESS_CHARS_MAX && address.rsplit_once(':').is_some_and(is_good)
 }
 
@@ -443,6 +544,9 @@ mod tests {
     #[test]
     fn unknown_method_is_answered_with_every_known_one() {
         let message = Failure::from(payment_method("QRIS").unwrap_err()).message;
-        assert!(PaymentMethod::ALL.iter().all(|method| message.contains(method.name())), "{message}");
+        assert!(
+            PaymentMethod::ALL.iter().all(|method| message.contains(method.name())),
+            "{message}"
+        );
     }
 }

@@ -1,7 +1,9 @@
 //! Validation of the requests of `RefundService`, by the rules of [`super::validate`].
 
 use super::filters::RefundFilter;
-use super::validate::{BadField, Field as _, distinct_values, order_id, payment_name, reversal_kind};
+use super::validate::{
+    BadField, Field as _, distinct_values, order_id, payment_name, reversal_kind,
+};
 use crate::domain::payment::approval::ManualEntry;
 use crate::domain::payment::refund_command::{RefundCommand, RefundStep};
 use crate::domain::payment::refund_policy::RefundPolicy;
@@ -16,7 +18,11 @@ pub(crate) fn set_policy(request: &admin::SetRefundPolicyRequest) -> Result<Comm
 }
 
 fn policy(policy: &admin::RefundPolicy) -> Result<RefundPolicy, BadField> {
-    let sum = |idr: i64, field| idr.try_into().map(Rupiah::from_idr).map_err(|_| BadField::new(field, "must not be negative"));
+    let sum = |idr: i64, field| {
+        idr.try_into()
+            .map(Rupiah::from_idr)
+            .map_err(|_| BadField::new(field, "must not be negative"))
+    };
     let daily_cap = sum(policy.daily_cap_idr, "policy.daily_cap_idr")?;
     if daily_cap == Rupiah::ZERO && (policy.midtrans || policy.xendit) {
         return Err(BadField::new("policy.daily_cap_idr", "must be at least 1 if a gateway is on"));
@@ -28,18 +34,27 @@ fn policy(policy: &admin::RefundPolicy) -> Result<RefundPolicy, BadField> {
         payout_links: policy.payout_links,
         is_dry_run: policy.dry_run,
         daily_cap,
-        second_clerk_above: policy.second_clerk_above_idr.map(|idr| sum(idr, "policy.second_clerk_above_idr")).transpose()?,
+        second_clerk_above: policy
+            .second_clerk_above_idr
+            .map(|idr| sum(idr, "policy.second_clerk_above_idr"))
+            .transpose()?,
     })
 }
 
 /// Returns the filter, and the policy to assume instead of the one in force.
-pub(crate) fn list(request: &admin::ListRefundsRequest) -> Result<(RefundFilter, Option<RefundPolicy>), BadField> {
+pub(crate) fn list(
+    request: &admin::ListRefundsRequest,
+) -> Result<(RefundFilter, Option<RefundPolicy>), BadField> {
     const STATES: &str = "must be RefundState values other than UNSPECIFIED and PAID";
     let states = distinct_values("states", &request.states, STATES)?;
     if states.contains(&v1::RefundState::Paid) {
         return Err(BadField::new("states", STATES));
     }
-    let payers = distinct_values("payers", &request.payers, "must be RefundPayer values other than UNSPECIFIED")?;
+    let payers = distinct_values(
+        "payers",
+        &request.payers,
+        "must be RefundPayer values other than UNSPECIFIED",
+    )?;
     Ok((RefundFilter { states, payers }, request.policy.as_ref().map(policy).transpose()?))
 }
 
@@ -72,17 +87,23 @@ pub(crate) fn abandon(request: &admin::AbandonAttemptRequest) -> Result<Command,
 
 pub(crate) fn open_dispute(request: &admin::TransferRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
-    Ok(RefundStep::OpenDispute { reference: reference(&request.reference, "reference")? }.of(payment))
+    Ok(RefundStep::OpenDispute { reference: reference(&request.reference, "reference")? }
+        .of(payment))
 }
 
 pub(crate) fn fail_transfer(request: &admin::TransferRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
-    Ok(RefundStep::FailTransfer { reference: reference(&request.reference, "reference")? }.of(payment))
+    Ok(RefundStep::FailTransfer { reference: reference(&request.reference, "reference")? }
+        .of(payment))
 }
 
 pub(crate) fn approve(request: &admin::ApproveEntryRequest) -> Result<Command, BadField> {
     let payment = payment_name(&request.gateway, &request.payment_id)?;
-    let entry = request.entry.as_ref().and_then(|entry| entry.entry.as_ref()).ok_or(BadField::new("entry", "is missing"))?;
+    let entry = request
+        .entry
+        .as_ref()
+        .and_then(|entry| entry.entry.as_ref())
+        .ok_or(BadField::new("entry", "is missing"))?;
     let entry = match entry {
         Entry::Payment(paid) => ManualEntry::Payment {
             order: order_id(&paid.order_id).map_err(|bad| bad.renamed("entry.payment.order_id"))?,
@@ -92,20 +113,29 @@ pub(crate) fn approve(request: &admin::ApproveEntryRequest) -> Result<Command, B
             amount: Rupiah::payment(settled.amount_idr).field("entry.settlement.amount_idr")?,
             reference: reference(&settled.reference, "entry.settlement.reference")?,
         },
-        Entry::Correction(at) => ManualEntry::Correction { entry: Place { log_index: at.log_index, offset: at.offset } },
+        Entry::Correction(at) => {
+            ManualEntry::Correction { entry: Place { log_index: at.log_index, offset: at.offset } }
+        }
         Entry::Reversal(reversal) => ManualEntry::Reversal {
             reference: reference(&reversal.reference, "entry.reversal.reference")?,
-            kind: reversal_kind(reversal.kind()).map_err(|bad| bad.renamed("entry.reversal.kind"))?,
+            kind: reversal_kind(reversal.kind())
+                .map_err(|bad| bad.renamed("entry.reversal.kind"))?,
             amount: match reversal.amount {
-                Some(Amount::AmountIdr(idr)) => ReversedAmount::Part(Rupiah::payment(idr).field("entry.reversal.amount_idr")?),
-                Some(Amount::TotalIdr(idr)) => ReversedAmount::Total(Rupiah::payment(idr).field("entry.reversal.total_idr")?),
+                Some(Amount::AmountIdr(idr)) => {
+                    ReversedAmount::Part(Rupiah::payment(idr).field("entry.reversal.amount_idr")?)
+                }
+                Some(Amount::TotalIdr(idr)) => {
+                    ReversedAmount::Total(Rupiah::payment(idr).field("entry.reversal.total_idr")?)
+                }
                 None => ReversedAmount::Whole,
             },
         },
-        Entry::FailedTransfer(text) => ManualEntry::FailedTransfer { reference: reference(text, "entry.failed_transfer")? },
-        Entry::AbandonedAttempt(number) => {
-            ManualEntry::AbandonedAttempt { number: attempt_number(*number, "entry.abandoned_attempt")? }
+        Entry::FailedTransfer(text) => {
+            ManualEntry::FailedTransfer { reference: reference(text, "entry.failed_transfer")? }
         }
+        Entry::AbandonedAttempt(number) => ManualEntry::AbandonedAttempt {
+            number: attempt_number(*number, "entry.abandoned_attempt")?,
+        },
     };
     Ok(RefundStep::Approve(entry).of(payment))
 }

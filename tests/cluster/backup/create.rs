@@ -13,7 +13,9 @@ use crate::harness::{Cluster, until};
 use crate::rejoin::place_orders;
 
 fn until_unpinned(cluster: &Cluster) {
-    until("the node removes its checkpoint", || fs::read_dir(cluster.data_dir(1).join("snapshots")).unwrap().count() == 0);
+    until("the node removes its checkpoint", || {
+        fs::read_dir(cluster.data_dir(1).join("snapshots")).unwrap().count() == 0
+    });
 }
 
 #[test]
@@ -37,10 +39,21 @@ fn follower_backs_up_every_acknowledged_order_under_load() {
     // A survivor without a majority is backed up only on request.
     until("all nodes have every order", || cluster.same_digest());
     let digest = cluster.statuses()[0]["digest"].clone();
-    cluster.nodes().into_iter().filter(|node| *node != follower).for_each(|node| cluster.kill(node));
-    assert_refused(&target.run(&cluster, "create", &["--timeout", "1s"]), 8, &["starting the backup"]);
+    cluster
+        .nodes()
+        .into_iter()
+        .filter(|node| *node != follower)
+        .for_each(|node| cluster.kill(node));
+    assert_refused(
+        &target.run(&cluster, "create", &["--timeout", "1s"]),
+        8,
+        &["starting the backup"],
+    );
     let last = target.json(&cluster, "create", &["--stale"]);
-    assert!(last["digest"].as_str().unwrap().starts_with(digest.as_str().unwrap()), "{last} {digest}");
+    assert!(
+        last["digest"].as_str().unwrap().starts_with(digest.as_str().unwrap()),
+        "{last} {digest}"
+    );
 
     cluster.kill(follower);
     let verified = target.json(&cluster, "verify", &[id_of(&created)]);
@@ -65,7 +78,10 @@ fn second_backup_sends_only_new_files_and_no_key() {
     let second = target.json(&cluster, "create", &[]);
     let bytes = |backup: &Value, key: &str| backup[key].as_u64().unwrap();
     assert!(bytes(&second, "sent_bytes") < bytes(&first, "sent_bytes"), "{first} {second}");
-    assert!(bytes(&second, "sent_bytes") + stored.len() <= bytes(&second, "size_bytes"), "{second}");
+    assert!(
+        bytes(&second, "sent_bytes") + stored.len() <= bytes(&second, "size_bytes"),
+        "{second}"
+    );
     assert_eq!(fs::metadata(&table).unwrap().ino(), stored.ino(), "the table was written again");
     assert_eq!(target.ids(&cluster), [id_of(&first), id_of(&second)]);
     until_unpinned(&cluster);
@@ -74,10 +90,19 @@ fn second_backup_sends_only_new_files_and_no_key() {
     let with_key = ["--key-file", key_file.to_str().unwrap()];
     assert_eq!(target.json(&cluster, "verify", &with_key)["orders"], 201);
     for key in [vec![7; 32], "07".repeat(32).into_bytes()] {
-        assert!(target.contents().values().all(|content| !content.windows(key.len()).any(|window| window == key)));
+        assert!(
+            target
+                .contents()
+                .values()
+                .all(|content| !content.windows(key.len()).any(|window| window == key))
+        );
     }
     cluster.write_key("08");
-    assert_refused(&target.run(&cluster, "verify", &with_key), 12, &["does not hold the serial key"]);
+    assert_refused(
+        &target.run(&cluster, "verify", &with_key),
+        12,
+        &["does not hold the serial key"],
+    );
 }
 
 #[test]
@@ -104,7 +129,9 @@ fn killed_backup_counts_for_nothing_and_can_be_repeated() {
     // A backup does not hold up a graceful stop.
     let running = target.start_slow_backup(&cluster, "10B");
     cluster.send_sigterm(1);
-    assert!(cluster.wait(1).success() && !cluster.log(1).contains("\"event\":\"shutdown_timeout\""));
+    assert!(
+        cluster.wait(1).success() && !cluster.log(1).contains("\"event\":\"shutdown_timeout\"")
+    );
     assert_eq!(running.wait().0, Some(1));
     assert_eq!(target.ids(&cluster), [""; 0]);
     cluster.start(1);
@@ -132,7 +159,9 @@ fn another_clusters_target_and_backup_are_refused_by_name() {
     assert!(target.contents() == before);
     assert_refused(&target.run(&ours, "verify", &["--cluster-id", clusters[1]]), 12, &clusters);
 
-    for (key, content) in their_target.contents().into_iter().filter(|(key, _)| key != "cluster.json") {
+    for (key, content) in
+        their_target.contents().into_iter().filter(|(key, _)| key != "cluster.json")
+    {
         fs::write(target.path(&key), content).unwrap();
     }
     let named = ["is foreign", id_of(&foreign), clusters[1]];
@@ -149,7 +178,8 @@ fn litter_of_file_managers_is_ignored() {
     let id = id_of(&target.json(&cluster, "create", &[])).to_owned();
     let copies = ["._ID.json", "ID (1).json", "ID copy.json", "@eaDir/ID.json"]
         .map(|name| format!("backups/{}", name.replace("ID", &id)));
-    let litter = [&copies[..], &["pruning/.DS_Store".to_owned(), format!("pending/._{id}.json")]].concat();
+    let litter =
+        [&copies[..], &["pruning/.DS_Store".to_owned(), format!("pending/._{id}.json")]].concat();
     for path in litter.iter().map(|key| target.path(key)) {
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, "litter").unwrap();
@@ -168,7 +198,11 @@ fn bad_arguments_name_their_cause() {
     let target = Folder::new();
     let unmounted = target.path("missing/backups");
     let unmounted = unmounted.to_str().unwrap();
-    assert_refused(&cluster.stampede(&["backup", "create", unmounted]), 1, &["cannot create", unmounted]);
+    assert_refused(
+        &cluster.stampede(&["backup", "create", unmounted]),
+        1,
+        &["cannot create", unmounted],
+    );
     assert_refused(&cluster.stampede(&["backup", "list", unmounted]), 7, &["there is no folder"]);
     assert_refused(&target.run(&cluster, "create", &["--max-rate", "fast"]), 2, &["such as 32MiB"]);
     assert_refused(&target.run(&cluster, "list", &[]), 7, &["is not a backup target"]);
@@ -181,15 +215,33 @@ fn bad_arguments_name_their_cause() {
 fn read_outside_the_pinned_files_is_invalid() {
     let cluster = one_node();
     let open = Request::Open(OpenBackup::default());
-    let read = |file: &str, offset, length| Request::Read(BackupRange { file: file.to_owned(), offset, length });
-    let invalid =
-        [read("absent", 0, 1), read("CURRENT", 0, 0), read("CURRENT", 0, 999), read("CURRENT", u64::MAX, 1), open.clone()];
-    let calls = invalid.map(|request| vec![open.clone(), request]).into_iter().chain([vec![read("CURRENT", 0, 1)], vec![]]);
+    let read = |file: &str, offset, length| {
+        Request::Read(BackupRange { file: file.to_owned(), offset, length })
+    };
+    let invalid = [
+        read("absent", 0, 1),
+        read("CURRENT", 0, 0),
+        read("CURRENT", 0, 999),
+        read("CURRENT", u64::MAX, 1),
+        open.clone(),
+    ];
+    let calls = invalid
+        .map(|request| vec![open.clone(), request])
+        .into_iter()
+        .chain([vec![read("CURRENT", 0, 1)], vec![]]);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     for requests in calls {
-        let sent = tokio_stream::iter(requests.clone().into_iter().map(|request| ReadBackupRequest { request: Some(request) }));
+        let sent = tokio_stream::iter(
+            requests
+                .clone()
+                .into_iter()
+                .map(|request| ReadBackupRequest { request: Some(request) }),
+        );
         let ended = runtime.block_on(async {
-            let mut client = BackupServiceClient::connect(format!("http://{}", cluster.admin_address(1))).await.unwrap();
+            let mut client =
+                BackupServiceClient::connect(format!("http://{}", cluster.admin_address(1)))
+                    .await
+                    .unwrap();
             let mut responses = client.read_backup(sent).await?.into_inner();
             while responses.message().await?.is_some() {}
             Ok::<_, tonic::Status>(())

@@ -45,7 +45,11 @@ fn damaged_file_or_manifest_is_refused_and_can_be_repaired() {
         let intact = fs::read(path).unwrap();
         damage(path);
         let before = target.contents();
-        assert_refused(&target.run(&cluster, "verify", &["--work-dir", work.arg()]), 12, &[id, what, how]);
+        assert_refused(
+            &target.run(&cluster, "verify", &["--work-dir", work.arg()]),
+            12,
+            &[id, what, how],
+        );
         assert_eq!(target.json(&cluster, "list", &[])[0]["state"], listed, "{what} {how}");
         assert!(target.contents() == before && work.names("").is_empty());
         fs::write(path, intact).unwrap();
@@ -83,7 +87,8 @@ fn manifest_that_contradicts_its_files_is_refused() {
     }
 }
 
-/// Stores a copy of the newest backup without the first record of `table`, with correct file hashes.
+/// Stores a copy of the newest backup without the first record of `table`, with correct file
+/// hashes.
 fn store_without_a_record(target: &Folder, table: Table, is_digest_adjusted: bool) -> String {
     let dir = tempfile::tempdir().unwrap();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -97,7 +102,11 @@ fn store_without_a_record(target: &Folder, table: Table, is_digest_adjusted: boo
     options.set_compression_type(rocksdb::DBCompressionType::None);
     let db = rocksdb::DB::open(&options, dir.path()).unwrap();
     let from = table.start();
-    let (key, value) = db.iterator(rocksdb::IteratorMode::From(&from, rocksdb::Direction::Forward)).next().unwrap().unwrap();
+    let (key, value) = db
+        .iterator(rocksdb::IteratorMode::From(&from, rocksdb::Direction::Forward))
+        .next()
+        .unwrap()
+        .unwrap();
     db.delete(&key).unwrap();
     if is_digest_adjusted {
         let mut meta = decode_meta(&db.get(META).unwrap().unwrap()).unwrap();
@@ -112,7 +121,11 @@ fn store_without_a_record(target: &Folder, table: Table, is_digest_adjusted: boo
         let content = fs::read(entry.path()).unwrap();
         let blake3 = blake3::hash(&content).to_string();
         fs::write(target.path(&format!("files/{blake3}")), &content).unwrap();
-        LedgerFile { name: entry.file_name().into_string().unwrap(), size_bytes: content.len() as u64, blake3 }
+        LedgerFile {
+            name: entry.file_name().into_string().unwrap(),
+            size_bytes: content.len() as u64,
+            blake3,
+        }
     });
     manifest.files = stored.collect();
     manifest.files.sort_by(|a, b| a.name.cmp(&b.name));
@@ -133,7 +146,11 @@ fn wrong_ledger_with_correct_hashes_is_refused() {
     ] {
         let id = store_without_a_record(&target, table, is_digest_adjusted);
         assert_refused(&target.run(&cluster, "verify", &[&id]), 12, &[&id, cause]);
-        assert_refused(&NewCluster::of(1).run(&["backup", "restore", target.arg(), &id]), 12, &[&id, cause]);
+        assert_refused(
+            &NewCluster::of(1).run(&["backup", "restore", target.arg(), &id]),
+            12,
+            &[&id, cause],
+        );
         fs::remove_file(target.manifest_path(&id)).unwrap();
     }
 }

@@ -24,11 +24,17 @@ fn keygen(cluster: &Cluster, name: &str, more: &[&str]) -> Key {
 }
 
 fn place(cluster: &Cluster) {
-    cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "1", "--account", ACCOUNT]);
+    cluster.json(
+        None,
+        &["order", "place", "--series", "CPN", "--quantity", "1", "--account", ACCOUNT],
+    );
 }
 
 fn shows_account(target: &Folder) -> bool {
-    target.contents().values().any(|content| content.windows(ACCOUNT.len()).any(|window| window == ACCOUNT.as_bytes()))
+    target
+        .contents()
+        .values()
+        .any(|content| content.windows(ACCOUNT.len()).any(|window| window == ACCOUNT.as_bytes()))
 }
 
 #[test]
@@ -37,9 +43,17 @@ fn encrypted_backup_is_incremental_and_needs_an_identity() {
     let target = Folder::new();
     let [ours, escrow, other] = ["ours", "escrow", "other"].map(|name| keygen(&cluster, name, &[]));
     place(&cluster);
-    let first = target.json(&cluster, "create", &["--recipient", &ours.recipient, "--recipient", &escrow.recipient]);
+    let first = target.json(
+        &cluster,
+        "create",
+        &["--recipient", &ours.recipient, "--recipient", &escrow.recipient],
+    );
     sell(&cluster);
-    let second = target.json(&cluster, "create", &["--recipient", &format!("{}, {}", escrow.recipient, ours.recipient)]);
+    let second = target.json(
+        &cluster,
+        "create",
+        &["--recipient", &format!("{}, {}", escrow.recipient, ours.recipient)],
+    );
     assert!(second["files_sent"].as_u64() < second["files"].as_u64(), "{second}");
     assert!(!shows_account(&target));
     let listed = &target.json(&cluster, "list", &[])[1];
@@ -52,16 +66,35 @@ fn encrypted_backup_is_incremental_and_needs_an_identity() {
     assert_refused(&target.run(&cluster, "create", &[]), 5, &["is encrypted", "--recipient"]);
     for (command, flags) in [("verify", &[][..]), ("prune", &["--keep-last", "1"])] {
         assert_refused(&target.run(&cluster, command, flags), 4, &["is encrypted", "--identity"]);
-        assert_refused(&target.run(&cluster, command, &[flags, &["--identity", &other.file]].concat()), 4, &["other keys"]);
+        assert_refused(
+            &target.run(&cluster, command, &[flags, &["--identity", &other.file]].concat()),
+            4,
+            &["other keys"],
+        );
     }
     assert!(target.contents() == before);
 
     let hash = target.manifest(id_of(&second)).files.pop().unwrap().blake3;
-    flip_a_bit(&target.path("files").join(target.names("files").into_iter().find(|name| name.starts_with(&hash)).unwrap()));
-    assert_refused(&target.run(&cluster, "verify", &["--identity", &ours.file]), 12, &["is altered"]);
-    target.json(&cluster, "create", &["--full", "--recipient", &ours.recipient, "--recipient", &escrow.recipient]);
+    flip_a_bit(
+        &target
+            .path("files")
+            .join(target.names("files").into_iter().find(|name| name.starts_with(&hash)).unwrap()),
+    );
+    assert_refused(
+        &target.run(&cluster, "verify", &["--identity", &ours.file]),
+        12,
+        &["is altered"],
+    );
+    target.json(
+        &cluster,
+        "create",
+        &["--full", "--recipient", &ours.recipient, "--recipient", &escrow.recipient],
+    );
     target.json(&cluster, "prune", &["--keep-last", "2", "--identity", &escrow.file]);
-    assert_eq!(target.json(&cluster, "verify", &[id_of(&second), "--identity", &ours.file])["orders"], 2);
+    assert_eq!(
+        target.json(&cluster, "verify", &[id_of(&second), "--identity", &ours.file])["orders"],
+        2
+    );
 }
 
 #[test]
@@ -80,17 +113,23 @@ fn node_encrypts_an_existing_target_and_changes_its_recipients() {
         place(&cluster);
         let is_restorable = || {
             let output = target.run(&cluster, "verify", &["--identity", &key.file, "-o", "json"]);
-            serde_json::from_slice::<Value>(&output.stdout).is_ok_and(|it| it["orders"] == orders && it["encrypted"] == true)
+            serde_json::from_slice::<Value>(&output.stdout)
+                .is_ok_and(|it| it["orders"] == orders && it["encrypted"] == true)
         };
         until("the new identity alone restores every order", is_restorable);
         assert_refused(&target.run(&cluster, "verify", &[]), 4, &["is encrypted"]);
 
         // The node finds and repairs damage without a key.
-        let hash = target.manifest(target.ids(&cluster).last().unwrap()).files.pop().unwrap().blake3;
+        let hash =
+            target.manifest(target.ids(&cluster).last().unwrap()).files.pop().unwrap().blake3;
         flip_a_bit(&target.path("audit").join(target.names("audit").pop().unwrap()));
         until("the segment is repaired", is_restorable);
         let is_copy = |name: &String| name.starts_with(&hash) && name.ends_with(".age");
-        target.names("files").into_iter().filter(is_copy).for_each(|name| flip_a_bit(&target.path("files").join(name)));
+        target
+            .names("files")
+            .into_iter()
+            .filter(is_copy)
+            .for_each(|name| flip_a_bit(&target.path("files").join(name)));
         until("the file is repaired", is_restorable);
     }
     // The segments before a backup are pruned with it, up to one that straddles it.
@@ -103,7 +142,8 @@ fn node_encrypts_an_existing_target_and_changes_its_recipients() {
     cluster.until_leader();
     place(&cluster);
     until("a node without recipients says so", || {
-        String::from_utf8_lossy(&cluster.stampede(&["status"]).stderr).contains("is encrypted, but no recipient is given")
+        String::from_utf8_lossy(&cluster.stampede(&["status"]).stderr)
+            .contains("is encrypted, but no recipient is given")
     });
     assert!(target.contents() == before);
 }
@@ -114,18 +154,27 @@ fn encrypted_backup_and_archive_are_restored_with_an_identity() {
     let mut new = NewCluster::of(1);
     let key = keygen(&new.cluster, "key", &[]);
     let other = keygen(&new.cluster, "other", &[]);
-    let mut old = scheduled_with(1, target.arg(), &[&format!("backup.recipients={}", key.recipient)]);
+    let mut old =
+        scheduled_with(1, target.arg(), &[&format!("backup.recipients={}", key.recipient)]);
     sell_and_archive(&old);
     let order = sold(&old, "CPN");
     place(&old);
     sell_and_archive(&old);
-    assert_refused(&Folder::new().run(&old, "create", &[]), 5, &["encrypts its backups", "--recipient"]);
+    assert_refused(
+        &Folder::new().run(&old, "create", &[]),
+        5,
+        &["encrypts its backups", "--recipient"],
+    );
     old.kill(1);
     assert!(!shows_account(&target));
 
     let restore = ["backup", "restore", target.arg()];
     assert_refused(&new.run(&restore), 4, &["is encrypted", "--identity"]);
-    assert_refused(&new.run(&[&restore[..], &["--identity", &other.file]].concat()), 4, &["other keys"]);
+    assert_refused(
+        &new.run(&[&restore[..], &["--identity", &other.file]].concat()),
+        4,
+        &["other keys"],
+    );
     target.json(&old, "verify", &["--identity", &key.file]);
     new.json(&[&restore[..], &["--identity", &other.file, "--identity", &key.file]].concat());
     new.start();
@@ -140,7 +189,11 @@ fn keys_are_read_as_people_save_them_and_never_shown() {
     let quantum = keygen(&cluster, "quantum", &["--post-quantum"]);
     let saved = fs::read_to_string(&key.file).unwrap();
     assert_eq!(fs::metadata(&key.file).unwrap().permissions().mode() & 0o777, 0o600);
-    assert_refused(&cluster.stampede(&["backup", "keygen", &key.file]), 5, &["choose another name"]);
+    assert_refused(
+        &cluster.stampede(&["backup", "keygen", &key.file]),
+        5,
+        &["choose another name"],
+    );
     assert_eq!(fs::read_to_string(&key.file).unwrap(), saved);
     let secret = saved.lines().last().unwrap();
     let assert_discreet = |output: std::process::Output, code, cause| {
@@ -149,14 +202,21 @@ fn keys_are_read_as_people_save_them_and_never_shown() {
     };
 
     let mixed = format!("{},{}", key.recipient, quantum.recipient);
-    for (recipient, cause) in
-        [(secret, "is a private key"), (&key.recipient[..40], "typing error"), (&mixed, "mixed"), ("", "not a")]
-    {
+    for (recipient, cause) in [
+        (secret, "is a private key"),
+        (&key.recipient[..40], "typing error"),
+        (&mixed, "mixed"),
+        ("", "not a"),
+    ] {
         assert_discreet(target.run(&cluster, "create", &["--recipient", recipient]), 2, cause);
     }
     let mut validate = cluster.client();
     validate.args(["config", "validate"]).args(cluster.command(1).get_args().skip(1));
-    assert_discreet(validate.env("STAMPEDE_BACKUP__RECIPIENTS", secret).output().unwrap(), 9, "is a private key");
+    assert_discreet(
+        validate.env("STAMPEDE_BACKUP__RECIPIENTS", secret).output().unwrap(),
+        9,
+        "is a private key",
+    );
     assert_eq!(target.names(""), [""; 0]);
 
     target.json(&cluster, "create", &["--recipient", &format!(" \"{}\" ", key.recipient)]);
@@ -164,8 +224,10 @@ fn keys_are_read_as_people_save_them_and_never_shown() {
         fs::write(cluster.path("saved"), content).unwrap();
         target.run(&cluster, "verify", &["--identity", cluster.path("saved").to_str().unwrap()])
     };
-    let from_terminal =
-        format!("\u{feff}# created: 2026-01-01T00:00:00Z\r\nPublic key: {}\r\n  {secret} \r\n\r\n", key.recipient);
+    let from_terminal = format!(
+        "\u{feff}# created: 2026-01-01T00:00:00Z\r\nPublic key: {}\r\n  {secret} \r\n\r\n",
+        key.recipient
+    );
     let utf16: Vec<u8> = from_terminal.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let both = fs::read_to_string(&quantum.file).unwrap() + &secret.to_lowercase();
     for content in [from_terminal.as_bytes(), &utf16, both.as_bytes()] {
@@ -173,5 +235,9 @@ fn keys_are_read_as_people_save_them_and_never_shown() {
     }
     assert_discreet(verify(key.recipient.as_bytes()), 2, "has no private key");
     assert_discreet(verify(&secret.as_bytes()[..60]), 2, "typing error");
-    assert_discreet(target.run(&cluster, "verify", &["--identity", secret]), 2, "not the name of a file");
+    assert_discreet(
+        target.run(&cluster, "verify", &["--identity", secret]),
+        2,
+        "not the name of a file",
+    );
 }

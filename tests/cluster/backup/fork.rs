@@ -8,13 +8,14 @@ use prost::Message as _;
 use serde_json::{Value, json};
 use stampede::domain::series::SeriesTerms;
 use stampede::domain::{
-    AccountId, Command, DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName, Quantity, Rupiah, SeriesCode,
-    StampNumber, serial_code::SerialKey,
+    AccountId, Command, DocumentDigest, Gateway, LedgerTime, OrderId, PaymentId, PaymentName,
+    Quantity, Rupiah, SeriesCode, StampNumber, serial_code::SerialKey,
 };
 use stampede::proto::storage::{Fork, Integrity, Repair};
 use stampede::storage::codec::encode_entry;
 use stampede::storage::{
-    CommandBatch, DataDir, EntryBody, LogPosition, LogRecord, LogStore as _, LogWrite, MemoryBudget, keys,
+    CommandBatch, DataDir, EntryBody, LogPosition, LogRecord, LogStore as _, LogWrite,
+    MemoryBudget, keys,
 };
 use stampede::testing::{DocumentCommand, DocumentRef, SealedFile, StampSource};
 
@@ -30,7 +31,14 @@ fn stop(cluster: &mut Cluster) {
 }
 
 fn copy(from: impl AsRef<Path>, to: impl AsRef<Path>) {
-    assert!(std::process::Command::new("cp").arg("-a").args([from.as_ref(), to.as_ref()]).status().unwrap().success());
+    assert!(
+        std::process::Command::new("cp")
+            .arg("-a")
+            .args([from.as_ref(), to.as_ref()])
+            .status()
+            .unwrap()
+            .success()
+    );
 }
 
 /// Copies the data directory of the stopped node.
@@ -40,7 +48,12 @@ fn save(cluster: &Cluster, name: &str) -> String {
 }
 
 /// Runs the node on a copy of `base`, and saves the directory afterwards.
-fn branch<T>(cluster: &mut Cluster, base: &str, name: &str, work: impl FnOnce(&Cluster) -> T) -> (String, T) {
+fn branch<T>(
+    cluster: &mut Cluster,
+    base: &str,
+    name: &str,
+    work: impl FnOnce(&Cluster) -> T,
+) -> (String, T) {
     cluster.wipe_disk(1);
     copy(base, cluster.data_dir(1));
     cluster.start(1);
@@ -64,9 +77,12 @@ fn append(dir: &str, later_terms: u64, commands: Vec<Command>, is_committed: boo
     let (log, _ledger) = data.open_stores_with_memory(MemoryBudget::default()).unwrap();
     let last = log.read_state().unwrap().last.unwrap();
     let position = LogPosition { term: last.term + later_terms, index: last.index + 1 };
-    let bytes = encode_entry(&position, &EntryBody::Commands(CommandBatch::new(LedgerTime(0), commands)));
+    let bytes =
+        encode_entry(&position, &EntryBody::Commands(CommandBatch::new(LedgerTime(0), commands)));
     let append = LogWrite::Append(vec![LogRecord { index: position.index, bytes }]);
-    for write in [append].into_iter().chain(is_committed.then_some(LogWrite::SaveCommitted(Some(position)))) {
+    for write in
+        [append].into_iter().chain(is_committed.then_some(LogWrite::SaveCommitted(Some(position))))
+    {
         log.write(write, Box::new(|written| written.unwrap()));
     }
 }
@@ -87,19 +103,24 @@ fn sale(number: u128, stamps: u32) -> Vec<Command> {
     let order = order_id(number);
     let account = AccountId::new("007").unwrap();
     let series = SeriesCode::new("CPN").unwrap();
-    vec![Command::PlaceOrder { order, account, series, quantity: Quantity::new(stamps).unwrap() }, payment(order, stamps)]
+    vec![
+        Command::PlaceOrder { order, account, series, quantity: Quantity::new(stamps).unwrap() },
+        payment(order, stamps),
+    ]
 }
 
 fn write_integrity(dir: &str, integrity: &Integrity) {
     let message = integrity.encode_to_vec();
     let length = u32::try_from(message.len()).unwrap().to_le_bytes();
     let checksum = crc32c::crc32c(&[&length[..], &message].concat()).to_le_bytes();
-    fs::write(Path::new(dir).join("INTEGRITY"), [&length[..], &checksum, &message].concat()).unwrap();
+    fs::write(Path::new(dir).join("INTEGRITY"), [&length[..], &checksum, &message].concat())
+        .unwrap();
 }
 
 fn compare_as(cluster: &Cluster, format: &str, dirs: &[&str]) -> Output {
     let from = dirs.iter().flat_map(|dir| ["--from", dir]);
-    cluster.stampede(&["recover", "compare", "-o", format].into_iter().chain(from).collect::<Vec<_>>())
+    cluster
+        .stampede(&["recover", "compare", "-o", format].into_iter().chain(from).collect::<Vec<_>>())
 }
 
 #[track_caller]
@@ -120,7 +141,11 @@ fn has_hint(output: &Output) -> bool {
 
 /// Returns some columns of each row.
 fn columns(rows: &Value, names: &[&str]) -> Value {
-    rows.as_array().unwrap().iter().map(|row| names.iter().map(|name| row[name].clone()).collect::<Value>()).collect()
+    rows.as_array()
+        .unwrap()
+        .iter()
+        .map(|row| names.iter().map(|name| row[name].clone()).collect::<Value>())
+        .collect()
 }
 
 #[test]
@@ -132,20 +157,40 @@ fn fork_in_one_term_is_listed_and_recovered_above_both_histories() {
     let (short, kept) = branch(&mut old, &base, "short", |old| sold(old, "CPN"));
     let (long, (first, second)) = branch(&mut old, &base, "long", |old| {
         let [first, second] = [sold(old, "CPN"), sold(old, "CPN")];
-        old.json(None, &["stamp", "apply", first["order_id"].as_str().unwrap(), "--sha256", &"ab".repeat(32)]);
-        let voided = old.json(None, &["order", "void", before["order_id"].as_str().unwrap(), "--yes"]);
+        old.json(
+            None,
+            &["stamp", "apply", first["order_id"].as_str().unwrap(), "--sha256", &"ab".repeat(32)],
+        );
+        let voided =
+            old.json(None, &["order", "void", before["order_id"].as_str().unwrap(), "--yes"]);
         let name = before["paid_by"].as_str().unwrap();
         let amount = voided["refund_idr"].to_string();
         old.json(None, &["refund", "settle", name, "--amount-idr", &amount, "--reference", "t-1"]);
         (first, second)
     });
 
-    let found = compare(&old, &[&short, &base, &long], 12, &["has forked", "--floor CPN=6", "--discard"]);
-    assert_eq!(columns(&found["directories"], &["history", "data_dir"]), json!([[1, long], [1, base], [2, short]]));
-    let events = &found["events"];
-    let [before_id, kept_id, first_id, second_id] = [&before, &kept, &first, &second].map(|order| &order["order_id"]);
+    let found =
+        compare(&old, &[&short, &base, &long], 12, &["has forked", "--floor CPN=6", "--discard"]);
     assert_eq!(
-        columns(events, &["history", "event", "order_id", "first_number", "stamps", "sold_twice", "other_orders"]),
+        columns(&found["directories"], &["history", "data_dir"]),
+        json!([[1, long], [1, base], [2, short]])
+    );
+    let events = &found["events"];
+    let [before_id, kept_id, first_id, second_id] =
+        [&before, &kept, &first, &second].map(|order| &order["order_id"]);
+    assert_eq!(
+        columns(
+            events,
+            &[
+                "history",
+                "event",
+                "order_id",
+                "first_number",
+                "stamps",
+                "sold_twice",
+                "other_orders"
+            ]
+        ),
         json!([
             [1, "order_placed", first_id, null, null, [], []],
             [1, "order_paid", first_id, 2, 2, ["CPN:2-3"], [kept_id]],
@@ -159,21 +204,33 @@ fn fork_in_one_term_is_listed_and_recovered_above_both_histories() {
         ])
     );
     assert_eq!(columns(events, &["committed", "account_id"]), json!(vec![json!([true, "cli"]); 9]));
-    assert_eq!((&events[0]["term"], &events[0]["log_index"]), (&events[7]["term"], &events[7]["log_index"]));
+    assert_eq!(
+        (&events[0]["term"], &events[0]["log_index"]),
+        (&events[7]["term"], &events[7]["log_index"])
+    );
     assert_eq!(found["common_index"], events[0]["log_index"].as_u64().unwrap() - 1);
     assert_eq!(events[8]["payment"], kept["paid_by"]);
     let table = String::from_utf8(compare_as(&old, "table", &[&short, &long]).stdout).unwrap();
     assert!(table.contains("--floor CPN=6") && table.matches("CPN:2-3").count() == 2, "{table}");
 
-    assert_refused(&plan(&old, &["--from", &short, "--from", &long]), 12, &["recover compare", "--discard"]);
+    assert_refused(
+        &plan(&old, &["--from", &short, "--from", &long]),
+        12,
+        &["recover compare", "--discard"],
+    );
     let source = ["--from", &short, "--discard", &long];
     assert!(!has_hint(&plan(&old, &source)));
     let mut new = NewCluster::of(1);
-    let apply = |floor| [&["recover", "apply", "--confirm", "test", "--floor", floor], &source[..]].concat();
+    let apply = |floor| {
+        [&["recover", "apply", "--confirm", "test", "--floor", floor], &source[..]].concat()
+    };
     assert_refused(&new.run(&apply("CPN=5")), 5, &["too low", "below 6"]);
     assert!(!new.data_dir().exists());
     let recovered = new.json(&apply("CPN=6"));
-    assert_eq!((&recovered["discarded_payments"], &recovered["discarded_entries"]), (&json!(2), &json!(7)));
+    assert_eq!(
+        (&recovered["discarded_payments"], &recovered["discarded_entries"]),
+        (&json!(2), &json!(7))
+    );
     new.start();
     let new = new.init();
     assert_eq!([&kept, &second].map(|order| serial_status(&new, order)), ["issued", "gap"]);
@@ -185,7 +242,12 @@ fn long_histories_are_listed_in_every_format_and_shared_payments_count_once() {
     let (old, [one, two, three]) = copies();
     for entry in 0..6 {
         for dir in [&two, &three] {
-            append(dir, 0, (0..100).flat_map(|nth| sale(1_000 + 100 * entry + nth, 1)).collect(), true);
+            append(
+                dir,
+                0,
+                (0..100).flat_map(|nth| sale(1_000 + 100 * entry + nth, 1)).collect(),
+                true,
+            );
         }
     }
     append(&one, 0, sale(1, 3), true);
@@ -195,23 +257,40 @@ fn long_histories_are_listed_in_every_format_and_shared_payments_count_once() {
 
     let dirs = [&*one, &two, &three];
     let found = compare(&old, &dirs, 12, &[]);
-    assert_eq!(columns(&found["directories"], &["history", "data_dir"]), json!([[1, three], [2, two], [3, one]]));
+    assert_eq!(
+        columns(&found["directories"], &["history", "data_dir"]),
+        json!([[1, three], [2, two], [3, one]])
+    );
     assert_eq!(found["floor_flags"], "--floor CPN=610");
     let events = found["events"].as_array().unwrap();
     assert_eq!(events.len(), 1_204 + 1_202 + 2);
     assert_eq!(events.iter().filter(|event| event["committed"] == false).count(), 2);
     // Two histories gave 3 to 599 to the same orders.
-    let marked = events.iter().filter_map(|event| event["sold_twice"][0].as_str()).collect::<Vec<_>>();
-    assert_eq!(marked, [&["CPN:0-0", "CPN:1-1", "CPN:2-2", "CPN:600-600"].repeat(2)[..], &["CPN:0-2"]].concat());
-    assert_eq!(yaml_serde::from_slice::<Value>(&compare_as(&old, "yaml", &dirs).stdout).unwrap(), found);
+    let marked =
+        events.iter().filter_map(|event| event["sold_twice"][0].as_str()).collect::<Vec<_>>();
+    assert_eq!(
+        marked,
+        [&["CPN:0-0", "CPN:1-1", "CPN:2-2", "CPN:600-600"].repeat(2)[..], &["CPN:0-2"]].concat()
+    );
+    assert_eq!(
+        yaml_serde::from_slice::<Value>(&compare_as(&old, "yaml", &dirs).stdout).unwrap(),
+        found
+    );
     let csv = compare_as(&old, "csv", &dirs);
     assert_refused(&csv, 12, &[&format!("{one} has history 3")]);
     let csv = String::from_utf8(csv.stdout).unwrap();
-    assert!(csv.lines().count() == 1 + events.len() && csv.lines().skip(1).all(|line| line.contains(",'007,")));
+    assert!(
+        csv.lines().count() == 1 + events.len()
+            && csv.lines().skip(1).all(|line| line.contains(",'007,"))
+    );
 
     let source = ["recover", "plan", "--from", &one, "--discard", &two, "--discard", &three];
     assert_eq!(old.json(None, &source)["discarded_payments"], 603);
-    assert_refused(&old.stampede(&[&source[..], &["--floor", "CPN=609"]].concat()), 5, &["below 610"]);
+    assert_refused(
+        &old.stampede(&[&source[..], &["--floor", "CPN=609"]].concat()),
+        5,
+        &["below 610"],
+    );
 }
 
 #[test]
@@ -220,8 +299,16 @@ fn references_and_seals_are_listed_with_their_order() {
     let [document, file] = [7, 8].map(|byte| DocumentDigest::from_bytes([byte; 32]));
     let source = StampSource::Order(order_id(1));
     let reference = DocumentRef::new("INV-1").unwrap();
-    let sealed = SealedFile { series: SeriesCode::new("CPN").unwrap(), number: StampNumber::new(0).unwrap(), document, file };
-    let stamped = [DocumentCommand::Stamp { source, document, reference }, DocumentCommand::RecordSeal(sealed)];
+    let sealed = SealedFile {
+        series: SeriesCode::new("CPN").unwrap(),
+        number: StampNumber::new(0).unwrap(),
+        document,
+        file,
+    };
+    let stamped = [
+        DocumentCommand::Stamp { source, document, reference },
+        DocumentCommand::RecordSeal(sealed),
+    ];
     append(&one, 0, sale(1, 1).into_iter().chain(stamped.map(Command::from)).collect(), true);
     append(&two, 0, sale(2, 1), true);
 
@@ -232,7 +319,10 @@ fn references_and_seals_are_listed_with_their_order() {
     let order = order_id(1).to_string();
     let document = document.to_string();
     assert_eq!(events[2], json!(["document_stamped", order, ["CPN:0-0"], document, "INV-1", null]));
-    assert_eq!(events[3], json!(["seal_recorded", order, ["CPN:0-0"], document, null, file.to_string()]));
+    assert_eq!(
+        events[3],
+        json!(["seal_recorded", order, ["CPN:0-0"], document, null, file.to_string()])
+    );
 }
 
 #[test]
@@ -243,18 +333,30 @@ fn uncommitted_entry_is_a_fork_only_if_its_term_has_another() {
     append(&replaced, 1, sale(3, 7), false);
 
     let found = compare(&old, &[&committed, &same_term], 12, &["has forked"]);
-    assert_eq!(columns(&found["events"], &["history", "committed"]), json!([[1, true], [1, true], [2, false], [2, false]]));
+    assert_eq!(
+        columns(&found["events"], &["history", "committed"]),
+        json!([[1, true], [1, true], [2, false], [2, false]])
+    );
     let found = compare(&old, &[&committed, &replaced], 0, &["one history"]);
-    assert_eq!([&found["result"], &found["events"], &found["floor_flags"]], [&json!("one_history"), &json!([]), &json!(null)]);
+    assert_eq!(
+        [&found["result"], &found["events"], &found["floor_flags"]],
+        [&json!("one_history"), &json!([]), &json!(null)]
+    );
     // Its node may have stopped before it saved the commit position.
-    assert_refused(&plan(&old, &["--from", &committed, "--from", &replaced, "--floor", "CPN=6"]), 5, &["below 7"]);
+    assert_refused(
+        &plan(&old, &["--from", &committed, "--from", &replaced, "--floor", "CPN=6"]),
+        5,
+        &["below 7"],
+    );
 }
 
 #[test]
 fn same_entries_with_other_outcomes_are_divergence_until_an_entry_differs() {
     let mut old = one_node();
     let placed = old.json(None, &["order", "place", "--series", "CPN"]);
-    let order = OrderId::from_bytes(*placed["order_id"].as_str().unwrap().parse::<uuid::Uuid>().unwrap().as_bytes());
+    let order = OrderId::from_bytes(
+        *placed["order_id"].as_str().unwrap().parse::<uuid::Uuid>().unwrap().as_bytes(),
+    );
     stop(&mut old);
     let [intact, damaged] = ["intact", "damaged"].map(|name| save(&old, name));
     let ledger = Path::new(&damaged).join("ledger");
@@ -269,11 +371,18 @@ fn same_entries_with_other_outcomes_are_divergence_until_an_entry_differs() {
     assert_eq!(found["result"], "divergence");
     assert_eq!(columns(&found["events"], &["event"]), json!([["order_paid"], ["refund_due"]]));
     write_integrity(&intact, &Integrity { fork: Some(Fork::default()), ..Integrity::default() });
-    assert_refused(&plan(&old, &["--from", &intact, "--discard", &damaged, "--floor", "CPN=9"]), 5, &["records a fork"]);
+    assert_refused(
+        &plan(&old, &["--from", &intact, "--discard", &damaged, "--floor", "CPN=9"]),
+        5,
+        &["records a fork"],
+    );
 
     append(&intact, 0, sale(1, 1), true);
     append(&damaged, 0, sale(2, 1), true);
-    assert_eq!(compare(&old, &[&intact, &damaged], 12, &["has forked"])["common_index"], found["common_index"]);
+    assert_eq!(
+        compare(&old, &[&intact, &damaged], 12, &["has forked"])["common_index"],
+        found["common_index"]
+    );
 }
 
 #[test]
@@ -281,8 +390,10 @@ fn recorded_fork_allows_a_floor_only_with_the_other_history() {
     let (old, [kept, behind, other]) = copies();
     append(&kept, 0, sale(1, 1), true);
     append(&other, 1, sale(2, 2), true);
-    let repair =
-        |finished_at_ms| Integrity { repairs: vec![Repair { finished_at_ms, ..Repair::default() }], ..Integrity::default() };
+    let repair = |finished_at_ms| Integrity {
+        repairs: vec![Repair { finished_at_ms, ..Repair::default() }],
+        ..Integrity::default()
+    };
     for (integrity, is_hinted) in [(repair(Some(1)), true), (repair(None), false)] {
         write_integrity(&kept, &integrity);
         assert_eq!(has_hint(&plan(&old, &["--from", &kept])), is_hinted);
@@ -297,7 +408,8 @@ fn recorded_fork_allows_a_floor_only_with_the_other_history() {
     );
     assert!(!has_hint(&plan(&old, &["--from", &kept])));
     compare(&old, &[&kept, &behind], 0, &["one history", "records a fork between nodes 1 and 3"]);
-    let with_floor = |more: &[&str]| plan(&old, &[&["--from", &kept, "--floor", "CPN=9"], more].concat());
+    let with_floor =
+        |more: &[&str]| plan(&old, &[&["--from", &kept, "--floor", "CPN=9"], more].concat());
     assert_refused(&with_floor(&[]), 5, &["records a fork", "--discard"]);
     assert_refused(&with_floor(&["--discard", &behind]), 5, &["the same history"]);
     assert_refused(&with_floor(&["--discard", &kept]), 2, &["both --from and --discard"]);
@@ -318,11 +430,26 @@ fn discarded_series_of_a_replaced_key_does_not_prevent_the_recovery() {
     append(&kept, 0, vec![Command::RotateSerialKey { from, to }], true);
     append(&other, 0, vec![Command::OpenSeries(terms)], true);
 
-    assert_refused(&plan(&old, &["--from", &kept, "--discard", &other, "--floor", "NEW=1"]), 5, &["has replaced"]);
+    assert_refused(
+        &plan(&old, &["--from", &kept, "--discard", &other, "--floor", "NEW=1"]),
+        5,
+        &["has replaced"],
+    );
     let key_file = old.path("new.key");
     fs::write(&key_file, "08".repeat(32)).unwrap();
     let keys = format!("serials.more_key_files={}", key_file.display());
-    let apply = ["recover", "apply", "--from", &kept, "--discard", &other, "--confirm", "test", "--set", &keys];
+    let apply = [
+        "recover",
+        "apply",
+        "--from",
+        &kept,
+        "--discard",
+        &other,
+        "--confirm",
+        "test",
+        "--set",
+        &keys,
+    ];
     assert_eq!(columns(&NewCluster::of(1).json(&apply)["gaps"], &["series"]), json!([["CPN"]]));
 }
 
@@ -341,7 +468,11 @@ fn directories_that_cannot_be_compared_are_refused() {
     refused(&[&one, &foreign_dir], 5, &["in use", "stop the node"]);
     stop(&mut foreign);
     refused(&[&one, &foreign_dir], 5, &["different clusters"]);
-    assert_refused(&plan(&old, &["--from", &one, "--discard", &foreign_dir]), 5, &["different clusters"]);
+    assert_refused(
+        &plan(&old, &["--from", &one, "--discard", &foreign_dir]),
+        5,
+        &["different clusters"],
+    );
     refused(&[&one, &format!("{one}/missing")], 5, &["is not a data directory"]);
     fs::write(Path::new(&damaged).join("ledger/CURRENT"), "").unwrap();
     refused(&[&one, &damaged], 12, &[&damaged, "corrupt"]);

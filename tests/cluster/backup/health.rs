@@ -22,14 +22,17 @@ fn until_reported(cluster: &Cluster, node: u64, words: &[&str]) {
         output.status.code() == Some(11) && words.iter().all(|word| said.contains(word))
     });
     until("the metrics show the problem", || {
-        [BACKUP_AT, ARCHIVED_AT, PROBLEM].map(|name| cluster.metric_as(node, name)) == [Some(0.0), Some(0.0), Some(1.0)]
+        [BACKUP_AT, ARCHIVED_AT, PROBLEM].map(|name| cluster.metric_as(node, name))
+            == [Some(0.0), Some(0.0), Some(1.0)]
     });
 }
 
 fn until_restorable(cluster: &Cluster, target: &str, more: &[&str], orders: u64) {
     until("a restore would have every order", || {
-        let output = cluster.stampede(&[&["backup", "verify", target, "-o", "json"], more].concat());
-        serde_json::from_slice::<serde_json::Value>(&output.stdout).is_ok_and(|verified| verified["orders"] == orders)
+        let output =
+            cluster.stampede(&[&["backup", "verify", target, "-o", "json"], more].concat());
+        serde_json::from_slice::<serde_json::Value>(&output.stdout)
+            .is_ok_and(|verified| verified["orders"] == orders)
     });
     until("the metrics are fresh", || is_green(cluster, 1));
 }
@@ -40,9 +43,16 @@ fn leader_repairs_lost_and_damaged_files_and_an_emptied_target() {
     let cluster = scheduled_with(1, target.arg(), &[OFTEN]);
     sell_and_archive(&cluster);
     let newest_table = || target.newest_table(target.ids(&cluster).last().unwrap()).1;
-    let remove = |key: &str| fs::rename(target.path(key), cluster.path(&uuid::Uuid::now_v7().to_string())).unwrap();
+    let remove = |key: &str| {
+        fs::rename(target.path(key), cluster.path(&uuid::Uuid::now_v7().to_string())).unwrap()
+    };
     let empty = || ["cluster.json", "backups", "files", "audit"].into_iter().for_each(remove);
-    let damages: [&dyn Fn(); 4] = [&|| remove("files"), &|| truncate(&newest_table()), &|| flip_a_bit(&newest_table()), &empty];
+    let damages: [&dyn Fn(); 4] = [
+        &|| remove("files"),
+        &|| truncate(&newest_table()),
+        &|| flip_a_bit(&newest_table()),
+        &empty,
+    ];
     for damage in damages {
         damage();
         until_restorable(&cluster, target.arg(), &[], 1);
@@ -57,7 +67,8 @@ fn leader_archives_lost_and_damaged_segments_again() {
     until("the first backup is taken", || is_green(&cluster, 1));
     (0..3).for_each(|_| sell_and_archive(&cluster));
     let backups = target.ids(&cluster);
-    let [first, last] = [0, target.names("audit").len() - 1].map(|nth| target.path("audit").join(&target.names("audit")[nth]));
+    let [first, last] = [0, target.names("audit").len() - 1]
+        .map(|nth| target.path("audit").join(&target.names("audit")[nth]));
     fs::remove_file(&last).unwrap();
     until_restorable(&cluster, target.arg(), &[], 3);
     for segment in [&first, &last] {
@@ -70,7 +81,10 @@ fn leader_archives_lost_and_damaged_segments_again() {
     assert_refused(&target.run(&cluster, "list", &[]), 0, &["the audit archive lacks records"]);
     let listed = &target.json(&cluster, "list", &[])[0];
     let lost_from = listed["archived_through"].as_u64().unwrap() + 1;
-    assert!(listed["archive_gap"].as_str().unwrap().starts_with(&format!("{lost_from}-")), "{listed}");
+    assert!(
+        listed["archive_gap"].as_str().unwrap().starts_with(&format!("{lost_from}-")),
+        "{listed}"
+    );
     cluster.start(1);
     until_restorable(&cluster, target.arg(), &[], 3);
     assert!(target.json(&cluster, "list", &[])[0]["archive_gap"].is_null());
@@ -115,8 +129,16 @@ fn another_clusters_target_degrades_a_healthy_cluster() {
     for node in cluster.nodes() {
         until_reported(&cluster, node, &["holds cluster", theirs["cluster_id"].as_str().unwrap()]);
     }
-    assert_refused(&cluster.stampede(&["status"]), 11, &["give each cluster its own folder or prefix"]);
-    assert_refused(&cluster.stampede(&["health", "--allow-degraded"]), 0, &["warning: backups on node"]);
+    assert_refused(
+        &cluster.stampede(&["status"]),
+        11,
+        &["give each cluster its own folder or prefix"],
+    );
+    assert_refused(
+        &cluster.stampede(&["health", "--allow-degraded"]),
+        0,
+        &["warning: backups on node"],
+    );
     assert!(target.contents() == before);
 }
 
@@ -156,15 +178,25 @@ fn volume_in_fstab_must_be_mounted_at_the_first_start_too() {
     let fstab = machine.path("fstab");
     let folder = machine.path("back ups/main");
     fs::create_dir(&point).unwrap();
-    let row = format!("server:/backups {} nfs defaults,nofail 0 0\n", point.display().to_string().replace(' ', "\\040"));
+    let row = format!(
+        "server:/backups {} nfs defaults,nofail 0 0\n",
+        point.display().to_string().replace(' ', "\\040")
+    );
     fs::write(&fstab, format!("/dev/root / ext4 defaults 0 1\n{row}")).unwrap();
     let setting = format!("backup.target={}", folder.display());
-    let mut cluster = Cluster::with_settings(1, &[&setting, OFTEN, "backup.archive_interval=100ms"]);
+    let mut cluster =
+        Cluster::with_settings(1, &[&setting, OFTEN, "backup.archive_interval=100ms"]);
     cluster.start_in(1, &[("LIBMOUNT_FSTAB", fstab.as_os_str())]);
     cluster.until_started(1);
     cluster.form();
     until_reported(&cluster, 1, &["is not mounted at"]);
-    let created = cluster.client().env("LIBMOUNT_FSTAB", &fstab).args(["backup", "create"]).arg(&folder).output().unwrap();
+    let created = cluster
+        .client()
+        .env("LIBMOUNT_FSTAB", &fstab)
+        .args(["backup", "create"])
+        .arg(&folder)
+        .output()
+        .unwrap();
     assert_refused(&created, 1, &["is not mounted at"]);
     assert_eq!(machine.names("back ups"), [""; 0]);
 
@@ -183,7 +215,11 @@ fn node_that_sees_another_folder_is_reported() {
     cluster.kill(follower);
     let own = machine.path("backups");
     cluster.start_with(follower, &[&format!("backup.target={}", own.display())]);
-    until_reported(&cluster, follower, &[&format!("backups on node {follower}"), "does not arrive in"]);
+    until_reported(
+        &cluster,
+        follower,
+        &[&format!("backups on node {follower}"), "does not arrive in"],
+    );
 
     cluster.kill(follower);
     cluster.start(follower);
@@ -195,8 +231,10 @@ fn node_that_made_the_last_backup_makes_the_next_until_it_is_gone() {
     let target = Folder::new();
     let mut cluster = scheduled_with(3, target.arg(), &["backup.interval=1s"]);
     sell_and_archive(&cluster);
-    let newest =
-        |cluster: &Cluster| target.manifest(id_of(target.json(cluster, "list", &[]).as_array().unwrap().last().unwrap()));
+    let newest = |cluster: &Cluster| {
+        target
+            .manifest(id_of(target.json(cluster, "list", &[]).as_array().unwrap().last().unwrap()))
+    };
     let maker = newest(&cluster).node_id;
     let leader = cluster.nodes().into_iter().find(|node| *node != maker).unwrap();
     cluster.json(None, &["leader", "transfer", "--to", &leader.to_string()]);
@@ -204,11 +242,13 @@ fn node_that_made_the_last_backup_makes_the_next_until_it_is_gone() {
     let sold_at_ms = stampede::clock::unix_ms();
     until("the follower takes a backup", || {
         let ids = target.ids(&cluster).into_iter();
-        ids.map(|id| target.manifest(&id)).any(|backup| backup.node_id == maker && backup.taken_at_ms > sold_at_ms)
+        ids.map(|id| target.manifest(&id))
+            .any(|backup| backup.node_id == maker && backup.taken_at_ms > sold_at_ms)
     });
     let sold_at = std::time::Duration::from_millis(sold_at_ms).as_secs_f64();
     until("only the leader reports it", || {
-        cluster.metric_as(leader, BACKUP_AT) > Some(sold_at) && cluster.metric_as(maker, BACKUP_AT) == Some(0.0)
+        cluster.metric_as(leader, BACKUP_AT) > Some(sold_at)
+            && cluster.metric_as(maker, BACKUP_AT) == Some(0.0)
     });
 
     cluster.kill(maker);

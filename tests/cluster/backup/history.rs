@@ -22,7 +22,10 @@ fn stop(cluster: &mut Cluster) {
 }
 
 fn start_archiving(cluster: &mut Cluster, target: &Folder) {
-    cluster.start_with(1, &[&format!("backup.target={}", target.arg()), "backup.archive_interval=100ms"]);
+    cluster.start_with(
+        1,
+        &[&format!("backup.target={}", target.arg()), "backup.archive_interval=100ms"],
+    );
     cluster.until_leader();
 }
 
@@ -48,9 +51,17 @@ fn reverted() -> (Cluster, Folder) {
 fn reverted_node_adds_nothing_to_the_target() {
     let (mut cluster, target) = reverted();
     let before = target.contents();
-    assert_refused(&target.run(&cluster, "create", &[]), 5, &[NOT_CONTINUED, "it ends at log index"]);
+    assert_refused(
+        &target.run(&cluster, "create", &[]),
+        5,
+        &[NOT_CONTINUED, "it ends at log index"],
+    );
     sell(&cluster);
-    assert_refused(&target.run(&cluster, "create", &["--stale"]), 5, &[NOT_CONTINUED, "has another record"]);
+    assert_refused(
+        &target.run(&cluster, "create", &["--stale"]),
+        5,
+        &[NOT_CONTINUED, "has another record"],
+    );
     (0..3).for_each(|_| sell(&cluster));
     assert_refused(&target.run(&cluster, "create", &[]), 5, &[NOT_CONTINUED, "has another record"]);
     fs::remove_file(target.path("cluster.json")).unwrap();
@@ -58,8 +69,13 @@ fn reverted_node_adds_nothing_to_the_target() {
     fs::write(target.path("cluster.json"), &before["cluster.json"]).unwrap();
 
     stop(&mut cluster);
-    cluster.start_with(1, &[&format!("backup.target={}", target.arg()), "backup.archive_interval=100ms"]);
-    until("the node halts", || String::from_utf8_lossy(&cluster.stampede(&["health"]).stderr).contains("has halted"));
+    cluster.start_with(
+        1,
+        &[&format!("backup.target={}", target.arg()), "backup.archive_interval=100ms"],
+    );
+    until("the node halts", || {
+        String::from_utf8_lossy(&cluster.stampede(&["health"]).stderr).contains("has halted")
+    });
     assert_eq!(cluster.metric_as(1, BACKUP_AT), Some(0.0));
     assert!(target.contents() == before);
     assert_eq!(target.json(&cluster, "verify", &[])["orders"], 2);
@@ -96,7 +112,11 @@ fn stale_backup_behind_the_archive_is_of_the_same_history() {
     until("all nodes have the sale", || cluster.same_digest());
     cluster.kill(follower);
     sell_and_archive(&cluster);
-    cluster.nodes().into_iter().filter(|node| *node != follower).for_each(|node| cluster.kill(node));
+    cluster
+        .nodes()
+        .into_iter()
+        .filter(|node| *node != follower)
+        .for_each(|node| cluster.kill(node));
     cluster.start(follower);
     cluster.until_started(follower);
     target.json(&cluster, "create", &["--stale"]);
@@ -118,7 +138,17 @@ fn prune_keeps_leases_and_a_segment_whose_history_is_unknown() {
     flip_a_bit(&target.path("audit").join(&segments[0]));
     fs::create_dir_all(target.path("leases")).unwrap();
     fs::write(target.path("leases/00000000000000000001.json"), "{}").unwrap();
-    assert_refused(&target.run(&cluster, "prune", &["--keep-last", "1"]), 0, &[&segments[0], "is damaged, so it is kept"]);
-    assert_eq!((json!(target.ids(&cluster)), target.names("leases").len()), (json!([newest["id"]]), 1));
-    assert_eq!(segments.iter().filter(|name| target.names("audit").contains(name)).collect::<Vec<_>>(), [&segments[0]]);
+    assert_refused(
+        &target.run(&cluster, "prune", &["--keep-last", "1"]),
+        0,
+        &[&segments[0], "is damaged, so it is kept"],
+    );
+    assert_eq!(
+        (json!(target.ids(&cluster)), target.names("leases").len()),
+        (json!([newest["id"]]), 1)
+    );
+    assert_eq!(
+        segments.iter().filter(|name| target.names("audit").contains(name)).collect::<Vec<_>>(),
+        [&segments[0]]
+    );
 }

@@ -32,7 +32,10 @@ fn key_file(cluster: &Cluster, key: u8) -> String {
 /// Returns the settings of a node that holds `keys`, in this order.
 fn holding(cluster: &Cluster, keys: &[u8]) -> [String; 2] {
     let files: Vec<_> = keys.iter().map(|key| key_file(cluster, *key)).collect();
-    [format!("serials.key_file={}", files[0]), format!("serials.more_key_files={}", files[1..].join(","))]
+    [
+        format!("serials.key_file={}", files[0]),
+        format!("serials.more_key_files={}", files[1..].join(",")),
+    ]
 }
 
 fn start(cluster: &mut Cluster, node: u64, keys: &[u8]) {
@@ -44,7 +47,9 @@ fn start(cluster: &mut Cluster, node: u64, keys: &[u8]) {
 fn restart(cluster: &mut Cluster, node: u64, keys: &[u8]) {
     cluster.kill(node);
     start(cluster, node, keys);
-    until("the node has caught up with a leader", || cluster.leader().is_some() && cluster.same_digest());
+    until("the node has caught up with a leader", || {
+        cluster.leader().is_some() && cluster.same_digest()
+    });
 }
 
 fn rotate(cluster: &Cluster, key: u8) -> Output {
@@ -59,7 +64,15 @@ fn made_with(key: u8, series: &str) -> Value {
 }
 
 fn verify_at(cluster: &Cluster, node: u64, order: &Value) -> Output {
-    cluster.stampede(&["stamp", "verify", code_of(order), "--server", &cluster.client_address(node), "-o", "json"])
+    cluster.stampede(&[
+        "stamp",
+        "verify",
+        code_of(order),
+        "--server",
+        &cluster.client_address(node),
+        "-o",
+        "json",
+    ])
 }
 
 /// Waits for `problem`, because the last attempt of a command may end in a timeout instead.
@@ -76,8 +89,11 @@ fn foreign_notice(cluster: &Cluster, node: u64) -> Vec<String> {
     let body = json!({"id": "inv-1", "external_id": "of-another-system", "status": "PAID", "amount": 10_000}).to_string();
     let file = cluster.path("notice.jsonl");
     let headers = json!({"x-callback-token": XENDIT_TOKEN});
-    fs::write(&file, json!({"gateway": "xendit", "headers": headers, "body": body}).to_string()).unwrap();
-    ["webhook", "replay", file.to_str().unwrap(), "--webhook", &cluster.webhook_address(node)].map(str::to_owned).into()
+    fs::write(&file, json!({"gateway": "xendit", "headers": headers, "body": body}).to_string())
+        .unwrap();
+    ["webhook", "replay", file.to_str().unwrap(), "--webhook", &cluster.webhook_address(node)]
+        .map(str::to_owned)
+        .into()
 }
 
 fn notify(cluster: &Cluster, node: u64) -> Value {
@@ -86,12 +102,20 @@ fn notify(cluster: &Cluster, node: u64) -> Value {
 }
 
 fn until_notice_is_refused(cluster: &Cluster, node: u64, problem: &str) {
-    until_fails_with(cluster, &foreign_notice(cluster, node).iter().map(String::as_str).collect::<Vec<_>>(), problem);
+    until_fails_with(
+        cluster,
+        &foreign_notice(cluster, node).iter().map(String::as_str).collect::<Vec<_>>(),
+        problem,
+    );
 }
 
 fn until_not_ready(cluster: &Cluster, node: u64, key: u8) {
     let problem = format!("lack the ledger's key {}", check(key));
-    until(&problem, || cluster.http(node, "/readyz").is_some_and(|(code, page)| code == 503 && page.contains(&problem)));
+    until(&problem, || {
+        cluster
+            .http(node, "/readyz")
+            .is_some_and(|(code, page)| code == 503 && page.contains(&problem))
+    });
 }
 
 /// Returns a cluster of one node that has sold from `CPN`, rotated its key and sold from `NEW`, and
@@ -120,7 +144,11 @@ fn rotation_keeps_old_codes_and_foreign_payments_whatever_the_order_of_the_keys(
         keys[1],
         json!({"key_check": check(NEW), "state": "unused", "series": [], "held_by": [1, 2], "missing_on": [3]})
     );
-    assert_refused(&rotate(&cluster, NEW), 5, &["SERIAL_KEY_MISSING", &format!("node 3 lacks serial key {}", check(NEW))]);
+    assert_refused(
+        &rotate(&cluster, NEW),
+        5,
+        &["SERIAL_KEY_MISSING", &format!("node 3 lacks serial key {}", check(NEW))],
+    );
     assert_refused(&cluster.stampede_at(2, &["series", "open", "MED", "--capacity", "10"]), 0, &[]);
     cluster.kill(3);
     assert_refused(&rotate(&cluster, NEW), 5, &["the serial keys of node 3 are not known"]);
@@ -128,36 +156,68 @@ fn rotation_keeps_old_codes_and_foreign_payments_whatever_the_order_of_the_keys(
 
     for is_retry in [false, true] {
         let rotated = cluster.json(None, &["serial-key", "rotate", &check(NEW)]);
-        assert_eq!((&rotated["from_key_check"], &rotated["replayed"]), (&json!(check(OLD)), &json!(is_retry)));
+        assert_eq!(
+            (&rotated["from_key_check"], &rotated["replayed"]),
+            (&json!(check(OLD)), &json!(is_retry))
+        );
     }
     assert_refused(&rotate(&cluster, OLD), 5, &["SERIAL_KEY_REUSED"]);
-    assert_eq!(cluster.json(None, &["series", "open", "MED", "--capacity", "10"])["replayed"], true);
+    assert_eq!(
+        cluster.json(None, &["series", "open", "MED", "--capacity", "10"])["replayed"],
+        true
+    );
     cluster.json(None, &["series", "open", "AAA", "--capacity", "10"]);
     let middle = sold(&cluster, "MED");
     let new = sold(&cluster, "AAA");
-    assert_eq!([code_of(&middle), code_of(&new)], [code_of(&made_with(OLD, "MED")), code_of(&made_with(NEW, "AAA"))]);
+    assert_eq!(
+        [code_of(&middle), code_of(&new)],
+        [code_of(&made_with(OLD, "MED")), code_of(&made_with(NEW, "AAA"))]
+    );
     for node in cluster.nodes() {
         let status = |order: &Value| {
-            serde_json::from_slice::<Value>(&verify_at(&cluster, node, order).stdout).unwrap()["status"].clone()
+            serde_json::from_slice::<Value>(&verify_at(&cluster, node, order).stdout).unwrap()
+                ["status"]
+                .clone()
         };
         assert_eq!([&old, &new].map(status), ["issued"; 2]);
-        assert_eq!([&made_with(NEW, "CPN"), &made_with(OLD, "AAA"), &made_with(9, "AAA")].map(status), ["forged"; 3]);
-        assert_eq!(cluster.json(Some(node), &["order", "get", old["order_id"].as_str().unwrap()])["codes"], old["codes"]);
+        assert_eq!(
+            [&made_with(NEW, "CPN"), &made_with(OLD, "AAA"), &made_with(9, "AAA")].map(status),
+            ["forged"; 3]
+        );
+        assert_eq!(
+            cluster.json(Some(node), &["order", "get", old["order_id"].as_str().unwrap()])["codes"],
+            old["codes"]
+        );
         assert_eq!(notify(&cluster, node), "replayed");
     }
     let keys = cluster.json(None, &["serial-key", "status"]);
-    assert_eq!((&keys[0]["state"], &keys[0]["series"]), (&json!("replaced"), &json!(["CPN", "MED"])));
+    assert_eq!(
+        (&keys[0]["state"], &keys[0]["series"]),
+        (&json!("replaced"), &json!(["CPN", "MED"]))
+    );
     assert_eq!((&keys[1]["state"], &keys[1]["series"]), (&json!("current"), &json!(["AAA"])));
 
     let file = cluster.path("audit.jsonl");
     cluster.json(None, &["audit", "export", file.to_str().unwrap()]);
     cluster.json(None, &["audit", "verify", file.to_str().unwrap()]);
-    assert!(fs::read_to_string(&file).unwrap().contains(&format!(r#""ROTATE_SERIAL_KEY","from_key_check":"{}""#, check(OLD))));
+    assert!(
+        fs::read_to_string(&file)
+            .unwrap()
+            .contains(&format!(r#""ROTATE_SERIAL_KEY","from_key_check":"{}""#, check(OLD)))
+    );
     let events = cluster.stampede(&["events", "--from", "0", "--limit", "6"]);
-    assert!(String::from_utf8_lossy(&events.stdout).lines().last().unwrap().contains("serial_key_rotated"), "{events:?}");
+    assert!(
+        String::from_utf8_lossy(&events.stdout)
+            .lines()
+            .last()
+            .unwrap()
+            .contains("serial_key_rotated"),
+        "{events:?}"
+    );
     let mistaken = cluster.stampede(&["serial-key", "rotate", &secret(NEW)]);
     assert_refused(&mistaken, 2, &["16 hexadecimal digits"]);
-    let printed = String::from_utf8_lossy(&mistaken.stderr).into_owned() + &cluster.log(1) + &cluster.log(2);
+    let printed =
+        String::from_utf8_lossy(&mistaken.stderr).into_owned() + &cluster.log(1) + &cluster.log(2);
     assert!(!printed.contains(&secret(NEW)));
 }
 
@@ -173,7 +233,11 @@ fn node_without_a_key_is_not_ready_and_refuses_what_needs_it() {
     until_not_ready(&cluster, 3, NEW);
     let open = ["series", "open", "NEW", "--capacity", "10"];
     for node in [1, 3] {
-        assert_refused(&cluster.stampede_at(node, &open), 5, &["OTHER_SERIAL_KEY", "node 3 lacks serial key"]);
+        assert_refused(
+            &cluster.stampede_at(node, &open),
+            5,
+            &["OTHER_SERIAL_KEY", "node 3 lacks serial key"],
+        );
     }
     cluster.kill(3);
     cluster.json(None, &open);
@@ -181,7 +245,11 @@ fn node_without_a_key_is_not_ready_and_refuses_what_needs_it() {
     start(&mut cluster, 3, &[OLD]);
     let server = cluster.client_address(3);
     let id = new["order_id"].as_str().unwrap();
-    until_fails_with(&cluster, &["stamp", "verify", code_of(&new), "--server", &server], &check(NEW));
+    until_fails_with(
+        &cluster,
+        &["stamp", "verify", code_of(&new), "--server", &server],
+        &check(NEW),
+    );
     until_fails_with(&cluster, &["order", "get", id, "--server", &server], &check(NEW));
     assert_refused(&verify_at(&cluster, 3, &old), 0, &[]);
 
@@ -203,7 +271,11 @@ fn original_key_is_not_guessed_before_the_first_series() {
     let mut cluster = Cluster::new(1);
     start(&mut cluster, 1, &[NEW, OLD]);
     cluster.json(None, &["init"]);
-    assert_refused(&cluster.stampede(&["series", "open", "CPN", "--capacity", "10"]), 5, &["holds several"]);
+    assert_refused(
+        &cluster.stampede(&["series", "open", "CPN", "--capacity", "10"]),
+        5,
+        &["holds several"],
+    );
     assert_refused(&rotate(&cluster, NEW), 5, &["no series yet"]);
     until_notice_is_refused(&cluster, 1, "holds several");
 
@@ -238,7 +310,8 @@ fn restore_with_both_keys(args: &[&str]) -> Cluster {
 fn restore_and_recover_need_every_key_and_undo_no_rotation() {
     let folder = Folder::new();
     let mut before = String::new();
-    let (mut old, orders) = rotated(|cluster| before = cluster.statuses()[0]["applied"].to_string());
+    let (mut old, orders) =
+        rotated(|cluster| before = cluster.statuses()[0]["applied"].to_string());
     assert_eq!(folder.json(&old, "create", &[])["later_key_checks"], json!([check(NEW)]));
     let old_file = key_file(&old, OLD);
     let new_file = key_file(&old, NEW);
@@ -251,7 +324,10 @@ fn restore_and_recover_need_every_key_and_undo_no_rotation() {
     let table: [(&[&str], _); 3] = [
         (&["backup", "restore", folder.arg()], ["issued", "issued"]),
         (&["backup", "restore", copy.arg(), "--through", &before], ["issued", "gap"]),
-        (&["recover", "apply", "--from", data_dir.to_str().unwrap(), "--confirm", "test"], ["issued", "issued"]),
+        (
+            &["recover", "apply", "--from", data_dir.to_str().unwrap(), "--confirm", "test"],
+            ["issued", "issued"],
+        ),
     ];
     for (args, statuses) in table {
         let new = restore_with_both_keys(args);
@@ -265,9 +341,14 @@ fn rotation_that_only_the_archive_has_needs_its_key() {
     let (mut old, orders) = rotated(|cluster| _ = folder.json(cluster, "create", &[]));
     old.kill(1);
     let [first, more] = holding(&old, &[OLD, NEW]);
-    old.start_with(1, &[&first, &more, &format!("backup.target={}", folder.arg()), "backup.archive_interval=1s"]);
+    old.start_with(
+        1,
+        &[&first, &more, &format!("backup.target={}", folder.arg()), "backup.archive_interval=1s"],
+    );
     old.until_leader();
-    until("all is archived", || folder.json(&old, "list", &[])[0]["archived_through"] == old.statuses()[0]["applied"]);
+    until("all is archived", || {
+        folder.json(&old, "list", &[])[0]["archived_through"] == old.statuses()[0]["applied"]
+    });
     old.kill(1);
     let backup = &folder.json(&old, "list", &[])[0];
     let verify = [id_of(backup), "--key-file", &key_file(&old, OLD)];

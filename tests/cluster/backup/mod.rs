@@ -40,7 +40,8 @@ fn one_node() -> Cluster {
 /// Places an order and pays it.
 fn sell(cluster: &Cluster) {
     let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"]);
-    cluster.json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
+    cluster
+        .json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
 }
 
 #[track_caller]
@@ -80,13 +81,19 @@ impl Folder {
     }
 
     fn ids(&self, cluster: &Cluster) -> Vec<String> {
-        self.json(cluster, "list", &[]).as_array().unwrap().iter().map(|backup| id_of(backup).to_owned()).collect()
+        self.json(cluster, "list", &[])
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|backup| id_of(backup).to_owned())
+            .collect()
     }
 
     /// Returns the sorted names in one of the target's folders, without partial files.
     fn names(&self, folder: &str) -> Vec<String> {
         let entries = fs::read_dir(self.path(folder)).into_iter().flatten();
-        let mut names: Vec<String> = entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
+        let mut names: Vec<String> =
+            entries.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
         names.retain(|name| !name.contains('#'));
         names.sort();
         names
@@ -94,8 +101,12 @@ impl Folder {
 
     fn contents(&self) -> BTreeMap<String, Vec<u8>> {
         let keys = ["files", "backups", "audit", "pending", "pruning"].into_iter();
-        let keys = keys.flat_map(|folder| self.names(folder).into_iter().map(move |name| format!("{folder}/{name}")));
-        keys.chain(["cluster.json".to_owned()]).map(|key| (key.clone(), fs::read(self.path(&key)).unwrap())).collect()
+        let keys = keys.flat_map(|folder| {
+            self.names(folder).into_iter().map(move |name| format!("{folder}/{name}"))
+        });
+        keys.chain(["cluster.json".to_owned()])
+            .map(|key| (key.clone(), fs::read(self.path(&key)).unwrap()))
+            .collect()
     }
 
     fn manifest_path(&self, id: &str) -> PathBuf {
@@ -108,7 +119,8 @@ impl Folder {
 
     /// Returns the name of a backup's newest table, and its path in the target.
     fn newest_table(&self, id: &str) -> (String, PathBuf) {
-        let table = self.manifest(id).files.into_iter().rfind(|file| file.name.ends_with(".sst")).unwrap();
+        let table =
+            self.manifest(id).files.into_iter().rfind(|file| file.name.ends_with(".sst")).unwrap();
         (table.name, self.path(&format!("files/{}", table.blake3)))
     }
 

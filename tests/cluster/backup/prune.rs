@@ -26,7 +26,10 @@ fn keeps_what_the_flags_say_and_exactly_its_files() {
     let ids = [(); 3].map(|()| sell_and_back_up(&cluster, &target));
     fs::write(target.path("files/notes.txt"), "not ours").unwrap();
     let before = target.contents();
-    assert_eq!(target.json(&cluster, "prune", &["--keep-last", "1", "--keep-within", "1h"])["kept"], json!(ids));
+    assert_eq!(
+        target.json(&cluster, "prune", &["--keep-last", "1", "--keep-within", "1h"])["kept"],
+        json!(ids)
+    );
     let mut planned = target.json(&cluster, "prune", &["--keep-last", "2", "--dry-run"]);
     assert!(target.contents() == before);
     assert_eq!((&planned["removed"], &planned["kept"]), (&json!(ids[..1]), &json!(ids[1..])));
@@ -52,7 +55,11 @@ fn keeps_the_last_good_backup() {
     let (_, shared_by_all) = target.newest_table(&ids[0]);
     flip_a_bit(&shared_by_all);
     let before = target.contents();
-    assert_refused(&target.run(&cluster, "prune", &["--keep-last", "1"]), 5, &["passes verification"]);
+    assert_refused(
+        &target.run(&cluster, "prune", &["--keep-last", "1"]),
+        5,
+        &["passes verification"],
+    );
     assert!(target.contents() == before);
 
     flip_a_bit(&shared_by_all);
@@ -73,7 +80,10 @@ fn spares_a_backup_in_progress_until_it_is_abandoned() {
     drop(running);
     let files = target.names("files");
     let pruned = target.json(&cluster, "prune", &["--keep-last", "1"]);
-    assert_eq!((pruned["in_progress"].as_array().unwrap().len(), target.names("files")), (1, files));
+    assert_eq!(
+        (pruned["in_progress"].as_array().unwrap().len(), target.names("files")),
+        (1, files)
+    );
 
     let old_part = target.path("files/a#1");
     let new_part = target.path("files/b#1");
@@ -81,7 +91,10 @@ fn spares_a_backup_in_progress_until_it_is_abandoned() {
     make_old(&old_part);
     make_old(&target.path("pending").join(&target.names("pending")[0]));
     assert_eq!(target.json(&cluster, "prune", &["--keep-last", "1"])["in_progress"], json!([]));
-    assert_eq!([target.names("files"), target.names("pending"), target.names("pruning")].concat(), [""; 0]);
+    assert_eq!(
+        [target.names("files"), target.names("pending"), target.names("pruning")].concat(),
+        [""; 0]
+    );
     assert_eq!((old_part.exists(), new_part.exists()), (false, true));
 }
 

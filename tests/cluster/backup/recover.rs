@@ -19,7 +19,11 @@ fn survivor_that_lags_becomes_a_cluster_that_sells_no_serial_again() {
     let kept = sold(&old, "CPN");
     until("all nodes have the order", || old.same_digest());
     let behind = dir_of(&old, 1);
-    assert_refused(&old.stampede(&["recover", "plan", "--from", &behind]), 5, &["in use", "stop the node"]);
+    assert_refused(
+        &old.stampede(&["recover", "plan", "--from", &behind]),
+        5,
+        &["in use", "stop the node"],
+    );
     old.kill(1);
     let lost = sold(&old, "CPN");
     until("both remaining nodes have the order", || {
@@ -29,7 +33,8 @@ fn survivor_that_lags_becomes_a_cluster_that_sells_no_serial_again() {
     old.kill(3);
 
     let ahead = dir_of(&old, 2);
-    let plan = old.json(None, &["recover", "plan", "--from", &behind, "--from", &ahead, "--from", &behind]);
+    let plan = old
+        .json(None, &["recover", "plan", "--from", &behind, "--from", &ahead, "--from", &behind]);
     assert_eq!((&plan["chosen"], &plan["gaps"][0]["first_number"]), (&json!(ahead), &json!(4)));
     assert_refused(
         &old.stampede(&["recover", "plan", "--from", &behind, "--from", &ahead]),
@@ -41,19 +46,29 @@ fn survivor_that_lags_becomes_a_cluster_that_sells_no_serial_again() {
     let file = file.to_str().unwrap();
     old.json(None, &["audit", "export", file, "--data-dir", &behind]);
     assert_eq!(old.json(None, &["audit", "verify", file])["serials_issued"], 2);
-    assert_eq!(old.json(None, &["audit", "export", file, "--data-dir", &ahead])["audit_head"], plan["kept_audit_head"]);
+    assert_eq!(
+        old.json(None, &["audit", "export", file, "--data-dir", &ahead])["audit_head"],
+        plan["kept_audit_head"]
+    );
     assert_eq!(old.json(None, &["audit", "verify", file])["serials_issued"], 4);
 
     let mut new = NewCluster::of(3);
     let apply = ["recover", "apply", "--from", &behind, "--floor", "CPN=50"];
     assert_refused(&new.run(&apply), 5, &["--confirm test"]);
     new.cluster.write_key("08");
-    assert_refused(&new.run(&[&apply[..], &["--confirm", "test"]].concat()), 12, &["does not hold the serial key"]);
+    assert_refused(
+        &new.run(&[&apply[..], &["--confirm", "test"]].concat()),
+        12,
+        &["does not hold the serial key"],
+    );
     new.cluster.write_key("07");
     assert!(!new.data_dir().exists());
     let plan = old.json(None, &["recover", "plan", "--from", &behind, "--floor", "CPN=50"]);
     let recovered = new.json(&[&apply[..], &["--confirm", "test"]].concat());
-    assert!(plan.as_object().unwrap().iter().all(|(key, planned)| recovered[key] == *planned), "{plan} and {recovered}");
+    assert!(
+        plan.as_object().unwrap().iter().all(|(key, planned)| recovered[key] == *planned),
+        "{plan} and {recovered}"
+    );
     new.start();
     let new = new.init();
     assert_eq!([&kept, &lost].map(|order| serial_status(&new, order)), ["issued", "gap"]);
@@ -73,7 +88,17 @@ fn uncommitted_entry_is_not_kept_but_raises_the_lowest_floor() {
     followers.iter().for_each(|node| old.arm_crash_point(*node, "log.append.before_write"));
     let id = placed["order_id"].as_str().unwrap();
     let server = old.client_address(leader);
-    let paid = old.stampede(&["order", "pay", id, "--gateway", "manual", "--server", &server, "--timeout", "3s"]);
+    let paid = old.stampede(&[
+        "order",
+        "pay",
+        id,
+        "--gateway",
+        "manual",
+        "--server",
+        &server,
+        "--timeout",
+        "3s",
+    ]);
     assert!(!paid.status.success());
     old.kill(leader);
 
@@ -83,7 +108,11 @@ fn uncommitted_entry_is_not_kept_but_raises_the_lowest_floor() {
         [&plan["kept_through"], &plan["discarded_payments"], &plan["gaps"][0]["first_number"]],
         [&applied, &json!(1), &json!(0)]
     );
-    assert_refused(&old.stampede(&["recover", "plan", "--from", &dir, "--floor", "CPN=1"]), 5, &["too low", "below 2"]);
+    assert_refused(
+        &old.stampede(&["recover", "plan", "--from", &dir, "--floor", "CPN=1"]),
+        5,
+        &["too low", "below 2"],
+    );
 }
 
 #[test]
@@ -93,7 +122,13 @@ fn committed_entries_that_only_the_log_has_are_kept() {
     let stale = old.path("stale-ledger");
     old.kill(1);
     assert!(
-        std::process::Command::new("cp").arg("-a").arg(old.data_dir(1).join("ledger")).arg(&stale).status().unwrap().success()
+        std::process::Command::new("cp")
+            .arg("-a")
+            .arg(old.data_dir(1).join("ledger"))
+            .arg(&stale)
+            .status()
+            .unwrap()
+            .success()
     );
     old.start(1);
     old.until_leader();
@@ -105,13 +140,24 @@ fn committed_entries_that_only_the_log_has_are_kept() {
     fs::rename(stale, old.data_dir(1).join("ledger")).unwrap();
 
     let mut new = NewCluster::of(1);
-    assert_eq!(new.json(&["recover", "apply", "--from", &dir, "--confirm", "test"])["gaps"][0]["first_number"], 2);
+    assert_eq!(
+        new.json(&["recover", "apply", "--from", &dir, "--confirm", "test"])["gaps"][0]["first_number"],
+        2
+    );
     new.start();
     assert_eq!(serial_status(&new.init(), &order), "issued");
 
     fs::remove_dir_all(old.data_dir(1).join("log")).unwrap();
-    assert_refused(&old.stampede(&["recover", "plan", "--from", &dir]), 0, &["only the ledger", "log/CURRENT"]);
-    assert_refused(&old.stampede(&["recover", "plan", "--from", &dir, "--floor", "CPN=1"]), 5, &["unreadable log"]);
+    assert_refused(
+        &old.stampede(&["recover", "plan", "--from", &dir]),
+        0,
+        &["only the ledger", "log/CURRENT"],
+    );
+    assert_refused(
+        &old.stampede(&["recover", "plan", "--from", &dir, "--floor", "CPN=1"]),
+        5,
+        &["unreadable log"],
+    );
 }
 
 #[test]
@@ -119,10 +165,15 @@ fn directories_of_two_clusters_or_of_none_are_refused() {
     let [mut one, mut other] = [one_node(), one_node()];
     one.kill(1);
     other.kill(1);
-    let plan = |dirs: [&str; 2]| one.stampede(&["recover", "plan", "--from", dirs[0], "--from", dirs[1]]);
+    let plan =
+        |dirs: [&str; 2]| one.stampede(&["recover", "plan", "--from", dirs[0], "--from", dirs[1]]);
     assert_refused(&plan([&dir_of(&one, 1), &dir_of(&other, 1)]), 5, &["different clusters"]);
     let missing = one.path("missing");
-    assert_refused(&plan([&dir_of(&one, 1), missing.to_str().unwrap()]), 5, &["is not a data directory"]);
+    assert_refused(
+        &plan([&dir_of(&one, 1), missing.to_str().unwrap()]),
+        5,
+        &["is not a data directory"],
+    );
     assert!(!missing.exists());
 }
 
@@ -134,9 +185,14 @@ fn history_of_level_zero_is_recovered_at_the_latest_level_without_its_join_token
     old.form();
     let order = sold(&old, "CPN");
     old.token();
-    assert_refused(&old.stampede(&["series", "open", "NEW", "--capacity", "9", "--floor", "5"]), 1, &["upgrade finalize"]);
-    let open_tokens =
-        |cluster: &Cluster| String::from_utf8_lossy(&cluster.stampede(&["member", "list"]).stderr).contains("token");
+    assert_refused(
+        &old.stampede(&["series", "open", "NEW", "--capacity", "9", "--floor", "5"]),
+        1,
+        &["upgrade finalize"],
+    );
+    let open_tokens = |cluster: &Cluster| {
+        String::from_utf8_lossy(&cluster.stampede(&["member", "list"]).stderr).contains("token")
+    };
     assert!(open_tokens(&old));
     old.kill(1);
 

@@ -28,19 +28,38 @@ fn restored_cluster_seals_its_series_and_explains_the_lost_serials() {
         restored["gaps"],
         json!([{"series": "CPN", "first_number": 2, "end_number": 1_000_000, "sealed": true, "basis": "sealed"}])
     );
-    assert_eq!((&restored["old_cluster_id"], &restored["orders_awaiting_payment"]), (&old_id, &json!(1)));
+    assert_eq!(
+        (&restored["old_cluster_id"], &restored["orders_awaiting_payment"]),
+        (&old_id, &json!(1))
+    );
     assert_ne!(restored["cluster_id"], old_id);
     new.start();
-    assert_refused(&new.cluster.stampede_at(1, &["init"]), 1, &["member 2", "holds a restored ledger"]);
+    assert_refused(
+        &new.cluster.stampede_at(1, &["init"]),
+        1,
+        &["member 2", "holds a restored ledger"],
+    );
     let mut new = new.init();
 
     assert_eq!(serial_status(&new, &kept), "issued");
-    assert_eq!([&lost, &lost_with_its_series].map(|order| serial_status(&new, order)), ["gap", "gap"]);
+    assert_eq!(
+        [&lost, &lost_with_its_series].map(|order| serial_status(&new, order)),
+        ["gap", "gap"]
+    );
     assert_refused(&new.stampede(&["stamp", "get", code_of(&lost)]), 7, &["genuine", "restored"]);
-    assert_refused(&new.stampede(&["order", "place", "--series", "CPN", "--quantity", "1"]), 1, &["STOCK_EXHAUSTED"]);
-    let paid = new.json(None, &["order", "pay", unpaid["order_id"].as_str().unwrap(), "--gateway", "manual"]);
+    assert_refused(
+        &new.stampede(&["order", "place", "--series", "CPN", "--quantity", "1"]),
+        1,
+        &["STOCK_EXHAUSTED"],
+    );
+    let paid = new
+        .json(None, &["order", "pay", unpaid["order_id"].as_str().unwrap(), "--gateway", "manual"]);
     assert_eq!(paid["outcome"], "refund_due_no_stock");
-    assert_refused(&new.stampede(&["series", "open", "NEW", "--capacity", "10"]), 1, &["FLOOR_REQUIRED"]);
+    assert_refused(
+        &new.stampede(&["series", "open", "NEW", "--capacity", "10"]),
+        1,
+        &["FLOOR_REQUIRED"],
+    );
     new.json(None, &["series", "open", "NEW", "--capacity", "10", "--floor", "2"]);
     assert_ne!(code_of(&sold(&new, "NEW")), code_of(&lost_with_its_series));
     assert_eq!(serial_status(&new, &lost_with_its_series), "gap");
@@ -53,12 +72,30 @@ fn restored_cluster_seals_its_series_and_explains_the_lost_serials() {
     for cursor in &cursors[4..] {
         let output = new.stampede(&["events", "--from", cursor, "--limit", "1"]);
         let said = String::from_utf8_lossy(&output.stderr);
-        assert!(!output.status.success() && said.contains("POSITION_") && said.contains("the cluster was restored"), "{said}");
+        assert!(
+            !output.status.success()
+                && said.contains("POSITION_")
+                && said.contains("the cluster was restored"),
+            "{said}"
+        );
     }
     let file = new.path("audit.jsonl");
     new.json(None, &["audit", "export", file.to_str().unwrap()]);
-    new.json(None, &["audit", "verify", file.to_str().unwrap(), "--known-head", restored["kept_audit_head"].as_str().unwrap()]);
-    assert!(fs::read_to_string(&file).unwrap().contains(r#""end_number":1000000,"first_number":2,"floor":1000000"#));
+    new.json(
+        None,
+        &[
+            "audit",
+            "verify",
+            file.to_str().unwrap(),
+            "--known-head",
+            restored["kept_audit_head"].as_str().unwrap(),
+        ],
+    );
+    assert!(
+        fs::read_to_string(&file)
+            .unwrap()
+            .contains(r#""end_number":1000000,"first_number":2,"floor":1000000"#)
+    );
     new.json(None, &["check", "invariants"]);
 
     // An old node at the address of a new one.
@@ -74,17 +111,26 @@ fn restored_cluster_seals_its_series_and_explains_the_lost_serials() {
 fn events(cluster: &Cluster, from: &str, count: usize) -> Vec<Value> {
     let output = cluster.stampede(&["events", "--from", from, "--limit", &count.to_string()]);
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8_lossy(&output.stdout).lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    String::from_utf8_lossy(&output.stdout)
+        .lines()
+        .map(|line| serde_json::from_str(line).unwrap())
+        .collect()
 }
 
 fn event_cursors(cluster: &Cluster, from: &str, count: usize) -> Vec<String> {
-    events(cluster, from, count).iter().map(|event| event["next"].as_str().unwrap().to_owned()).collect()
+    events(cluster, from, count)
+        .iter()
+        .map(|event| event["next"].as_str().unwrap().to_owned())
+        .collect()
 }
 
 /// Sells three orders of two stamps. The backup has none of them, and each ends a segment.
 fn archived_sales() -> (Cluster, Folder, Vec<Value>) {
     let folder = Folder::new();
-    let mut old = Cluster::with_settings(1, &[&format!("backup.target={}", folder.arg()), "backup.archive_interval=1s"]);
+    let mut old = Cluster::with_settings(
+        1,
+        &[&format!("backup.target={}", folder.arg()), "backup.archive_interval=1s"],
+    );
     old.start(1);
     old.until_started(1);
     old.form();
@@ -92,9 +138,14 @@ fn archived_sales() -> (Cluster, Folder, Vec<Value>) {
     for _ in 0..3 {
         sell(&old);
         let applied = old.statuses()[0]["applied"].clone();
-        until("the sale is archived", || folder.json(&old, "list", &[])[0]["archived_through"] == applied);
+        until("the sale is archived", || {
+            folder.json(&old, "list", &[])[0]["archived_through"] == applied
+        });
     }
-    let payments = events(&old, "0", 7).into_iter().filter(|event| event["event"] == "payment_recorded").collect();
+    let payments = events(&old, "0", 7)
+        .into_iter()
+        .filter(|event| event["event"] == "payment_recorded")
+        .collect();
     old.kill(1);
     (old, folder, payments)
 }
@@ -113,8 +164,13 @@ fn archive_is_restored_to_its_end_or_to_a_time_and_can_prove_a_floor_wrong() {
     let whole = whole.init();
     assert_eq!(whole.json(None, &["stamp", "get", code_of(&sold(&whole, "CPN"))])["number"], 100);
 
-    let first_paid = chrono::DateTime::from_timestamp_millis(payments[0]["ledger_time_ms"].as_i64().unwrap()).unwrap();
-    let in_jakarta = format!("{:?}", first_paid.with_timezone(&chrono::FixedOffset::east_opt(7 * 3600).unwrap()));
+    let first_paid =
+        chrono::DateTime::from_timestamp_millis(payments[0]["ledger_time_ms"].as_i64().unwrap())
+            .unwrap();
+    let in_jakarta = format!(
+        "{:?}",
+        first_paid.with_timezone(&chrono::FixedOffset::east_opt(7 * 3600).unwrap())
+    );
     let earlier = NewCluster::of(1);
     let restore = ["backup", "restore", folder.arg()];
     let refusals: [(&[&str], _, &[&str]); 6] = [
@@ -129,15 +185,27 @@ fn archive_is_restored_to_its_end_or_to_a_time_and_can_prove_a_floor_wrong() {
         assert_refused(&earlier.run(&[&restore, flags].concat()), code, words);
         assert!(!earlier.data_dir().exists(), "{flags:?}");
     }
-    let restored = earlier.json(&["backup", "restore", folder.copy().arg(), "--until", &in_jakarta, "--floor", "CPN=6"]);
-    assert_eq!((&restored["kept_through"], &restored["discarded_payments"]), (&payments[0]["log_index"], &json!(2)));
+    let restored = earlier.json(&[
+        "backup",
+        "restore",
+        folder.copy().arg(),
+        "--until",
+        &in_jakarta,
+        "--floor",
+        "CPN=6",
+    ]);
+    assert_eq!(
+        (&restored["kept_through"], &restored["discarded_payments"]),
+        (&payments[0]["log_index"], &json!(2))
+    );
     assert_eq!(
         restored["gaps"],
         json!([{"series": "CPN", "first_number": 2, "end_number": 6, "sealed": false, "basis": "floor"}])
     );
 
     let alone = NewCluster::of(1).json(&["backup", "restore", folder.copy().arg(), "--no-archive"]);
-    let counted = alone["kept_through"].as_u64().unwrap() + alone["discarded_entries"].as_u64().unwrap();
+    let counted =
+        alone["kept_through"].as_u64().unwrap() + alone["discarded_entries"].as_u64().unwrap();
     assert_eq!(json!(counted), payments[2]["log_index"], "the archived records count as lost");
 
     flip_a_bit(&folder.path(&format!("audit/{}", folder.names("audit").last().unwrap())));
@@ -146,7 +214,10 @@ fn archive_is_restored_to_its_end_or_to_a_time_and_can_prove_a_floor_wrong() {
     assert_refused(&output, 12, &["audit segment", "truncated or altered", "--through"]);
     let said = String::from_utf8_lossy(&output.stderr).into_owned();
     let intact = said.split_whitespace().last().unwrap();
-    assert_eq!(damaged.json(&[&restore[..], &["--through", intact]].concat())["kept_through"].to_string(), intact);
+    assert_eq!(
+        damaged.json(&[&restore[..], &["--through", intact]].concat())["kept_through"].to_string(),
+        intact
+    );
 }
 
 #[test]
@@ -198,7 +269,10 @@ fn killed_restore_cannot_be_started_and_can_be_repeated() {
         new.cluster.start(1);
         assert_eq!(new.cluster.wait(1).code(), Some(22), "{point}");
     }
-    assert!(new.cluster.log(1).contains("unfinished restore") && !new.cluster.log(1).contains("replace the node"));
+    assert!(
+        new.cluster.log(1).contains("unfinished restore")
+            && !new.cluster.log(1).contains("replace the node")
+    );
     new.json(&restore);
     assert_refused(&new.run(&restore), 5, &["is not empty", "nothing was changed"]);
     new.start();

@@ -67,7 +67,13 @@ impl Folder {
     /// Returns a copy, so that a test can restore one history several times without a mark between.
     pub(super) fn copy(&self) -> Self {
         let copy = Self::new();
-        assert!(Command::new("cp").args(["-a", &format!("{}/.", self.arg()), copy.arg()]).status().unwrap().success());
+        assert!(
+            Command::new("cp")
+                .args(["-a", &format!("{}/.", self.arg()), copy.arg()])
+                .status()
+                .unwrap()
+                .success()
+        );
         copy
     }
 }

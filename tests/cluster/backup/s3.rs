@@ -34,7 +34,10 @@ impl Drop for Server {
             let _ = fs::remove_file(format!("/tmp/seaweedfs-{service}-grpc-{grpc}.sock"));
         }
         if std::thread::panicking() {
-            eprintln!("--- log of SeaweedFS\n{}", fs::read_to_string(self.folder.path().join("log")).unwrap_or_default());
+            eprintln!(
+                "--- log of SeaweedFS\n{}",
+                fs::read_to_string(self.folder.path().join("log")).unwrap_or_default()
+            );
         }
     }
 }
@@ -48,15 +51,21 @@ impl Server {
     /// The user `anonymous` needs no signature, and `reader` cannot write.
     pub(super) fn start_for(users: &[&str]) -> Option<Self> {
         let path = std::env::var_os("PATH").unwrap_or_default();
-        let Some(program) = std::env::split_paths(&path).map(|dir| dir.join("weed")).find(|file| file.is_file()) else {
+        let Some(program) =
+            std::env::split_paths(&path).map(|dir| dir.join("weed")).find(|file| file.is_file())
+        else {
             skip("weed (SeaweedFS)");
             return None;
         };
         let folder = tempfile::tempdir().unwrap();
         let identity = |name: &&str| {
-            let credentials =
-                if *name == "anonymous" { json!([]) } else { json!([{ "accessKey": name, "secretKey": SECRET }]) };
-            let actions = if *name == "reader" { json!(["Read", "List"]) } else { json!(["Admin"]) };
+            let credentials = if *name == "anonymous" {
+                json!([])
+            } else {
+                json!([{ "accessKey": name, "secretKey": SECRET }])
+            };
+            let actions =
+                if *name == "reader" { json!(["Read", "List"]) } else { json!(["Admin"]) };
             json!({ "name": name, "credentials": credentials, "actions": actions })
         };
         let identities = json!({ "identities": users.iter().map(identity).collect::<Vec<_>>() });
@@ -64,14 +73,29 @@ impl Server {
         let ports = SERVICES.map(|_| [free_port(), free_port()]);
         let mut command = Command::new(program);
         command.env_clear().env("HOME", folder.path()).current_dir(folder.path());
-        command.args(["-logtostderr", "server", "-dir=.", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-master.telemetry=false"]);
-        command.args(["-master.peers=none", "-master.volumeSizeLimitMB=64", "-volume.max=32", "-volume.minFreeSpace=0"]);
+        command.args([
+            "-logtostderr",
+            "server",
+            "-dir=.",
+            "-ip=127.0.0.1",
+            "-ip.bind=127.0.0.1",
+            "-master.telemetry=false",
+        ]);
+        command.args([
+            "-master.peers=none",
+            "-master.volumeSizeLimitMB=64",
+            "-volume.max=32",
+            "-volume.minFreeSpace=0",
+        ]);
         command.args(["-s3", "-s3.config=s3.json", "-s3.port.iceberg=0"]);
         for (service, [http, grpc]) in SERVICES.iter().zip(ports) {
-            command.arg(format!("-{service}.port={http}")).arg(format!("-{service}.port.grpc={grpc}"));
+            command
+                .arg(format!("-{service}.port={http}"))
+                .arg(format!("-{service}.port.grpc={grpc}"));
         }
-        command
-            .args(["filer", "s3"].map(|service| format!("-{service}.localSocket={}/{service}.sock", folder.path().display())));
+        command.args(["filer", "s3"].map(|service| {
+            format!("-{service}.localSocket={}/{service}.sock", folder.path().display())
+        }));
         let log = File::create(folder.path().join("log")).unwrap();
         let child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(log).spawn().unwrap();
         let server = Self { child, folder, ports };
@@ -86,7 +110,9 @@ impl Server {
 
     /// Changes a bucket through the file interface, which needs no signature.
     fn at_filer(&self, method: &str, path: &str) -> bool {
-        let Ok(mut stream) = TcpStream::connect(("127.0.0.1", self.ports[2][0])) else { return false };
+        let Ok(mut stream) = TcpStream::connect(("127.0.0.1", self.ports[2][0])) else {
+            return false;
+        };
         stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
         write!(stream, "{method} /buckets/{path} HTTP/1.0\r\nContent-Length: 0\r\n\r\n").unwrap();
         let mut response = String::new();
@@ -106,7 +132,12 @@ impl Server {
     fn run(&self, cluster: &Cluster, secret: &str, args: &[&str]) -> Output {
         let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
         command.env_clear().envs(self.variables(secret));
-        command.arg("backup").args(args).args(["--admin", &cluster.admin_address(1), "-o", "json"]).output().unwrap()
+        command
+            .arg("backup")
+            .args(args)
+            .args(["--admin", &cluster.admin_address(1), "-o", "json"])
+            .output()
+            .unwrap()
     }
 
     #[track_caller]
@@ -122,15 +153,21 @@ fn place_large_orders(cluster: &Cluster) {
     let order = |_| {
         let order_id = uuid::Uuid::now_v7().to_string();
         let account_id = "a".repeat(ACCOUNT_ID_CHARS_MAX);
-        let order = PlaceOrderRequest { order_id, account_id, series_code: "CPN".into(), quantity: 1 };
+        let order =
+            PlaceOrderRequest { order_id, account_id, series_code: "CPN".into(), quantity: 1 };
         v1::Command { command: Some(v1::command::Command::PlaceOrder(order)) }
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
-        let mut client = IssuanceServiceClient::connect(format!("http://{}", cluster.client_address(1))).await.unwrap();
+        let mut client =
+            IssuanceServiceClient::connect(format!("http://{}", cluster.client_address(1)))
+                .await
+                .unwrap();
         for batch_id in 0..32 {
-            let mut batch =
-                tonic::Request::new(SubmitBatchRequest { batch_id, commands: (0..BATCH_COMMANDS_MAX).map(order).collect() });
+            let mut batch = tonic::Request::new(SubmitBatchRequest {
+                batch_id,
+                commands: (0..BATCH_COMMANDS_MAX).map(order).collect(),
+            });
             batch.set_timeout(WAIT_TIMEOUT);
             client.submit_batch(batch).await.unwrap();
         }
@@ -144,14 +181,24 @@ fn create_list_verify_and_prune_in_s3() {
     let other = one_node();
     place_large_orders(&cluster);
     let first = s3.json(&cluster, &["create", TARGET]);
-    assert!(first["size_bytes"].as_u64() > Some(BACKUP_PART_BYTES as u64), "a table must need several parts: {first}");
+    assert!(
+        first["size_bytes"].as_u64() > Some(BACKUP_PART_BYTES as u64),
+        "a table must need several parts: {first}"
+    );
     sell(&cluster);
     let second = s3.json(&cluster, &["create", TARGET]);
     assert!(second["sent_bytes"].as_u64() < first["sent_bytes"].as_u64(), "{first} {second}");
     let listed = s3.json(&cluster, &["list", TARGET]);
-    assert_eq!(listed.as_array().unwrap().iter().map(id_of).collect::<Vec<_>>(), [id_of(&first), id_of(&second)]);
+    assert_eq!(
+        listed.as_array().unwrap().iter().map(id_of).collect::<Vec<_>>(),
+        [id_of(&first), id_of(&second)]
+    );
 
-    assert_refused(&s3.run(&other, SECRET, &["create", TARGET]), 5, &[first["cluster_id"].as_str().unwrap()]);
+    assert_refused(
+        &s3.run(&other, SECRET, &["create", TARGET]),
+        5,
+        &[first["cluster_id"].as_str().unwrap()],
+    );
     s3.json(&other, &["create", "s3://backups/of/test-2"]);
     assert_refused(&s3.run(&cluster, "wrong", &["list", TARGET]), 1, &["403", TARGET]);
 
@@ -162,7 +209,11 @@ fn create_list_verify_and_prune_in_s3() {
     s3.json(&other, &["verify", "s3://backups/of/test-2"]);
 
     assert!(s3.at_filer("DELETE", "backups/of/test/files?recursive=true"));
-    assert_refused(&s3.run(&cluster, SECRET, &["verify", TARGET]), 12, &[id_of(&second), "is missing"]);
+    assert_refused(
+        &s3.run(&cluster, SECRET, &["verify", TARGET]),
+        12,
+        &[id_of(&second), "is missing"],
+    );
 }
 
 #[test]
@@ -170,7 +221,11 @@ fn list_gives_up_on_a_silent_server_after_the_timeout() {
     let silent = TcpListener::bind("127.0.0.1:0").unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
     command.env_clear().env("AWS_ENDPOINT_URL", format!("http://{}", silent.local_addr().unwrap()));
-    command.envs([("AWS_ALLOW_HTTP", "true"), ("AWS_ACCESS_KEY_ID", "test"), ("AWS_SECRET_ACCESS_KEY", SECRET)]);
+    command.envs([
+        ("AWS_ALLOW_HTTP", "true"),
+        ("AWS_ACCESS_KEY_ID", "test"),
+        ("AWS_SECRET_ACCESS_KEY", SECRET),
+    ]);
     let output = command.args(["backup", "list", TARGET, "--timeout", "300ms"]).output().unwrap();
     assert_refused(&output, 8, &[TARGET, "did not respond within 300ms"]);
 }
@@ -180,7 +235,11 @@ fn node_backs_up_and_archives_to_s3() {
     let Some(s3) = Server::start() else { return };
     let mut cluster = Cluster::with_settings(
         1,
-        &[&format!("backup.target={TARGET}"), "backup.archive_interval=100ms", "backup.check_interval=200ms"],
+        &[
+            &format!("backup.target={TARGET}"),
+            "backup.archive_interval=100ms",
+            "backup.check_interval=200ms",
+        ],
     );
     let mut clean = Command::new("env");
     clean.arg("-i").args(s3.variables(SECRET).map(|(name, value)| format!("{name}={value}")));
@@ -190,7 +249,9 @@ fn node_backs_up_and_archives_to_s3() {
     until("a backup is taken", || cluster.log(1).contains("backup_created"));
     sell(&cluster);
     let applied = cluster.statuses()[0]["applied"].as_u64().unwrap();
-    until("the sale is archived", || s3.json(&cluster, &["list", TARGET])[0]["archived_through"].as_u64() >= Some(applied));
+    until("the sale is archived", || {
+        s3.json(&cluster, &["list", TARGET])[0]["archived_through"].as_u64() >= Some(applied)
+    });
     assert_eq!(s3.json(&cluster, &["verify", TARGET])["orders"], 1);
     for expired in ["files", "audit"] {
         assert!(s3.at_filer("DELETE", &format!("backups/of/test/{expired}?recursive=true")));

@@ -16,7 +16,10 @@ fn scheduled(nodes: usize, target: &str, interval: &str) -> Cluster {
 
 pub(super) fn scheduled_with(nodes: usize, target: &str, settings: &[&str]) -> Cluster {
     let target = format!("backup.target={target}");
-    let mut cluster = Cluster::with_settings(nodes, &[&[&target, "backup.archive_interval=100ms"], settings].concat());
+    let mut cluster = Cluster::with_settings(
+        nodes,
+        &[&[&target, "backup.archive_interval=100ms"], settings].concat(),
+    );
     cluster.nodes().into_iter().for_each(|node| cluster.start(node));
     cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
     cluster.form();
@@ -26,11 +29,16 @@ pub(super) fn scheduled_with(nodes: usize, target: &str, settings: &[&str]) -> C
 /// Sells an order, and waits until the metric says that it is archived.
 pub(super) fn sell_and_archive(cluster: &Cluster) {
     // Otherwise the first backup may have the sale, and the archive no segment.
-    until("there is a backup", || cluster.nodes().into_iter().any(|node| cluster.metric_as(node, BACKUP_AT) > Some(0.0)));
+    until("there is a backup", || {
+        cluster.nodes().into_iter().any(|node| cluster.metric_as(node, BACKUP_AT) > Some(0.0))
+    });
     sell(cluster);
     let sold_at = std::time::Duration::from_millis(stampede::clock::unix_ms() + 1).as_secs_f64();
     until("the sale is archived", || {
-        cluster.nodes().into_iter().any(|node| cluster.metric_as(node, ARCHIVED_AT) >= Some(sold_at))
+        cluster
+            .nodes()
+            .into_iter()
+            .any(|node| cluster.metric_as(node, ARCHIVED_AT) >= Some(sold_at))
     });
 }
 
@@ -44,13 +52,18 @@ fn archive_continues_across_a_change_of_leader() {
     cluster.kill(leader);
     let successor = cluster.until_leader();
     sell_and_archive(&cluster);
-    until("the new leader knows the backup", || cluster.metric_as(successor, BACKUP_AT) > Some(0.0));
+    until("the new leader knows the backup", || {
+        cluster.metric_as(successor, BACKUP_AT) > Some(0.0)
+    });
     assert_eq!(target.ids(&cluster), backups, "no backup is due");
 
     let head = cluster.json(None, &["audit", "head"]);
     cluster.nodes().into_iter().filter(|node| *node != leader).for_each(|node| cluster.kill(node));
     let verified = target.json(&cluster, "verify", &[]);
-    assert_eq!((&verified["orders"], &verified["verified_audit_head"]), (&json!(2), &head["audit_head"]));
+    assert_eq!(
+        (&verified["orders"], &verified["verified_audit_head"]),
+        (&json!(2), &head["audit_head"])
+    );
 }
 
 #[test]
@@ -71,7 +84,8 @@ fn damaged_archive_is_refused_and_old_segments_are_pruned() {
     let last = target.names("audit").pop().unwrap();
     let segment = target.path("audit").join(name);
     let intact = fs::read(&segment).unwrap();
-    let assert_broken = |words: &[&str]| assert_refused(&target.run(&cluster, "verify", &[&first]), 12, words);
+    let assert_broken =
+        |words: &[&str]| assert_refused(&target.run(&cluster, "verify", &[&first]), 12, words);
     for damage in [flip_a_bit, truncate] {
         damage(&segment);
         assert_broken(&[name, "is truncated or altered"]);
@@ -79,7 +93,8 @@ fn damaged_archive_is_refused_and_old_segments_are_pruned() {
     fs::remove_file(&segment).unwrap();
     assert_broken(&["the audit archive lacks records"]);
     target.json(&cluster, "verify", &[&first, "--no-archive"]);
-    let theirs = fs::read(their_target.path("audit").join(&their_target.names("audit")[0])).unwrap();
+    let theirs =
+        fs::read(their_target.path("audit").join(&their_target.names("audit")[0])).unwrap();
     let foreign = target.path(&format!("audit/{}{}", &name[..42], blake3::hash(&theirs)));
     fs::write(&foreign, theirs).unwrap();
     assert_broken(&["is foreign"]);
@@ -87,7 +102,10 @@ fn damaged_archive_is_refused_and_old_segments_are_pruned() {
     fs::write(&segment, intact).unwrap();
     assert_eq!(target.json(&cluster, "verify", &[&first])["orders"], 4);
 
-    assert_eq!(target.json(&cluster, "prune", &["--keep-last", "1"])["segments_removed"], covered.len());
+    assert_eq!(
+        target.json(&cluster, "prune", &["--keep-last", "1"])["segments_removed"],
+        covered.len()
+    );
     assert!(target.names("audit").contains(&last));
     assert_eq!(target.json(&cluster, "verify", &[id_of(&newer)])["orders"], 4);
 }
@@ -99,7 +117,8 @@ fn unavailable_target_is_reported_and_backups_resume() {
     let mut cluster = scheduled(1, path.to_str().unwrap(), "1s");
     for task in ["backup", "archive"] {
         until("a failure is counted", || {
-            cluster.metric(1, &format!("stampede_backup_failures_total{{task=\"{task}\"}}")) > Some(0)
+            cluster.metric(1, &format!("stampede_backup_failures_total{{task=\"{task}\"}}"))
+                > Some(0)
         });
         until("a failure is logged", || cluster.log(1).contains(&format!("{task}_failed")));
     }
@@ -117,7 +136,8 @@ fn unavailable_target_is_reported_and_backups_resume() {
 fn configured_folder_is_relative_to_its_file_and_a_mistyped_url_is_refused() {
     let cluster = Cluster::new(1);
     let folder = cluster.data_dir(1).with_file_name("");
-    let files = ["shared.toml", "node-1.toml", "backup.toml"].map(|name| folder.join(name).display().to_string());
+    let files = ["shared.toml", "node-1.toml", "backup.toml"]
+        .map(|name| folder.join(name).display().to_string());
     let print = |target: &str| {
         fs::write(&files[2], format!("[backup]\ntarget = \"{target}\"\n")).unwrap();
         cluster.stampede(&[
@@ -132,7 +152,10 @@ fn configured_folder_is_relative_to_its_file_and_a_mistyped_url_is_refused() {
             &files[2],
         ])
     };
-    for (target, resolved) in [("backups", folder.join("backups").display().to_string()), ("s3://b/x", "s3://b/x".to_owned())] {
+    for (target, resolved) in [
+        ("backups", folder.join("backups").display().to_string()),
+        ("s3://b/x", "s3://b/x".to_owned()),
+    ] {
         let printed = String::from_utf8(print(target).stdout).unwrap();
         assert!(printed.contains(&format!("target = \"{resolved}\"")), "{printed}");
     }

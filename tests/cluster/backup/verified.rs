@@ -18,8 +18,15 @@ fn replay_starts_from_the_newest_verified_backup() {
         let verified = target.json(&cluster, "verify", flags);
         json!([verified["started_from"], verified["orders"]])
     };
-    let marks =
-        || target.json(&cluster, "list", &[]).as_array().unwrap().iter().map(|it| it["verified"].clone()).collect::<Value>();
+    let marks = || {
+        target
+            .json(&cluster, "list", &[])
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|it| it["verified"].clone())
+            .collect::<Value>()
+    };
     let ids = [back_up(), back_up(), back_up()];
     assert_eq!(verify(&[&ids[1]]), json!([null, 2]));
     assert_eq!(verify(&[&ids[0]]), json!([null, 1]), "a later backup is no start");
@@ -35,7 +42,12 @@ fn replay_starts_from_the_newest_verified_backup() {
     assert_refused(&target.run(&cluster, "verify", &[]), 12, &["is altered"]);
     flip_a_bit(&table);
     let newest = back_up();
-    let own = target.manifest(&ids[2]).files.into_iter().find(|file| !target.manifest(&newest).files.contains(file)).unwrap();
+    let own = target
+        .manifest(&ids[2])
+        .files
+        .into_iter()
+        .find(|file| !target.manifest(&newest).files.contains(file))
+        .unwrap();
     flip_a_bit(&target.path("files").join(own.blake3));
     assert_eq!(verify(&[]), json!([null, 4]));
 

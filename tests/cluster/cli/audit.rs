@@ -16,7 +16,10 @@ fn head(cluster: &Cluster, node: u64) -> Value {
 
 #[test]
 fn export_resumes_at_another_node_and_verifies_offline() {
-    let mut cluster = Cluster::running_with(&["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"]);
+    let mut cluster = Cluster::running_with(&[
+        "raft.snapshot_after_entries=100",
+        "raft.entries_kept_after_snapshot=0",
+    ]);
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("audit.jsonl");
     let file = file.to_str().unwrap();
@@ -26,7 +29,9 @@ fn export_resumes_at_another_node_and_verifies_offline() {
     };
     cluster.kill(lagging);
     place_orders(cluster.client_address(leader), 300);
-    until("the log is purged", || cluster.metric(leader, PURGED).is_some_and(|purged| purged >= 100));
+    until("the log is purged", || {
+        cluster.metric(leader, PURGED).is_some_and(|purged| purged >= 100)
+    });
     let first = cluster.stampede_at(leader, &["audit", "export", file, "-o", "json"]);
     assert!(first.status.success(), "{}", String::from_utf8_lossy(&first.stderr));
     let noted = serde_json::from_slice::<Value>(&first.stdout).unwrap()["audit_head"].clone();
@@ -37,18 +42,29 @@ fn export_resumes_at_another_node_and_verifies_offline() {
     cluster.kill(leader);
     until("a new leader is elected", || cluster.leader().is_some());
     let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"]);
-    cluster.json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
+    cluster
+        .json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
     let resumed = cluster.stampede_at(lagging, &["audit", "export", file, "-o", "json"]);
     assert!(resumed.status.success(), "{}", String::from_utf8_lossy(&resumed.stderr));
-    assert_eq!(serde_json::from_slice::<Value>(&resumed.stdout).unwrap()["audit_head"], head(&cluster, lagging));
+    assert_eq!(
+        serde_json::from_slice::<Value>(&resumed.stdout).unwrap()["audit_head"],
+        head(&cluster, lagging)
+    );
 
     let verify = ["audit", "verify", file, "--known-head", noted.as_str().unwrap()];
     let verified = cluster.json(None, &verify);
-    assert_eq!((&verified["serials_issued"], &verified["received_idr"]), (&2.into(), &20_000.into()));
+    assert_eq!(
+        (&verified["serials_issued"], &verified["received_idr"]),
+        (&2.into(), &20_000.into())
+    );
     assert_eq!(verified["audit_head"], head(&cluster, lagging));
     for node in cluster.nodes().into_iter().filter(|node| *node != leader) {
         let checked = cluster.stampede_at(node, &["check", "invariants"]);
-        assert!(checked.status.success(), "node {node}: {}", String::from_utf8_lossy(&checked.stderr));
+        assert!(
+            checked.status.success(),
+            "node {node}: {}",
+            String::from_utf8_lossy(&checked.stderr)
+        );
     }
 
     // A cluster whose log ends at or before the file's last record has a different history, even
@@ -58,8 +74,15 @@ fn export_resumes_at_another_node_and_verifies_offline() {
     let applied: u64 = other.metric(1, "stampede_raft_applied_index").unwrap();
     let lines = fs::read_to_string(file).unwrap();
     for more in [1, 2] {
-        let at = lines.lines().position(|line| line.contains(&format!("\"index\":{},", applied + more))).unwrap();
-        fs::write(&ahead, lines.lines().take(at + 1).map(|line| format!("{line}\n")).collect::<String>()).unwrap();
+        let at = lines
+            .lines()
+            .position(|line| line.contains(&format!("\"index\":{},", applied + more)))
+            .unwrap();
+        fs::write(
+            &ahead,
+            lines.lines().take(at + 1).map(|line| format!("{line}\n")).collect::<String>(),
+        )
+        .unwrap();
         let foreign = other.stampede_at(1, &["audit", "export", ahead.to_str().unwrap()]);
         assert_eq!(foreign.status.code(), Some(12), "{}", String::from_utf8_lossy(&foreign.stderr));
     }
@@ -74,14 +97,19 @@ fn export_resumes_at_another_node_and_verifies_offline() {
     let events = cluster.stampede_at(lagging, &["events", "--limit", "302"]);
     let events = String::from_utf8(events.stdout).unwrap();
     let last: Value = serde_json::from_str(events.lines().last().unwrap()).unwrap();
-    assert_eq!((events.lines().count(), &last["event"]), (302, &"order_placed".into()), "a series, 300 orders, one more");
+    assert_eq!(
+        (events.lines().count(), &last["event"]),
+        (302, &"order_placed".into()),
+        "a series, 300 orders, one more"
+    );
 }
 
 #[test]
 fn state_folder_resumes_across_commands_and_refuses_another_cluster() {
     let cluster = Cluster::running();
     let dir = tempfile::tempdir().unwrap();
-    let paths = ["", "state", "audit.jsonl", "missing"].map(|name| dir.path().join(name).display().to_string());
+    let paths = ["", "state", "audit.jsonl", "missing"]
+        .map(|name| dir.path().join(name).display().to_string());
     let [root, state, file, missing] = paths.each_ref().map(String::as_str);
     let check = ["check", "invariants", "--state-dir", state];
     let verify = ["audit", "verify", file, "--state-dir", state];
@@ -109,6 +137,10 @@ fn state_folder_resumes_across_commands_and_refuses_another_cluster() {
     assert_eq!(code(&cluster, &[&verify[..], &["--known-head", &"7".repeat(64)]].concat()), 12);
     assert_eq!(cluster.json(None, &verify)["resumed_after"], Value::Null);
 
-    fs::write(file, fs::read_to_string(file).unwrap().replacen("\"quantity\":", "\"quantity\":1", 1)).unwrap();
+    fs::write(
+        file,
+        fs::read_to_string(file).unwrap().replacen("\"quantity\":", "\"quantity\":1", 1),
+    )
+    .unwrap();
     assert_eq!(code(&cluster, &verify), 12, "a line before the verified head was edited");
 }

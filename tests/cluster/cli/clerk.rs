@@ -38,7 +38,11 @@ fn repeated_manual_payment_counts_once() {
     let from_gateway = ["order", "pay", &order, "--gateway", "midtrans", "--payment-id"];
     cluster.json(None, &[&from_gateway[..], &["p-1"]].concat());
     let slip = cluster.stampede(&["order", "pay", &order, "--gateway", "manual"]);
-    assert!(slip.status.code() == Some(5) && stderr_of(&slip).contains("already paid by midtrans/p-1"), "{}", stderr_of(&slip));
+    assert!(
+        slip.status.code() == Some(5) && stderr_of(&slip).contains("already paid by midtrans/p-1"),
+        "{}",
+        stderr_of(&slip)
+    );
     for unnamed in [&[][..], &["--gateway", "midtrans"], &["--payment-id", "p-1"]] {
         let unnamed = cluster.stampede(&[&["order", "pay", &order], unnamed].concat());
         assert!(
@@ -48,13 +52,19 @@ fn repeated_manual_payment_counts_once() {
         );
     }
     assert_eq!(payments(&cluster), 2);
-    assert_eq!(cluster.json(None, &[&from_gateway[..], &["p-2"]].concat())["outcome"], "refund_due_already_paid");
+    assert_eq!(
+        cluster.json(None, &[&from_gateway[..], &["p-2"]].concat())["outcome"],
+        "refund_due_already_paid"
+    );
 
     let applied = cluster.json(None, &["payment", "get", "midtrans", "p-1"]);
     assert_eq!((&applied["order_id"], &applied["state"]), (&json!(order), &json!("applied")));
     let owed = cluster.json(None, &["payment", "get", "midtrans/p-2"]);
     let of = |name: &str| owed[name].clone();
-    assert_eq!([of("state"), of("refund_idr"), of("reason")], [json!("refund_due"), json!(10_000), json!("already_paid")]);
+    assert_eq!(
+        [of("state"), of("refund_idr"), of("reason")],
+        [json!("refund_due"), json!(10_000), json!("already_paid")]
+    );
     let unknown = cluster.stampede(&["payment", "get", "midtrans", "p-3"]);
     assert!(
         unknown.status.code() == Some(7) && stderr_of(&unknown).contains("stampede payment list"),
@@ -66,7 +76,8 @@ fn repeated_manual_payment_counts_once() {
     let table = String::from_utf8_lossy(&due.stdout).into_owned();
     assert!(table.contains("the order was already paid"), "{table}");
     assert!(stderr_of(&due).contains("refunds due: 1, total Rp10 000"), "{}", stderr_of(&due));
-    let settle = ["refund", "settle", "midtrans/p-2", "--amount-idr", "10000", "--reference", "t-1"];
+    let settle =
+        ["refund", "settle", "midtrans/p-2", "--amount-idr", "10000", "--reference", "t-1"];
     cluster.json(None, &settle);
     let settled = cluster.json(None, &["payment", "get", "midtrans/p-2"]);
     assert_eq!((&settled["state"], &settled["reference"]), (&json!("refunded"), &json!("t-1")));
@@ -77,17 +88,27 @@ fn void_shows_the_loss_and_needs_confirmation() {
     let cluster = Cluster::running();
     let order = place(&cluster);
     let not_paid = cluster.stampede(&["order", "void", &order, "--yes"]);
-    assert!(not_paid.status.code() == Some(1) && stderr_of(&not_paid).contains("ORDER_NOT_ISSUED"), "{}", stderr_of(&not_paid));
+    assert!(
+        not_paid.status.code() == Some(1) && stderr_of(&not_paid).contains("ORDER_NOT_ISSUED"),
+        "{}",
+        stderr_of(&not_paid)
+    );
     cluster.json(None, &["order", "pay", &order, "--gateway", "manual"]);
     let void = ["order", "void", &order];
     let unasked = cluster.stampede(&void);
     assert_eq!(unasked.status.code(), Some(5), "{}", stderr_of(&unasked));
-    for expected in ["Rp7 500 (75 %)", "Rp2 500", "numbers 0 to 0 of series CPN", "--dry-run", "--yes"] {
+    for expected in
+        ["Rp7 500 (75 %)", "Rp2 500", "numbers 0 to 0 of series CPN", "--dry-run", "--yes"]
+    {
         assert!(stderr_of(&unasked).contains(expected), "{expected}: {}", stderr_of(&unasked));
     }
     let planned = cluster.json(None, &[&void[..], &["--dry-run"]].concat());
     assert_eq!((&planned["refund_idr"], &planned["kept_idr"]), (&json!(7_500), &json!(2_500)));
-    assert_eq!(cluster.json(None, &["order", "get", &order])["state"], "issued", "nothing has changed yet");
+    assert_eq!(
+        cluster.json(None, &["order", "get", &order])["state"],
+        "issued",
+        "nothing has changed yet"
+    );
 
     let agreed = [&void[..], &["--yes"]].concat();
     assert_eq!(cluster.json(None, &agreed)["refund_idr"], planned["refund_idr"]);
@@ -107,12 +128,18 @@ fn place_many(cluster: &Cluster) {
         series_code: "CPN".to_owned(),
         quantity: 1,
     };
-    let commands: Vec<_> =
-        (0..ORDERS).map(place).map(|order| v1::Command { command: Some(command::Command::PlaceOrder(order)) }).collect();
+    let commands: Vec<_> = (0..ORDERS)
+        .map(place)
+        .map(|order| v1::Command { command: Some(command::Command::PlaceOrder(order)) })
+        .collect();
     runtime.block_on(async {
-        let mut client = Client::connect(format!("http://{}", cluster.client_address(1))).await.unwrap();
+        let mut client =
+            Client::connect(format!("http://{}", cluster.client_address(1))).await.unwrap();
         for commands in commands.chunks(stampede::limits::BATCH_COMMANDS_MAX) {
-            client.submit_batch(SubmitBatchRequest { batch_id: 1, commands: commands.to_vec() }).await.unwrap();
+            client
+                .submit_batch(SubmitBatchRequest { batch_id: 1, commands: commands.to_vec() })
+                .await
+                .unwrap();
         }
     });
 }
@@ -124,26 +151,47 @@ fn long_list_is_complete_and_tolerates_a_closed_pipe() {
     assert_eq!(cluster.json(None, &["order", "list"]).as_array().unwrap().len(), ORDERS);
     let listed = cluster.stampede(&["order", "list"]);
     assert_eq!(String::from_utf8_lossy(&listed.stdout).lines().count(), ORDERS + 1, "and a header");
-    assert!(stderr_of(&listed).contains("2500 orders") && !stderr_of(&listed).contains("more"), "{}", stderr_of(&listed));
+    assert!(
+        stderr_of(&listed).contains("2500 orders") && !stderr_of(&listed).contains("more"),
+        "{}",
+        stderr_of(&listed)
+    );
     let limited = cluster.stampede(&["order", "list", "--limit", "1500", "-o", "yaml"]);
-    let orders = String::from_utf8_lossy(&limited.stdout).lines().filter(|line| line.starts_with("- ")).count();
-    assert!(orders == 1_500 && stderr_of(&limited).contains("; there are more"), "{orders}: {}", stderr_of(&limited));
+    let orders = String::from_utf8_lossy(&limited.stdout)
+        .lines()
+        .filter(|line| line.starts_with("- "))
+        .count();
+    assert!(
+        orders == 1_500 && stderr_of(&limited).contains("; there are more"),
+        "{orders}: {}",
+        stderr_of(&limited)
+    );
 
     for format in ["table", "json", "yaml"] {
         let piped = "\"$0\" order list -o \"$1\" --admin \"$2\" | head -n 3; exit ${PIPESTATUS[0]}";
         let program = env!("CARGO_BIN_EXE_stampede");
-        let head = Command::new("bash").args(["-c", piped, program, format, &cluster.admin_address(1)]).output().unwrap();
+        let head = Command::new("bash")
+            .args(["-c", piped, program, format, &cluster.admin_address(1)])
+            .output()
+            .unwrap();
         assert_eq!((head.status.code(), stderr_of(&head).as_str()), (Some(0), ""), "{format}");
         assert_eq!(String::from_utf8_lossy(&head.stdout).lines().count(), 3, "{format}");
     }
     let events = cluster.stampede(&["events", "--limit", "700"]);
     let events = String::from_utf8(events.stdout).unwrap();
     let last: Value = serde_json::from_str(events.lines().last().unwrap()).unwrap();
-    let behind = cluster.stampede(&["events", "--limit", "1801", "--from", last["next"].as_str().unwrap()]);
+    let behind =
+        cluster.stampede(&["events", "--limit", "1801", "--from", last["next"].as_str().unwrap()]);
     let all = events + &String::from_utf8(behind.stdout).unwrap();
-    let orders = all.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["order_id"].clone());
-    let orders: std::collections::BTreeSet<String> = orders.map(|order| order.to_string()).collect();
-    assert_eq!((all.lines().count(), orders.len()), (ORDERS + 1, ORDERS + 1), "the series and each order, none twice");
+    let orders =
+        all.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["order_id"].clone());
+    let orders: std::collections::BTreeSet<String> =
+        orders.map(|order| order.to_string()).collect();
+    assert_eq!(
+        (all.lines().count(), orders.len()),
+        (ORDERS + 1, ORDERS + 1),
+        "the series and each order, none twice"
+    );
 }
 
 #[test]
@@ -153,7 +201,9 @@ fn events_resume_only_in_the_same_history() {
     place(&cluster);
     let next_of = |events: &Output| -> Vec<String> {
         let lines = String::from_utf8_lossy(&events.stdout).into_owned();
-        let next = |line| serde_json::from_str::<Value>(line).unwrap()["next"].as_str().unwrap().to_owned();
+        let next = |line| {
+            serde_json::from_str::<Value>(line).unwrap()["next"].as_str().unwrap().to_owned()
+        };
         lines.lines().map(next).collect()
     };
     let all = next_of(&cluster.stampede(&["events", "--limit", "3"]));
@@ -164,7 +214,8 @@ fn events_resume_only_in_the_same_history() {
     // Use the hash that another cluster, or a restored one, would have at this position.
     let elsewhere = from(&all[1].replace(record, all[0].rsplit_once('.').unwrap().1));
     assert!(
-        elsewhere.status.code() == Some(12) && stderr_of(&elsewhere).contains("differs from the one that the client resumes"),
+        elsewhere.status.code() == Some(12)
+            && stderr_of(&elsewhere).contains("differs from the one that the client resumes"),
         "{}",
         stderr_of(&elsewhere)
     );

@@ -5,13 +5,21 @@ use crate::harness::{Cluster, until};
 #[test]
 fn paid_order_is_visible_on_all_nodes_and_survives_leader_loss() {
     let mut cluster = Cluster::running();
-    let placed = cluster.json(Some(1), &["order", "place", "--series", "CPN", "--quantity", "2", "--account", "buyer-1"]);
+    let placed = cluster.json(
+        Some(1),
+        &["order", "place", "--series", "CPN", "--quantity", "2", "--account", "buyer-1"],
+    );
     let order = placed["order_id"].as_str().unwrap();
-    let paid = cluster.json(Some(2), &["order", "pay", order, "--gateway", "midtrans", "--payment-id", "p-1"]);
+    let paid = cluster
+        .json(Some(2), &["order", "pay", order, "--gateway", "midtrans", "--payment-id", "p-1"]);
     assert_eq!(paid["outcome"], "applied");
     assert_eq!(paid["first_number"], 0);
     let issued = |node| cluster.metric(node, "stampede_issue_latency_seconds_count");
-    assert_eq!((issued(1), issued(2)), (Some(0), Some(1)), "counted by the node that served the call");
+    assert_eq!(
+        (issued(1), issued(2)),
+        (Some(0), Some(1)),
+        "counted by the node that served the call"
+    );
     let synced = cluster.metric(2, "stampede_raft_log_sync_duration_seconds_count");
     assert!(synced.is_some_and(|count| count > 0), "{synced:?}");
     let code = paid["codes"][0].as_str().unwrap().to_owned();
@@ -22,18 +30,35 @@ fn paid_order_is_visible_on_all_nodes_and_survives_leader_loss() {
     let leader = cluster.until_leader();
     cluster.kill(leader);
     until("a new leader is elected", || cluster.leader().is_some());
-    assert_eq!(cluster.json(None, &["order", "get", order])["codes"], paid["codes"], "acknowledged writes survive");
-    let again = cluster.json(None, &["order", "pay", order, "--gateway", "midtrans", "--payment-id", "p-1"]);
-    assert_eq!((&again["replayed"], &again["codes"]), (&true.into(), &paid["codes"]), "a repeat gets the same response");
+    assert_eq!(
+        cluster.json(None, &["order", "get", order])["codes"],
+        paid["codes"],
+        "acknowledged writes survive"
+    );
+    let again = cluster
+        .json(None, &["order", "pay", order, "--gateway", "midtrans", "--payment-id", "p-1"]);
+    assert_eq!(
+        (&again["replayed"], &again["codes"]),
+        (&true.into(), &paid["codes"]),
+        "a repeat gets the same response"
+    );
     let next = cluster.json(None, &["order", "place", "--series", "CPN"]);
-    let paid_next = cluster.json(None, &["order", "pay", next["order_id"].as_str().unwrap(), "--gateway", "manual"]);
+    let paid_next = cluster
+        .json(None, &["order", "pay", next["order_id"].as_str().unwrap(), "--gateway", "manual"]);
     assert_eq!(paid_next["first_number"], 2, "no duplicates and no gaps");
-    assert_eq!(cluster.stampede(&["status"]).status.code(), Some(11), "one more failure would stop the cluster");
+    assert_eq!(
+        cluster.stampede(&["status"]).status.code(),
+        Some(11),
+        "one more failure would stop the cluster"
+    );
 
     let verified = cluster.json(None, &["stamp", "verify", &code]);
     assert_eq!((&verified["status"], &verified["order_id"]), (&"issued".into(), &order.into()));
     let got = cluster.json(None, &["stamp", "get", &code]);
-    assert_eq!((&got["series"], &got["number"], &got["order_id"]), (&"CPN".into(), &0.into(), &order.into()));
+    assert_eq!(
+        (&got["series"], &got["number"], &got["order_id"]),
+        (&"CPN".into(), &0.into(), &order.into())
+    );
     for (command, exit_code) in [("verify", 12), ("get", 7)] {
         let forged = cluster.stampede(&["stamp", command, "CPN0000000000000000000"]);
         assert_eq!(forged.status.code(), Some(exit_code), "{command}");
@@ -44,7 +69,8 @@ fn paid_order_is_visible_on_all_nodes_and_survives_leader_loss() {
     until("all digests match", || cluster.same_digest());
     assert_eq!(cluster.stampede(&["status"]).status.code(), Some(0));
     let compared = cluster.json(None, &["check", "hash"]);
-    let digests: Vec<_> = compared.as_array().unwrap().iter().map(|node| node["digest"].as_str().unwrap()).collect();
+    let digests: Vec<_> =
+        compared.as_array().unwrap().iter().map(|node| node["digest"].as_str().unwrap()).collect();
     assert!(digests.len() == 3 && digests.iter().all(|digest| *digest == digests[0]), "{compared}");
 }
 
@@ -60,7 +86,16 @@ fn write_without_quorum_times_out_with_no_effect() {
     // Retry, because a connection that breaks during the first write leaves its outcome unknown.
     let mut stderr = String::new();
     until("the write times out with no effect", || {
-        let placed = cluster.stampede(&["order", "place", "--series", "CPN", "--timeout", "1s", "--server", &address]);
+        let placed = cluster.stampede(&[
+            "order",
+            "place",
+            "--series",
+            "CPN",
+            "--timeout",
+            "1s",
+            "--server",
+            &address,
+        ]);
         stderr = String::from_utf8_lossy(&placed.stderr).into_owned();
         placed.status.code() == Some(8)
     });
@@ -73,17 +108,27 @@ fn assert_not_ready_alone(cluster: &mut Cluster, survivor: u64) {
     for node in cluster.nodes().into_iter().filter(|node| *node != survivor) {
         cluster.kill(node);
     }
-    until("the survivor is not ready", || cluster.http(survivor, "/readyz").is_some_and(|(code, _)| code == 503));
+    until("the survivor is not ready", || {
+        cluster.http(survivor, "/readyz").is_some_and(|(code, _)| code == 503)
+    });
     let (_, checks) = cluster.http(survivor, "/readyz?verbose").unwrap();
-    let others_pass = checks.lines().filter(|line| line.starts_with("[-]")).all(|line| line.starts_with("[-]leader failed"));
+    let others_pass = checks
+        .lines()
+        .filter(|line| line.starts_with("[-]"))
+        .all(|line| line.starts_with("[-]leader failed"));
     assert!(checks.contains("[-]leader failed") && others_pass, "{checks}");
     let (_, page) = cluster.http(survivor, "/metrics").unwrap();
     assert!(page.contains("\nstampede_raft_has_leader 0\n"), "{page}");
     until("gRPC health reports not serving", || !cluster.is_serving(survivor));
     let status = cluster.stampede_at(survivor, &["status"]);
     let stderr = String::from_utf8_lossy(&status.stderr);
-    assert!(status.status.code() == Some(10) && stderr.contains("no node is in contact with a leader"), "{stderr}");
-    assert!(!cluster.stampede_at(survivor, &["leader", "show", "--timeout", "1s"]).status.success());
+    assert!(
+        status.status.code() == Some(10) && stderr.contains("no node is in contact with a leader"),
+        "{stderr}"
+    );
+    assert!(
+        !cluster.stampede_at(survivor, &["leader", "show", "--timeout", "1s"]).status.success()
+    );
 }
 
 #[test]
@@ -93,14 +138,19 @@ fn leader_or_follower_without_quorum_is_not_ready() {
         let leader = cluster.until_leader();
         let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
         let survivor = if survivor_leads { leader } else { follower };
-        until("it is ready", || cluster.http(survivor, "/readyz").is_some_and(|(code, _)| code == 200));
+        until("it is ready", || {
+            cluster.http(survivor, "/readyz").is_some_and(|(code, _)| code == 200)
+        });
         until("gRPC health reports serving", || cluster.is_serving(survivor));
         assert_not_ready_alone(&mut cluster, survivor);
         for node in cluster.nodes().into_iter().filter(|node| *node != survivor) {
             cluster.start(node);
         }
         until("all are ready again", || {
-            cluster.nodes().into_iter().all(|node| cluster.http(node, "/readyz").is_some_and(|(code, _)| code == 200))
+            cluster
+                .nodes()
+                .into_iter()
+                .all(|node| cluster.http(node, "/readyz").is_some_and(|(code, _)| code == 200))
         });
     }
 }
@@ -120,7 +170,11 @@ fn refusals_have_exit_codes_and_next_steps() {
         (&["order", "cancel", unknown], 7, "ORDER_UNKNOWN"),
         (&["order", "place", "--series", "ZZZ"], 7, "stampede series list"),
         (&["order", "place", "--series", "CPN", "--quantity", "0"], 2, "quantity"),
-        (&["order", "place", "--series", "CPN", "--quantity", "2", "--order-id", order], 1, "ORDER_ID_REUSED"),
+        (
+            &["order", "place", "--series", "CPN", "--quantity", "2", "--order-id", order],
+            1,
+            "ORDER_ID_REUSED",
+        ),
         (&["series", "open", "CPN", "--capacity", "5"], 1, "SERIES_REUSED"),
     ];
     for (args, code, expected) in table {
@@ -142,9 +196,11 @@ const SHA256SUM: &str = "5191ad02e92157a1fb7c04497fd102c18708d0efbe5e9321941d415
 fn stamps_voids_and_settles_a_refund() {
     let cluster = Cluster::running();
     let buy = |stamps: &str| {
-        let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", stamps]);
+        let placed =
+            cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", stamps]);
         let order = placed["order_id"].as_str().unwrap().to_owned();
-        let paid = cluster.json(None, &["order", "pay", &order, "--gateway", "midtrans", "--payment-id", &order]);
+        let paid = cluster
+            .json(None, &["order", "pay", &order, "--gateway", "midtrans", "--payment-id", &order]);
         (order, paid["codes"].clone())
     };
     let (order, codes) = buy("2");
@@ -156,10 +212,17 @@ fn stamps_voids_and_settles_a_refund() {
     assert_eq!(stamped["document_sha256"], SHA256SUM);
     let code = codes[0].as_str().unwrap();
     let verified = cluster.json(Some(3), &["stamp", "verify", code, "--file", file]);
-    assert_eq!((&verified["status"], &verified["document_matches"]), (&"stamped".into(), &true.into()));
+    assert_eq!(
+        (&verified["status"], &verified["document_matches"]),
+        (&"stamped".into(), &true.into())
+    );
     let other = cluster.stampede(&["stamp", "verify", code, "--sha256", &"00".repeat(32)]);
     assert_eq!(other.status.code(), Some(12), "it is on another document");
-    assert_eq!(cluster.stampede(&["order", "void", &order, "--yes"]).status.code(), Some(1), "one of its stamps is used");
+    assert_eq!(
+        cluster.stampede(&["order", "void", &order, "--yes"]).status.code(),
+        Some(1),
+        "one of its stamps is used"
+    );
 
     cluster.json(None, &["settings", "set", "--void-refund-percent", "60"]);
     let policy = cluster.json(None, &["settings", "get"]);

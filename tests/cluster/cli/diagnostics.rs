@@ -12,7 +12,11 @@ use crate::membership::under_load;
 
 /// Starts a cluster with long election timeouts, so that the leader is stable on a busy machine.
 fn steady() -> Cluster {
-    Cluster::running_with(&["raft.heartbeat=100ms", "raft.election_timeout_min=2s", "raft.election_timeout_max=4s"])
+    Cluster::running_with(&[
+        "raft.heartbeat=100ms",
+        "raft.election_timeout_min=2s",
+        "raft.election_timeout_max=4s",
+    ])
 }
 
 /// Returns the lines of a node's log that have this event.
@@ -51,7 +55,12 @@ fn peer_outage_logs_one_line_at_start_and_end() {
     let logged = lines(&cluster, leader, "peer_gone");
     assert_eq!(logged.iter().map(|line| line["peer"].as_u64()).collect::<Vec<_>>(), [Some(gone)]);
     // Each of the orders has a line of its own.
-    let written = cluster.log(leader).lines().skip(before).filter(|line| !line.contains(r#""event":"request""#)).count();
+    let written = cluster
+        .log(leader)
+        .lines()
+        .skip(before)
+        .filter(|line| !line.contains(r#""event":"request""#))
+        .count();
     assert!(written < 20, "a dead peer fills the log: {written} lines\n{}", cluster.log(leader));
     cluster.start(gone);
     until("the leader logs the recovery", || !lines(&cluster, leader, "peer_back").is_empty());
@@ -69,9 +78,14 @@ fn log_lines_are_json_with_timestamp_and_event() {
     until("all digests match", || cluster.same_digest());
     for node in cluster.nodes() {
         for line in cluster.log(node).lines() {
-            let value: Value = serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
-            let is_ours = value["target"].as_str().is_some_and(|target| target.starts_with("stampede"));
-            assert!(value["timestamp"].is_string() && (!is_ours || value["event"].is_string()), "{line}");
+            let value: Value =
+                serde_json::from_str(line).unwrap_or_else(|error| panic!("{error}: {line}"));
+            let is_ours =
+                value["target"].as_str().is_some_and(|target| target.starts_with("stampede"));
+            assert!(
+                value["timestamp"].is_string() && (!is_ours || value["event"].is_string()),
+                "{line}"
+            );
         }
     }
     let successor = cluster.until_leader();
@@ -81,19 +95,30 @@ fn log_lines_are_json_with_timestamp_and_event() {
 #[test]
 fn log_level_override_applies_and_expires() {
     let cluster = steady();
-    let debug_lines = |node| cluster.log(node).lines().filter(|line| line.contains("\"level\":\"DEBUG\"")).count();
+    let debug_lines = |node| {
+        cluster.log(node).lines().filter(|line| line.contains("\"level\":\"DEBUG\"")).count()
+    };
     assert_eq!(debug_lines(1), 0);
     let set = cluster.json(None, &["log-level", "set", "info,openraft=debug", "--for", "1h"]);
     assert_eq!(set.as_array().map(Vec::len), Some(3), "all nodes at once");
     until("openraft logs at debug level", || debug_lines(1) > 0 && debug_lines(2) > 0);
     let shown = cluster.json(None, &["log-level", "show"]);
-    assert_eq!((&shown[0]["filter"], &shown[0]["configured"]), (&"info,openraft=debug".into(), &"info".into()));
-    assert!(shown[0]["back_in"].as_str().is_some_and(|left| left.contains("59m") || left == "1h"), "{shown}");
+    assert_eq!(
+        (&shown[0]["filter"], &shown[0]["configured"]),
+        (&"info,openraft=debug".into(), &"info".into())
+    );
+    assert!(
+        shown[0]["back_in"].as_str().is_some_and(|left| left.contains("59m") || left == "1h"),
+        "{shown}"
+    );
 
     cluster.json(None, &["log-level", "set", "warn", "--for", "1s"]);
-    until("the override expires", || cluster.json(None, &["log-level", "show"])[0]["back_in"].is_null());
+    until("the override expires", || {
+        cluster.json(None, &["log-level", "show"])[0]["back_in"].is_null()
+    });
     until("the node logs the expiry", || lines(&cluster, 1, "log_level").len() >= 3);
-    let filters: Vec<Value> = lines(&cluster, 1, "log_level").iter().map(|line| line["filter"].clone()).collect();
+    let filters: Vec<Value> =
+        lines(&cluster, 1, "log_level").iter().map(|line| line["filter"].clone()).collect();
     assert_eq!(filters, ["info,openraft=debug", "warn", "info"]);
     cluster.json(None, &["log-level", "set", "debug"]);
     cluster.json(None, &["log-level", "reset"]);
@@ -129,12 +154,18 @@ fn health_waits_for_recovery_or_reports_the_problem() {
     let late = cluster.stampede(&["health", "--wait", "--timeout", "500ms"]);
     assert_eq!(late.status.code(), Some(8), "{}", stderr_of(&late));
     assert!(
-        stderr_of(&late).contains("not healthy within 500ms") && stderr_of(&late).contains("next: "),
+        stderr_of(&late).contains("not healthy within 500ms")
+            && stderr_of(&late).contains("next: "),
         "{}",
         stderr_of(&late)
     );
 
-    let waiting = cluster.spawn_command(&["health", "--wait", "--timeout", &format!("{}s", WAIT_TIMEOUT.as_secs())]);
+    let waiting = cluster.spawn_command(&[
+        "health",
+        "--wait",
+        "--timeout",
+        &format!("{}s", WAIT_TIMEOUT.as_secs()),
+    ]);
     cluster.start(gone);
     let (code, said) = waiting.wait();
     assert_eq!(code, Some(0), "{said}");
@@ -149,10 +180,14 @@ fn status_supports_watch_and_yaml() {
     assert_eq!(fields(&nodes), fields(&cluster.json(None, &["status"])));
     let rows = nodes.as_array().unwrap();
     assert_eq!(rows.iter().map(|row| row["node"].as_u64().unwrap()).collect::<Vec<_>>(), [1, 2, 3]);
-    assert!(rows.iter().all(|row| row["lag"].is_u64() && row["version"] == env!("CARGO_PKG_VERSION")), "{nodes}");
+    assert!(
+        rows.iter().all(|row| row["lag"].is_u64() && row["version"] == env!("CARGO_PKG_VERSION")),
+        "{nodes}"
+    );
 
     let mut watch = std::process::Command::new(env!("CARGO_BIN_EXE_stampede"));
-    let addresses: Vec<String> = cluster.nodes().into_iter().map(|node| cluster.admin_address(node)).collect();
+    let addresses: Vec<String> =
+        cluster.nodes().into_iter().map(|node| cluster.admin_address(node)).collect();
     watch.args(["status", "--watch", "100ms", "-o", "json", "--admin", &addresses.join(",")]);
     let mut watch = watch.stdout(std::process::Stdio::piped()).spawn().unwrap();
     let mut looks = std::io::BufReader::new(watch.stdout.take().unwrap());
@@ -186,7 +221,11 @@ fn top_without_terminal_prints_a_line_per_node_and_refresh() {
     let look: Value = serde_json::from_slice(&json.stdout).unwrap();
     let leader = look.as_array().unwrap().iter().find(|node| node["role"] == "leader").unwrap();
     assert!(leader["disk_free_bytes"].as_u64() > Some(0) && leader["applied"].is_u64(), "{look}");
-    assert!(leader["commands_per_second"].is_number() && leader["cluster_orders_per_second"].is_number(), "{look}");
+    assert!(
+        leader["commands_per_second"].is_number()
+            && leader["cluster_orders_per_second"].is_number(),
+        "{look}"
+    );
 }
 
 /// Returns a bundle's files, by their paths without the top-level folder.
@@ -203,9 +242,14 @@ fn unpacked(path: &std::path::Path) -> BTreeMap<String, String> {
     files
 }
 
-fn bundle(cluster: &Cluster, folder: &std::path::Path, more: &[&str]) -> (Value, BTreeMap<String, String>) {
+fn bundle(
+    cluster: &Cluster,
+    folder: &std::path::Path,
+    more: &[&str],
+) -> (Value, BTreeMap<String, String>) {
     let path = folder.join(format!("bundle-{}.tar.gz", more.len()));
-    let mut args = vec!["debug", "bundle", "--metrics-apart", "100ms", "--file", path.to_str().unwrap()];
+    let mut args =
+        vec!["debug", "bundle", "--metrics-apart", "100ms", "--file", path.to_str().unwrap()];
     args.extend(more);
     let printed = cluster.json(None, &args);
     (printed, unpacked(&path))
@@ -214,40 +258,86 @@ fn bundle(cluster: &Cluster, folder: &std::path::Path, more: &[&str]) -> (Value,
 #[test]
 fn bundle_covers_reachable_nodes_and_is_redacted() {
     let mut cluster = steady();
-    let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--account", "buyer-of-the-test"]);
+    let placed = cluster
+        .json(None, &["order", "place", "--series", "CPN", "--account", "buyer-of-the-test"]);
     let order = placed["order_id"].as_str().unwrap().to_owned();
-    cluster.json(None, &["order", "pay", &order, "--gateway", "midtrans", "--payment-id", "payment-of-the-test"]);
+    cluster.json(
+        None,
+        &["order", "pay", &order, "--gateway", "midtrans", "--payment-id", "payment-of-the-test"],
+    );
     let (_, others) = followers(&cluster);
     let gone = others[0];
     cluster.kill(gone);
     let folder = tempfile::tempdir().unwrap();
     let (printed, files) = bundle(&cluster, folder.path(), &[]);
-    assert_eq!((printed["nodes"].as_array().map(Vec::len), &printed["silent"]), (Some(2), &1.into()));
+    assert_eq!(
+        (printed["nodes"].as_array().map(Vec::len), &printed["silent"]),
+        (Some(2), &1.into())
+    );
 
     let answering: Vec<u64> = cluster.nodes().into_iter().filter(|node| *node != gone).collect();
     for node in &answering {
-        let file = |name: &str| files.get(&format!("node-{node}/{name}")).unwrap_or_else(|| panic!("{name} of {node}"));
+        let file = |name: &str| {
+            files.get(&format!("node-{node}/{name}")).unwrap_or_else(|| panic!("{name} of {node}"))
+        };
         let status: Value = serde_json::from_str(file("status.json")).unwrap();
-        assert_eq!((&status["node_id"], &status["readiness"]["started"]), (&(*node).into(), &"ok".into()));
+        assert_eq!(
+            (&status["node_id"], &status["readiness"]["started"]),
+            (&(*node).into(), &"ok".into())
+        );
         assert_eq!(status["members"].as_array().map(Vec::len), Some(3));
         assert!(status["raft"]["applied"]["index"].as_u64() > Some(0), "{status}");
-        assert!(file("metrics-1.txt").contains("stampede_raft_term") && file("metrics-2.txt").ends_with("# EOF\n"));
-        assert!(file("config.toml").contains("data_dir = \"<node.data_dir>\""), "{}", file("config.toml"));
+        assert!(
+            file("metrics-1.txt").contains("stampede_raft_term")
+                && file("metrics-2.txt").ends_with("# EOF\n")
+        );
+        assert!(
+            file("config.toml").contains("data_dir = \"<node.data_dir>\""),
+            "{}",
+            file("config.toml")
+        );
         assert!(file("log.txt").contains("\"event\":\"node_ready\""), "{}", file("log.txt"));
-        assert!(file("rocksdb/log.LOG").contains("Host name (Env):  <machine>"), "{}", file("rocksdb/log.LOG"));
-        assert!(file("rocksdb/log.LOG").contains("RocksDB version") && file("rocksdb/ledger.LOG").contains("RocksDB version"));
-        assert!(file("rocksdb/log.stats.txt").contains("Compaction Stats"), "{}", file("rocksdb/log.stats.txt"));
+        assert!(
+            file("rocksdb/log.LOG").contains("Host name (Env):  <machine>"),
+            "{}",
+            file("rocksdb/log.LOG")
+        );
+        assert!(
+            file("rocksdb/log.LOG").contains("RocksDB version")
+                && file("rocksdb/ledger.LOG").contains("RocksDB version")
+        );
+        assert!(
+            file("rocksdb/log.stats.txt").contains("Compaction Stats"),
+            "{}",
+            file("rocksdb/log.stats.txt")
+        );
         assert!(file("data-dir.txt").contains(" ledger/CURRENT\n"), "{}", file("data-dir.txt"));
-        assert!(file("process/limits.txt").contains("Max open files") && file("process/status.txt").contains("VmRSS"));
-        assert!(file("digests.txt").lines().count() > 1 && file("build.json").contains("\"version\""));
+        assert!(
+            file("process/limits.txt").contains("Max open files")
+                && file("process/status.txt").contains("VmRSS")
+        );
+        assert!(
+            file("digests.txt").lines().count() > 1 && file("build.json").contains("\"version\"")
+        );
     }
     let manifest: Value = serde_json::from_str(&files["MANIFEST.json"]).unwrap();
-    assert_eq!((&manifest["redacted"], manifest["silent"].as_array().map(Vec::len)), (&true.into(), Some(1)));
+    assert_eq!(
+        (&manifest["redacted"], manifest["silent"].as_array().map(Vec::len)),
+        (&true.into(), Some(1))
+    );
     let listed: Vec<&String> = manifest["files"].as_object().unwrap().keys().collect();
-    assert!(files.keys().filter(|name| *name != "MANIFEST.json").eq(listed), "each file has its checksum");
+    assert!(
+        files.keys().filter(|name| *name != "MANIFEST.json").eq(listed),
+        "each file has its checksum"
+    );
 
-    let secrets = [&"07".repeat(32), XENDIT_TOKEN, &order, "buyer-of-the-test", "payment-of-the-test"];
-    let places = [cluster.data_dir(1).display().to_string(), "127.0.0.1".to_owned(), cluster.admin_address(gone)];
+    let secrets =
+        [&"07".repeat(32), XENDIT_TOKEN, &order, "buyer-of-the-test", "payment-of-the-test"];
+    let places = [
+        cluster.data_dir(1).display().to_string(),
+        "127.0.0.1".to_owned(),
+        cluster.admin_address(gone),
+    ];
     for (name, text) in &files {
         for secret in secrets {
             assert!(!text.contains(secret), "{secret} is in {name}");
@@ -271,7 +361,11 @@ fn bundle_never_overwrites_and_needs_a_reachable_node() {
     std::fs::write(&path, "mine").unwrap();
     let path = path.to_str().unwrap();
     let refused = cluster.stampede(&["debug", "bundle", "--metrics-apart", "0s", "--file", path]);
-    assert!(refused.status.code() == Some(1) && stderr_of(&refused).contains("--file"), "{}", stderr_of(&refused));
+    assert!(
+        refused.status.code() == Some(1) && stderr_of(&refused).contains("--file"),
+        "{}",
+        stderr_of(&refused)
+    );
     assert_eq!(std::fs::read_to_string(path).unwrap(), "mine");
     let nobody = crate::harness::free_port();
     let silent = cluster.stampede(&["debug", "bundle", "--admin", &format!("127.0.0.1:{nobody}")]);
@@ -287,9 +381,13 @@ fn status_indexes_are_ordered_under_load() {
     under_load(&cluster.client_address(leader), || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {
-            let mut admin = AdminServiceClient::connect(format!("http://{}", cluster.admin_address(leader))).await.unwrap();
+            let mut admin =
+                AdminServiceClient::connect(format!("http://{}", cluster.admin_address(leader)))
+                    .await
+                    .unwrap();
             for _ in 0..LOOKS {
-                let status = admin.get_status(GetStatusRequest::default()).await.unwrap().into_inner();
+                let status =
+                    admin.get_status(GetStatusRequest::default()).await.unwrap().into_inner();
                 let indexes = [status.applied_index, status.committed_index, status.last_log_index];
                 assert!(indexes.is_sorted(), "applied, committed, last: {indexes:?}");
             }

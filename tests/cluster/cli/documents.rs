@@ -37,15 +37,22 @@ impl<'a> User<'a> {
             command.env("STAMPEDE_SEALER", &sealer);
             command
         });
-        let order = user.json(0, &format!("order place --series CPN --account shop.buyer-1 --quantity {stamps}"));
-        user.json(0, &format!("order pay {} --gateway manual", order["order_id"].as_str().unwrap()));
+        let order = user.json(
+            0,
+            &format!("order place --series CPN --account shop.buyer-1 --quantity {stamps}"),
+        );
+        user.json(
+            0,
+            &format!("order pay {} --gateway manual", order["order_id"].as_str().unwrap()),
+        );
         user
     }
 
     /// Asserts the exit code and parts of the messages, and returns the standard output.
     #[track_caller]
     fn run(&self, code: i32, line: &str, messages: &[&str]) -> String {
-        let output = (self.program)().args(line.split(' ')).current_dir(&self.folder).output().unwrap();
+        let output =
+            (self.program)().args(line.split(' ')).current_dir(&self.folder).output().unwrap();
         let said = String::from_utf8(output.stderr).unwrap();
         assert!(
             output.status.code() == Some(code) && messages.iter().all(|part| said.contains(part)),
@@ -84,14 +91,22 @@ impl<'a> User<'a> {
 
 /// Appends the marker of the stamp that is on `file`, and records the result as its seal.
 fn sealed_by_hand(cluster: &Cluster, file: &[u8], code: &str) -> Vec<u8> {
-    let head = |at: usize| format!("/Stampede_Code({code})/ByteRange[0 {at:09} {:09} 0]/Contents", at + 2);
+    let head =
+        |at: usize| format!("/Stampede_Code({code})/ByteRange[0 {at:09} {:09} 0]/Contents", at + 2);
     let sealed = [file, head(file.len() + head(0).len()).as_bytes(), b"<>"].concat();
     let [document, seal] = [file, &sealed].map(|bytes| hex::encode(Sha256::digest(bytes)));
     let body = json!({ "document_sha256": document, "sealed_sha256": seal }).to_string();
     let line = format!("POST /v1/stamps/{code}/seals");
     let headers = ["Content-Type: application/json"];
     assert_eq!(
-        http::send(&cluster.client_address(cluster.until_leader()), &line, &headers, body.as_bytes()).unwrap().status,
+        http::send(
+            &cluster.client_address(cluster.until_leader()),
+            &line,
+            &headers,
+            body.as_bytes()
+        )
+        .unwrap()
+        .status,
         200
     );
     sealed
@@ -129,13 +144,20 @@ fn refusals_use_no_stamp_and_write_nothing(user: &User) {
         ("--file letter.pdf --preview", 2, &["--out"]),
         ("--file letter.pdf --out out.pdf --x -5mm", 2, &["--x", "negative"]),
         ("--file letter.pdf --out out.pdf --page 2", 2, &["PLACEMENT_INVALID", "--page"]),
-        ("--file letter.pdf --out out.pdf --max-bytes 2KB", 1, &["RESULT_TOO_LARGE", "--max-bytes"]),
+        (
+            "--file letter.pdf --out out.pdf --max-bytes 2KB",
+            1,
+            &["RESULT_TOO_LARGE", "--max-bytes"],
+        ),
         ("--file cut.pdf --out out.pdf", 1, &["PDF_DAMAGED"]),
         ("--file huge.pdf --out out.pdf", 1, &["FILE_TOO_LARGE"]),
     ] {
         user.run(code, &format!("{APPLY} {arguments}"), messages);
     }
-    assert_eq!((files(), user.unused(), user.read("letter.pdf")), (files_before, unused_before, LETTER.to_vec()));
+    assert_eq!(
+        (files(), user.unused(), user.read("letter.pdf")),
+        (files_before, unused_before, LETTER.to_vec())
+    );
 }
 
 #[test]
@@ -149,37 +171,78 @@ fn pdf_gets_one_stamp_however_often_it_is_sent() {
     user.run(0, &format!("{apply} --preview"), &["no stamp was used"]);
     user.run(5, &format!("{APPLY} --file out.pdf --out other.pdf"), &["PDF_IS_PREVIEW"]);
     user.run(5, &format!("{APPLY} --file out.pdf"), &["is a preview", "--yes"]);
-    assert_eq!((user.unused(), user.verdicts(12, &user.read("out.pdf"))), (json!(3), vec!["no_stamp".to_owned()]));
+    assert_eq!(
+        (user.unused(), user.verdicts(12, &user.read("out.pdf"))),
+        (json!(3), vec!["no_stamp".to_owned()])
+    );
     let first = user.json(0, &format!("{apply} --max-bytes 1MB"));
     let bytes = user.read("out.pdf");
-    assert_eq!((&first["replayed"], &first["out_sha256"]), (&json!(false), &json!(hex::encode(Sha256::digest(&bytes)))));
+    assert_eq!(
+        (&first["replayed"], &first["out_sha256"]),
+        (&json!(false), &json!(hex::encode(Sha256::digest(&bytes))))
+    );
     assert!(bytes.starts_with(LETTER) && first["recovery_receipt"].is_string(), "{first}");
     user.run(0, &apply, &["no further stamp was used"]);
     user.run(5, &format!("{apply} --preview"), &["must not replace"]);
     assert_eq!(user.read("out.pdf"), bytes);
-    user.run(0, &format!("{apply} --page 1 --x 2,5cm --y 50% --width 30mm"), &["no further stamp was used"]);
-    assert!(user.read("out.pdf") != bytes && user.verdicts(0, &user.read("out.pdf")) == ["valid"; 2]);
-    user.run(5, &format!("{APPLY} --file out.pdf --out other.pdf"), &["ALREADY_STAMPED", "--additional"]);
+    user.run(
+        0,
+        &format!("{apply} --page 1 --x 2,5cm --y 50% --width 30mm"),
+        &["no further stamp was used"],
+    );
+    assert!(
+        user.read("out.pdf") != bytes && user.verdicts(0, &user.read("out.pdf")) == ["valid"; 2]
+    );
+    user.run(
+        5,
+        &format!("{APPLY} --file out.pdf --out other.pdf"),
+        &["ALREADY_STAMPED", "--additional"],
+    );
     user.run(5, &format!("{APPLY} --file out.pdf"), &["already has a stamp", "--yes"]);
     assert_eq!(user.unused(), 2);
 
-    let by_digest = user.run(0, &format!("{APPLY} --file letter.pdf --ref copy-2 -o json"), &["--out"]);
+    let by_digest =
+        user.run(0, &format!("{APPLY} --file letter.pdf --ref copy-2 -o json"), &["--out"]);
     let by_digest: Value = serde_json::from_str(&by_digest).unwrap();
     let moved = user.read("out.pdf");
     let order = first["order_id"].as_str().unwrap();
     let other = "--file letter.pdf --out out.pdf --ref copy-2";
-    user.run(5, &format!("stamp apply {order} {other}"), &[first["code"].as_str().unwrap(), "no stamp was used"]);
+    user.run(
+        5,
+        &format!("stamp apply {order} {other}"),
+        &[first["code"].as_str().unwrap(), "no stamp was used"],
+    );
     user.run(5, &format!("{apply} --ref copy-3"), &["no stamp was used"]);
     // The admin port stands for nodes that cannot be asked, and for those of an earlier release.
     let admin = cluster.admin_address(1);
-    user.run(5, &format!("{APPLY} {other} --server {admin}"), &[by_digest["code"].as_str().unwrap(), "unchanged"]);
-    user.run(5, &format!("{APPLY} --file notes.txt --ref copy-3 --server {admin}"), &["supports --ref"]);
+    user.run(
+        5,
+        &format!("{APPLY} {other} --server {admin}"),
+        &[by_digest["code"].as_str().unwrap(), "unchanged"],
+    );
+    user.run(
+        5,
+        &format!("{APPLY} --file notes.txt --ref copy-3 --server {admin}"),
+        &["supports --ref"],
+    );
     assert_eq!((user.read("out.pdf"), user.unused()), (moved, json!(1)));
-    user.run(0, &format!("stamp apply {order} --file letter.pdf --out out.pdf"), &["no further stamp"]);
+    user.run(
+        0,
+        &format!("stamp apply {order} --file letter.pdf --out out.pdf"),
+        &["no further stamp"],
+    );
     for page in ["", " --x 10%"] {
-        user.run(0, &format!("{APPLY} --file letter.pdf --out copy.pdf --ref copy-2{page}"), &["no further stamp"]);
+        user.run(
+            0,
+            &format!("{APPLY} --file letter.pdf --out copy.pdf --ref copy-2{page}"),
+            &["no further stamp"],
+        );
     }
-    user.run(1, &format!("{APPLY} --file notes.txt --ref copy-2"), &["DOCUMENT_REF_REUSED", "--ref"]);
+    user.run(
+        1,
+        &format!("{APPLY} --file notes.txt --ref copy-2"),
+        &["DOCUMENT_REF_REUSED", "--ref"],
+    );
     user.write("null.txt", b"null");
     user.run(5, &format!("{APPLY} --file null.txt"), &["placeholder", "--yes"]);
     let last = user.json(0, &format!("{APPLY} --file null.txt --yes"));
@@ -201,7 +264,10 @@ fn pdf_gets_one_stamp_however_often_it_is_sent() {
         );
     }
     for format in ["table", "csv", "yaml"] {
-        assert!(user.run(0, &format!("stamp list shop.buyer-1 -o {format}"), &["3 stamps"]).contains("copy-2"));
+        assert!(
+            user.run(0, &format!("stamp list shop.buyer-1 -o {format}"), &["3 stamps"])
+                .contains("copy-2")
+        );
     }
 }
 
@@ -221,8 +287,13 @@ fn file_is_valid_only_as_it_was_stamped() {
     let (_, twice) = stamp(&once, "twice.pdf");
     let appended = |file: &[u8]| [file, b"\n"].concat();
     user.write("gap.pdf", &appended(&once));
-    user.run(1, &format!("{APPLY} --file gap.pdf --out other.pdf --additional"), &["EARLIER_STAMP_BROKEN"]);
-    let code_of_gap = user.json(0, &format!("{APPLY} --file gap.pdf --yes"))["code"].as_str().unwrap().to_owned();
+    user.run(
+        1,
+        &format!("{APPLY} --file gap.pdf --out other.pdf --additional"),
+        &["EARLIER_STAMP_BROKEN"],
+    );
+    let code_of_gap =
+        user.json(0, &format!("{APPLY} --file gap.pdf --yes"))["code"].as_str().unwrap().to_owned();
     let with_gap = sealed_by_hand(&cluster, &appended(&once), &code_of_gap);
     for (file, exit, expected) in [
         (once.clone(), 0, &["valid"; 2][..]),
@@ -232,7 +303,11 @@ fn file_is_valid_only_as_it_was_stamped() {
         (with_gap, 12, &[CHANGED, CHANGED, "valid"]),
         (replaced(&once, "contoh", "CONTOH"), 12, &[OTHER; 2]),
         (replaced(&once, "contoh", "salinan"), 12, &[OTHER; 2]),
-        (replaced(&once, &format!("Code({code})"), "Code(A240003NQK8NEQPGMF990V)"), 12, &["forged"; 2]),
+        (
+            replaced(&once, &format!("Code({code})"), "Code(A240003NQK8NEQPGMF990V)"),
+            12,
+            &["forged"; 2],
+        ),
         (once.repeat(11), 12, &["too_many_stamps"]),
         (LETTER.to_vec(), 12, &["no_stamp"]),
     ] {
@@ -277,11 +352,22 @@ fn context_reaches_a_sealer_over_tls_and_verification_needs_only_the_ca() {
     let user = User::new(|| alone(&contexts));
     let nodes = format!("--server {} --tls-dir {}", cluster.client_address(1), certs.display());
     let sealer = &sealer.address;
-    user.run(0, &format!("context set shop {nodes} --api-key-file {} --sealer {sealer}", key.display()), &[]);
+    user.run(
+        0,
+        &format!("context set shop {nodes} --api-key-file {} --sealer {sealer}", key.display()),
+        &[],
+    );
     let apply = format!("{APPLY} --file letter.pdf --out out.pdf");
-    user.run(3, &format!("{apply} --context none --sealer https://{sealer}"), &["certificate", "--tls-dir"]);
+    user.run(
+        3,
+        &format!("{apply} --context none --sealer https://{sealer}"),
+        &["certificate", "--tls-dir"],
+    );
     user.run(0, &apply, &[]);
-    assert_eq!(user.json(0, &format!("stamp verify out.pdf --context none {nodes}"))["verdict"], "valid");
+    assert_eq!(
+        user.json(0, &format!("stamp verify out.pdf --context none {nodes}"))["verdict"],
+        "valid"
+    );
 }
 
 /// The program without any setting but its file of contexts.
@@ -292,8 +378,15 @@ fn alone(contexts: &Path) -> Command {
 }
 
 fn response(status: u16, headers: &str, body: &[u8]) -> Vec<u8> {
-    [format!("HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: {}\r\n{headers}\r\n", body.len()).as_bytes(), body]
-        .concat()
+    [
+        format!(
+            "HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: {}\r\n{headers}\r\n",
+            body.len()
+        )
+        .as_bytes(),
+        body,
+    ]
+    .concat()
 }
 
 /// Gives each upload of the letter the next response, and then closes its port.
@@ -304,10 +397,16 @@ fn scripted(responses: Vec<Vec<u8>>) -> (String, std::thread::JoinHandle<()>) {
         for response in responses {
             let mut connection = BufReader::new(listener.accept().unwrap().0);
             let mut body = vec![0; LETTER.len()];
-            let head: Vec<_> = connection.by_ref().lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
+            let head: Vec<_> = connection
+                .by_ref()
+                .lines()
+                .map(Result::unwrap)
+                .take_while(|line| !line.is_empty())
+                .collect();
             connection.read_exact(&mut body).unwrap();
             assert!(
-                head[0] == "POST /v1/accounts/shop.buyer-1/documents?document_ref=a%2F1 HTTP/1.1" && body == LETTER,
+                head[0] == "POST /v1/accounts/shop.buyer-1/documents?document_ref=a%2F1 HTTP/1.1"
+                    && body == LETTER,
                 "{head:?}"
             );
             connection.get_mut().write_all(&response).unwrap();
@@ -319,10 +418,23 @@ fn scripted(responses: Vec<Vec<u8>>) -> (String, std::thread::JoinHandle<()>) {
 #[test]
 fn upload_is_retried_by_its_effect_and_its_result_is_checked() {
     let problem = |status, reason: &str, effect: &str| {
-        response(status, "", json!({"detail": "scripted", "reason": reason, "effect": effect}).to_string().as_bytes())
+        response(
+            status,
+            "",
+            json!({"detail": "scripted", "reason": reason, "effect": effect})
+                .to_string()
+                .as_bytes(),
+        )
     };
     let sealed = |body: &[u8], hashed: &[u8]| {
-        response(200, &format!("Stampede-Code: C\r\nStampede-Sha256: {}\r\n", hex::encode(Sha256::digest(hashed))), body)
+        response(
+            200,
+            &format!(
+                "Stampede-Code: C\r\nStampede-Sha256: {}\r\n",
+                hex::encode(Sha256::digest(hashed))
+            ),
+            body,
+        )
     };
     let stamped = [LETTER, b"update"].concat();
     let broken = Vec::new;
@@ -332,7 +444,12 @@ fn upload_is_retried_by_its_effect_and_its_result_is_checked() {
     let shed = problem(429, "OVERLOADED", "retry");
     let folder = tempfile::tempdir().unwrap();
     for (responses, timeout, code, message) in [
-        (vec![broken(), shed.clone(), response(502, "", b"proxy"), cut, good], "60s", 0, "retrying"),
+        (
+            vec![broken(), shed.clone(), response(502, "", b"proxy"), cut, good],
+            "60s",
+            0,
+            "retrying",
+        ),
         (vec![sealed(&stamped, b"other")], "60s", 6, "was not saved"),
         (vec![sealed(&stamped[1..], &stamped[1..])], "60s", 6, "was not saved"),
         (vec![shed.clone(), exhausted.clone()], "60s", 1, "order more stamps"),
@@ -346,11 +463,18 @@ fn upload_is_retried_by_its_effect_and_its_result_is_checked() {
         let (sealer, server) = scripted(responses);
         user.run(
             code,
-            &format!("{APPLY} --file letter.pdf --out out.pdf --ref a/1 --sealer {sealer} --timeout {timeout}"),
+            &format!(
+                "{APPLY} --file letter.pdf --out out.pdf --ref a/1 --sealer {sealer} --timeout \
+                 {timeout}"
+            ),
             &[message],
         );
         until("every response was sent", || server.is_finished());
         server.join().unwrap();
-        assert_eq!(fs::read(user.folder.path().join("out.pdf")).ok(), (code == 0).then(|| stamped.clone()), "{message}");
+        assert_eq!(
+            fs::read(user.folder.path().join("out.pdf")).ok(),
+            (code == 0).then(|| stamped.clone()),
+            "{message}"
+        );
     }
 }

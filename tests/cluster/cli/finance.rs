@@ -12,35 +12,55 @@ fn column(rows: &Value, name: &str) -> Vec<Value> {
 fn refunds_are_listed_paid_out_from_a_file_and_reported() {
     let cluster = Cluster::running();
     let run = |line: &str| cluster.json(None, &line.split(' ').collect::<Vec<_>>());
-    let orders = ["-A1", "b"].map(|account| run(&format!("order place --series CPN --account={account}"))["order_id"].clone());
-    for (order, gateway, id, amount) in
-        [(0, "bank", 1, 10_000), (0, "bank", 2, 10_000), (1, "wallet", 3, 7_000), (1, "bank", 4, 9_000)]
-    {
+    let orders = ["-A1", "b"].map(|account| {
+        run(&format!("order place --series CPN --account={account}"))["order_id"].clone()
+    });
+    for (order, gateway, id, amount) in [
+        (0, "bank", 1, 10_000),
+        (0, "bank", 2, 10_000),
+        (1, "wallet", 3, 7_000),
+        (1, "bank", 4, 9_000),
+    ] {
         run(&format!(
             "order pay {} --gateway {gateway} --payment-id p-{id} --amount-idr {amount}",
             orders[order].as_str().unwrap()
         ));
     }
     let payments = |line: &str| column(&run(line), "payment");
-    assert_eq!(payments(&format!("payment list --order {}", orders[1].as_str().unwrap())), ["bank/p-4", "wallet/p-3"]);
+    assert_eq!(
+        payments(&format!("payment list --order {}", orders[1].as_str().unwrap())),
+        ["bank/p-4", "wallet/p-3"]
+    );
     assert_eq!(payments("refund list --gateway bank"), ["bank/p-2", "bank/p-4"]);
     assert_eq!(payments("refund list --account b --limit 1"), ["wallet/p-3"]);
     assert_eq!(payments("refund list --from 2024-09-02 --zone Asia/Jakarta").len(), 3);
     assert_eq!(payments("refund list --until 2024-09-02T14:00+07:00").len(), 0);
-    let csv = |list| String::from_utf8(cluster.stampede(&[list, "list", "-o", "csv"]).stdout).unwrap();
+    let csv =
+        |list| String::from_utf8(cluster.stampede(&[list, "list", "-o", "csv"]).stdout).unwrap();
     assert!(csv("order").contains(",'-A1,CPN,1,10000,issued,20"), "{}", csv("order"));
 
     let due = csv("refund");
     let added = ["Reference;Status", "t-1;Sukses", "t-2;Gagal", "t-3;Sukses"];
-    let saved: String = due.lines().zip(added).map(|(line, more)| format!("{};{more}\r\n", line.replace(',', ";"))).collect();
+    let saved: String = due
+        .lines()
+        .zip(added)
+        .map(|(line, more)| format!("{};{more}\r\n", line.replace(',', ";")))
+        .collect();
     let file = cluster.path("payouts.csv");
     let settle = |text: &str| {
         std::fs::write(&file, format!("\u{feff}{text}")).unwrap();
-        let output = cluster.stampede(&["refund", "settle", "--file", file.to_str().unwrap(), "-o", "json"]);
-        (output.status.code().unwrap(), json!(column(&serde_json::from_slice(&output.stdout).unwrap_or(json!([])), "outcome")))
+        let output =
+            cluster.stampede(&["refund", "settle", "--file", file.to_str().unwrap(), "-o", "json"]);
+        (
+            output.status.code().unwrap(),
+            json!(column(&serde_json::from_slice(&output.stdout).unwrap_or(json!([])), "outcome")),
+        )
     };
     assert_eq!(settle(&saved.replace(";9000;", ";9000,50;")), (2, json!([])));
-    assert_eq!(settle(&saved.replace(";9000;", ";90.000;")), (12, json!(["settled", "not_paid_out", "refused"])));
+    assert_eq!(
+        settle(&saved.replace(";9000;", ";90.000;")),
+        (12, json!(["settled", "not_paid_out", "refused"]))
+    );
     assert_eq!(settle(&saved), (0, json!(["already_settled", "not_paid_out", "settled"])));
     assert_eq!(payments("refund list"), ["wallet/p-3"]);
 
@@ -50,13 +70,23 @@ fn refunds_are_listed_paid_out_from_a_file_and_reported() {
             .map(|idr| idr.as_i64().unwrap())
             .sum::<i64>()
     };
-    let sums =
-        |gateway| ["payments", "received_idr", "kept_idr", "refund_due_idr", "refunded_idr"].map(|name| sum(gateway, name));
-    assert_eq!([sums("bank"), sums("wallet")], [[3, 29_000, 10_000, 0, 19_000], [1, 7_000, 0, 7_000, 0]]);
+    let sums = |gateway| {
+        ["payments", "received_idr", "kept_idr", "refund_due_idr", "refunded_idr"]
+            .map(|name| sum(gateway, name))
+    };
+    assert_eq!(
+        [sums("bank"), sums("wallet")],
+        [[3, 29_000, 10_000, 0, 19_000], [1, 7_000, 0, 7_000, 0]]
+    );
     let recorded_at_ms = run("payment get wallet/p-3")["recorded_at_ms"].as_i64().unwrap();
     for (zone, hours) in [("+14:00", 14), ("-12:00", -12)] {
-        let day = chrono::DateTime::from_timestamp_millis(recorded_at_ms + hours * 3_600_000).unwrap().date_naive();
-        assert_eq!(column(&run(&format!("report --zone {zone} --gateway Wallet")), "day"), [day.to_string()]);
+        let day = chrono::DateTime::from_timestamp_millis(recorded_at_ms + hours * 3_600_000)
+            .unwrap()
+            .date_naive();
+        assert_eq!(
+            column(&run(&format!("report --zone {zone} --gateway Wallet")), "day"),
+            [day.to_string()]
+        );
     }
 }
 
@@ -64,18 +94,31 @@ fn refunds_are_listed_paid_out_from_a_file_and_reported() {
 fn clerk_corrects_reverses_and_voids_for_the_seller() {
     let cluster = Cluster::running();
     let run = |line: &str| cluster.json(None, &line.split(' ').collect::<Vec<_>>());
-    let exit_code = |line: &str| cluster.stampede(&line.split(' ').collect::<Vec<_>>()).status.code().unwrap();
-    let [first, second] =
-        [(); 2].map(|()| run("order place --series CPN --quantity 2")["order_id"].as_str().unwrap().to_owned());
+    let exit_code =
+        |line: &str| cluster.stampede(&line.split(' ').collect::<Vec<_>>()).status.code().unwrap();
+    let [first, second] = [(); 2].map(|()| {
+        run("order place --series CPN --quantity 2")["order_id"].as_str().unwrap().to_owned()
+    });
     let pay = |order: &str, rest: &str| format!("order pay {order} --gateway bank {rest}");
     run(&pay(&first, "--payment-id p-1 --amount-idr 2000"));
     run("refund settle bank/p-1 --amount-idr 2000 --reference t-1");
     let wrong = run("payment get bank/p-1");
     let true_payment = pay(&first, "--payment-id p-1 --amount-idr 20141 --fee-idr 141");
-    let correct = |key: &str| format!("payment correct bank/p-1 --reason =typo --entry {} --yes", wrong[key].as_str().unwrap());
-    assert_eq!([&true_payment, &correct("entry"), "payment correct bank/p-1 --reason typo"].map(exit_code), [1, 1, 5]);
+    let correct = |key: &str| {
+        format!(
+            "payment correct bank/p-1 --reason =typo --entry {} --yes",
+            wrong[key].as_str().unwrap()
+        )
+    };
     assert_eq!(
-        [run(&correct("settlement_entry"))["undone"].clone(), run(&correct("entry"))["undone"].clone()],
+        [&true_payment, &correct("entry"), "payment correct bank/p-1 --reason typo"].map(exit_code),
+        [1, 1, 5]
+    );
+    assert_eq!(
+        [
+            run(&correct("settlement_entry"))["undone"].clone(),
+            run(&correct("entry"))["undone"].clone()
+        ],
         ["settlement", "payment"]
     );
     assert_eq!(run(&true_payment)["outcome"], "applied");
@@ -85,7 +128,11 @@ fn clerk_corrects_reverses_and_voids_for_the_seller() {
     assert_eq!(exit_code(reverse), 5);
     let reversed = run(&format!("{reverse} --yes"));
     assert_eq!(
-        [&reversed["stamps_voided"], &reversed["loss_idr"], &run(&format!("order get {first}"))["revoked"]],
+        [
+            &reversed["stamps_voided"],
+            &reversed["loss_idr"],
+            &run(&format!("order get {first}"))["revoked"]
+        ],
         [1, 4_859, 1]
     );
     assert_eq!(column(&run("payment list --state reversed"), "lost_idr"), [4_859]);
@@ -93,18 +140,23 @@ fn clerk_corrects_reverses_and_voids_for_the_seller() {
 
     run(&pay(&second, "--payment-id p-2 --amount-idr 20141 --fee-idr 141"));
     for flag in ["--dry-run", "--yes"] {
-        assert_eq!(run(&format!("order void {second} --seller-fault {flag}"))["refund_idr"], 20_141);
+        assert_eq!(
+            run(&format!("order void {second} --seller-fault {flag}"))["refund_idr"],
+            20_141
+        );
     }
     assert_eq!(column(&run("refund list"), "reason"), ["seller_fault"]);
     let report = run("report");
     let sum = |name| column(&report, name).iter().map(|idr| idr.as_i64().unwrap()).sum::<i64>();
     assert_eq!(
-        ["received_idr", "kept_idr", "refund_due_idr", "reversed_idr", "fees_idr", "lost_idr"].map(sum),
+        ["received_idr", "kept_idr", "refund_due_idr", "reversed_idr", "fees_idr", "lost_idr"]
+            .map(sum),
         [40_282, 5_141, 20_141, 15_000, 282, 4_859]
     );
 
     run("payment reverse bank/p-2 --kind refund --reference notified --yes");
-    std::fs::write(cluster.path("payouts.csv"), "payment,amount,reference\nbank/p-2,20141,rfd-1\n").unwrap();
+    std::fs::write(cluster.path("payouts.csv"), "payment,amount,reference\nbank/p-2,20141,rfd-1\n")
+        .unwrap();
     let settle = format!("refund settle --file {}", cluster.path("payouts.csv").display());
     assert_eq!([exit_code(&settle), exit_code(&format!("{settle} --at-gateway"))], [12, 0]);
     assert_eq!(run("check invariants")["violations"], json!([]));

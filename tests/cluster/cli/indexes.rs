@@ -32,11 +32,17 @@ fn delete_first_keys(cluster: &Cluster, node: u64, tables: [Table; 2]) {
 
 #[test]
 fn lost_index_entries_fail_the_check_until_they_are_rebuilt() {
-    let mut cluster = Cluster::running_with(&["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"]);
+    let mut cluster = Cluster::running_with(&[
+        "raft.snapshot_after_entries=100",
+        "raft.entries_kept_after_snapshot=0",
+    ]);
     let leader = cluster.until_leader();
     let node = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
-    let run = |cluster: &Cluster, line: &str| cluster.json(Some(node), &line.split(' ').collect::<Vec<_>>());
-    let order = run(&cluster, "order place --series CPN --quantity 2 --account shop")["order_id"].clone();
+    let run = |cluster: &Cluster, line: &str| {
+        cluster.json(Some(node), &line.split(' ').collect::<Vec<_>>())
+    };
+    let order =
+        run(&cluster, "order place --series CPN --quantity 2 --account shop")["order_id"].clone();
     run(&cluster, &format!("order pay {} --gateway manual", order.as_str().unwrap()));
     let stamp = format!("stamp apply --account shop --sha256 {}", "ab".repeat(32));
     let stamped = run(&cluster, &stamp);
@@ -51,7 +57,8 @@ fn lost_index_entries_fail_the_check_until_they_are_rebuilt() {
         run(&cluster, "order place --series CPN");
         cluster.metric(node, "stampede_raft_purged_index") > Some(0)
     });
-    let check = |cluster: &Cluster, node| cluster.stampede_at(node, &["check", "invariants", "-o", "json"]);
+    let check =
+        |cluster: &Cluster, node| cluster.stampede_at(node, &["check", "invariants", "-o", "json"]);
     let failed = check(&cluster, node);
     let shown = serde_json::from_slice::<Value>(&failed.stdout).unwrap();
     let messages = String::from_utf8_lossy(&failed.stderr);
@@ -59,18 +66,26 @@ fn lost_index_entries_fail_the_check_until_they_are_rebuilt() {
         "the index of stamp holders (table 09) lacks entries: it has 0 of 1",
         "the index of stampings by account (table 1b) lacks entries: it has 0 of 1",
     ]);
-    assert_eq!((failed.status.code(), &shown["violations"], &shown["indexes_checked"]), (Some(12), &faults, &json!(true)));
-    assert!(messages.contains("stamp holders") && messages.contains("stampede repair indexes"), "{messages}");
+    assert_eq!(
+        (failed.status.code(), &shown["violations"], &shown["indexes_checked"]),
+        (Some(12), &faults, &json!(true))
+    );
+    assert!(
+        messages.contains("stamp holders") && messages.contains("stampede repair indexes"),
+        "{messages}"
+    );
     assert!(check(&cluster, leader).status.success());
 
     stop(&mut cluster, node);
     let dir = cluster.data_dir(node).display().to_string();
-    let repaired = cluster.json(None, &["repair", "indexes", "--data-dir", &dir, "--confirm", "test"]);
+    let repaired =
+        cluster.json(None, &["repair", "indexes", "--data-dir", &dir, "--confirm", "test"]);
     assert_eq!((&repaired["outcome"], &repaired["faults"]), (&json!("rebuilt"), &faults));
     assert_ne!(repaired["faulty_snapshots"], json!([]));
     start(&mut cluster, node);
     until("it has a snapshot for its purged log again", || {
-        cluster.metric(node, "stampede_raft_snapshot_index") >= cluster.metric(node, "stampede_raft_purged_index")
+        cluster.metric(node, "stampede_raft_snapshot_index")
+            >= cluster.metric(node, "stampede_raft_purged_index")
     });
     until("it leads, and so decides the replies", || {
         cluster.stampede(&["leader", "transfer", "--to", &node.to_string()]);

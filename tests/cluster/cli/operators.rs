@@ -30,7 +30,9 @@ fn asking_for_what_is_already_so_succeeds_and_a_mistake_does_not() {
         assert_exits(&cluster, &line, 0);
         assert_exits(&cluster, &line, 0);
     }
-    for (line, code) in [("leader transfer --to 9", 1), ("member promote 9", 7), ("undrain 9", 7), ("init", 5)] {
+    for (line, code) in
+        [("leader transfer --to 9", 1), ("member promote 9", 7), ("undrain 9", 7), ("init", 5)]
+    {
         assert_exits(&cluster, line, code);
     }
 }
@@ -39,20 +41,33 @@ fn asking_for_what_is_already_so_succeeds_and_a_mistake_does_not() {
 fn address_is_recognised_in_another_spelling() {
     let mut cluster = Cluster::running();
     let by_name = |address: String| address.replace("127.0.0.1", "LocalHost");
-    let taken = assert_exits(&cluster, &format!("member set-address 1 --client {}", by_name(cluster.client_address(2))), 5);
+    let taken = assert_exits(
+        &cluster,
+        &format!("member set-address 1 --client {}", by_name(cluster.client_address(2))),
+        5,
+    );
     assert!(taken.contains("ADDRESS_IN_USE"), "{taken}");
 
-    let unmoved = cluster.json(None, &["member", "set-address", "2", "--peer", &by_name(cluster.peer_address(2))]);
+    let unmoved = cluster
+        .json(None, &["member", "set-address", "2", "--peer", &by_name(cluster.peer_address(2))]);
     assert_eq!(unmoved["peer"], cluster.peer_address(2));
 
     let fourth = cluster.add();
     let address = by_name(cluster.peer_address(fourth));
-    let replace = cluster.spawn_command(&["member", "replace", "3", "--with", &address, "--confirm", "test"]);
+    let replace =
+        cluster.spawn_command(&["member", "replace", "3", "--with", &address, "--confirm", "test"]);
     cluster.start_joining(fourth, &replace.token());
     let (code, stderr) = replace.wait();
     assert_eq!((code, cluster.voters()), (Some(0), vec![1, 2, 4]), "{stderr}");
-    assert_exits(&cluster, &format!("member replace 3 --with {}", by_name(cluster.peer_address(2))), 2);
-    assert_eq!(cluster.json(None, &["member", "replace", "3", "--with", &address])["outcome"], "was done before");
+    assert_exits(
+        &cluster,
+        &format!("member replace 3 --with {}", by_name(cluster.peer_address(2))),
+        2,
+    );
+    assert_eq!(
+        cluster.json(None, &["member", "replace", "3", "--with", &address])["outcome"],
+        "was done before"
+    );
     assert_exits(&cluster, "member replace 3 --with 4 --confirm other", 5);
 }
 

@@ -16,7 +16,13 @@ fn start(level: &str, payments: &[&str]) -> Cluster {
     cluster.until_started(1);
     cluster.form();
     for (gateway, id) in payments.iter().map(|name| name.split_once('/').unwrap()) {
-        ok(&cluster, &format!("order pay {UNKNOWN_ORDER} --gateway {gateway} --payment-id {id} --amount-idr 20000"));
+        ok(
+            &cluster,
+            &format!(
+                "order pay {UNKNOWN_ORDER} --gateway {gateway} --payment-id {id} --amount-idr \
+                 20000"
+            ),
+        );
     }
     cluster
 }
@@ -26,7 +32,11 @@ fn ok(cluster: &Cluster, line: &str) -> Value {
 }
 
 fn column(rows: &Value, name: &str) -> Vec<String> {
-    rows.as_array().unwrap().iter().map(|row| row[name].as_str().unwrap_or_default().to_owned()).collect()
+    rows.as_array()
+        .unwrap()
+        .iter()
+        .map(|row| row[name].as_str().unwrap_or_default().to_owned())
+        .collect()
 }
 
 fn due(cluster: &Cluster) -> Vec<String> {
@@ -37,13 +47,25 @@ fn due(cluster: &Cluster) -> Vec<String> {
 
 /// Checks the exit code and the outcomes, and returns all that was printed.
 #[track_caller]
-fn settle(cluster: &Cluster, lines: &[&str], flags: &[&str], code: i32, outcomes: &[&str]) -> String {
+fn settle(
+    cluster: &Cluster,
+    lines: &[&str],
+    flags: &[&str],
+    code: i32,
+    outcomes: &[&str],
+) -> String {
     let file = cluster.path("payouts.csv");
     std::fs::write(&file, lines.join("\n")).unwrap();
-    let output = cluster.stampede(&[&["refund", "settle", "--file", file.to_str().unwrap(), "-o", "json"], flags].concat());
+    let output = cluster.stampede(
+        &[&["refund", "settle", "--file", file.to_str().unwrap(), "-o", "json"], flags].concat(),
+    );
     let printed = String::from_utf8([&output.stdout[..], &output.stderr].concat()).unwrap();
     let rows = serde_json::from_slice(&output.stdout).unwrap_or(json!([]));
-    assert!(output.status.code() == Some(code) && column(&rows, "outcome") == outcomes, "{}: {printed}", output.status);
+    assert!(
+        output.status.code() == Some(code) && column(&rows, "outcome") == outcomes,
+        "{}: {printed}",
+        output.status
+    );
     printed
 }
 
@@ -52,10 +74,14 @@ fn transfer_that_bounces_is_due_again_in_whatever_order_the_files_come() {
     let cluster = start("2", &["bank/a", "bank/b", "bank/c"]);
     let monday = [HEADER, "bank/a,20000,2912/FTSCY/WS95031,Berhasil", "bank/b,20000,,"];
     settle(&cluster, &monday, &[], 0, &["settled", "not_paid_out"]);
-    let by_hand = ok(&cluster, "refund settle bank/a --amount-idr 20000 --reference 2912/FTSCY/WS95031");
+    let by_hand =
+        ok(&cluster, "refund settle bank/a --amount-idr 20000 --reference 2912/FTSCY/WS95031");
     assert_eq!(by_hand["replayed"], true);
     let unclear = settle(&cluster, &[HEADER, "bank/a,20000,RTR-9,Retur"], &[], 12, &["refused"]);
-    assert!(unclear.contains("stampede refund bounce bank/a --reference 2912-FTSCY-WS95031."), "{unclear}");
+    assert!(
+        unclear.contains("stampede refund bounce bank/a --reference 2912-FTSCY-WS95031."),
+        "{unclear}"
+    );
 
     let tuesday = [
         HEADER,
@@ -64,14 +90,34 @@ fn transfer_that_bounces_is_due_again_in_whatever_order_the_files_come() {
         "bank/c,20000,t-3,completed",
         "bank/c,20000,t-3,failed",
     ];
-    settle(&cluster, &tuesday, &[], 0, &["bounced", "not_paid_out", "not_paid_out", "not_paid_out"]);
-    settle(&cluster, &tuesday, &[], 0, &["already_bounced", "not_paid_out", "not_paid_out", "not_paid_out"]);
+    settle(
+        &cluster,
+        &tuesday,
+        &[],
+        0,
+        &["bounced", "not_paid_out", "not_paid_out", "not_paid_out"],
+    );
+    settle(
+        &cluster,
+        &tuesday,
+        &[],
+        0,
+        &["already_bounced", "not_paid_out", "not_paid_out", "not_paid_out"],
+    );
     let stale = [HEADER, monday[1], "bank/b,20000,t-2,SUCCEEDED", tuesday[3]];
-    assert!(settle(&cluster, &stale, &[], 12, &["refused"; 3]).contains("has this transfer as failed or returned"));
+    assert!(
+        settle(&cluster, &stale, &[], 12, &["refused"; 3])
+            .contains("has this transfer as failed or returned")
+    );
     assert_eq!(due(&cluster), ["bank/a", "bank/b", "bank/c"]);
 
     settle(&cluster, &[HEADER, "bank/a,20000,t-4,success"], &[], 0, &["settled"]);
-    let week = [HEADER, "bank/a,20000,t-4,success", "bank/a,20000,t-5,success", "bank/a,20000,t-4,reversed"];
+    let week = [
+        HEADER,
+        "bank/a,20000,t-4,success",
+        "bank/a,20000,t-5,success",
+        "bank/a,20000,t-4,reversed",
+    ];
     settle(&cluster, &week, &[], 0, &["not_paid_out", "settled", "bounced"]);
     assert_eq!(ok(&cluster, "payment get bank/a")["reference"], "t-5");
     assert_eq!(due(&cluster), ["bank/b", "bank/c"]);
@@ -83,7 +129,10 @@ fn bounce_is_reported_while_the_cluster_cannot_record_it() {
     let cluster = start("1", &["bank/a", "bank/b"]);
     settle(&cluster, &[HEADER, "bank/a,20000,t-1,success"], &[], 0, &["settled"]);
     let failed = [HEADER, "bank/a,20000,t-1,reversed", "bank/b,20000,t-2,failed"];
-    assert!(settle(&cluster, &failed, &[], 12, &["refused", "not_paid_out"]).contains("payment correct --settlement"));
+    assert!(
+        settle(&cluster, &failed, &[], 12, &["refused", "not_paid_out"])
+            .contains("payment correct --settlement")
+    );
     assert_eq!(due(&cluster), ["bank/b"]);
 }
 
@@ -93,10 +142,13 @@ fn only_rows_that_need_the_client_port_are_refused_without_it() {
     settle(&cluster, &[HEADER, "bank/typo,20000,t-0,returned"], &[], 12, &["refused"]);
     let closed = format!("127.0.0.1:{}", free_port());
     let flags = ["--server", &closed, "--timeout", "3s"];
-    let plain = [HEADER, "bank/a,20000,t-1,success", "bank/b,20000,t-2,failed", "bank/c,20000,,failed"];
+    let plain =
+        [HEADER, "bank/a,20000,t-1,success", "bank/b,20000,t-2,failed", "bank/c,20000,,failed"];
     settle(&cluster, &plain, &flags, 0, &["settled", "not_paid_out", "not_paid_out"]);
     let returned = [HEADER, "bank/a,20000,t-1,returned", "bank/b,20000,t-3,success"];
-    assert!(settle(&cluster, &returned, &flags, 12, &["refused", "settled"]).contains("check --server"));
+    assert!(
+        settle(&cluster, &returned, &flags, 12, &["refused", "settled"]).contains("check --server")
+    );
     assert_eq!(due(&cluster), ["bank/c"]);
 }
 
@@ -105,16 +157,41 @@ fn payment_is_found_by_any_id_and_in_any_layout() {
     const UUID: &str = "5b0c1d52-7f3e-4c11-9a55-0e6f2a41c000";
     let cluster = start("2", &[&format!("xendit/ewc_{UUID}"), "midtrans/p-1", "bank/a", "bank/b"]);
     let by_product = format!("xendit/{UUID},20000,t-1,success");
-    settle(&cluster, &[HEADER, &by_product, "bank/none,20000,t-2,failed"], &[], 0, &["settled", "not_paid_out"]);
+    settle(
+        &cluster,
+        &[HEADER, &by_product, "bank/none,20000,t-2,failed"],
+        &[],
+        0,
+        &["settled", "not_paid_out"],
+    );
     settle(&cluster, &[HEADER, &by_product], &["--at-gateway"], 0, &["already_settled"]);
 
     let link = "SUCCESS,DISBURSEMENT,20000,stampede-refund-1-midtrans_p-1,disb-7";
-    settle(&cluster, &["Status,Type,Amount,Reference,Product ID", "SUCCESS,PAYMENT,9000,shop-1,p", link], &[], 0, &["settled"]);
+    settle(
+        &cluster,
+        &["Status,Type,Amount,Reference,Product ID", "SUCCESS,PAYMENT,9000,shop-1,p", link],
+        &[],
+        0,
+        &["settled"],
+    );
     assert_eq!(ok(&cluster, "payment get midtrans/p-1")["reference"], "disb-7");
 
-    let bank = ["Berita;Nominal;No. Ref;Keterangan", "bank/a;20.000;t-3;Berhasil", "bank/b;20.000;t-4;GAGAL"];
+    let bank = [
+        "Berita;Nominal;No. Ref;Keterangan",
+        "bank/a;20.000;t-3;Berhasil",
+        "bank/b;20.000;t-4;GAGAL",
+    ];
     assert!(settle(&cluster, &bank, &[], 2, &[]).contains("--column payment=HEADING"));
-    assert!(settle(&cluster, &bank, &["--column", "payment=Berita"], 2, &[]).contains("--column status=HEADING"));
-    settle(&cluster, &bank, &["--column", "payment=Berita", "--column", "status=Keterangan"], 0, &["settled", "not_paid_out"]);
+    assert!(
+        settle(&cluster, &bank, &["--column", "payment=Berita"], 2, &[])
+            .contains("--column status=HEADING")
+    );
+    settle(
+        &cluster,
+        &bank,
+        &["--column", "payment=Berita", "--column", "status=Keterangan"],
+        0,
+        &["settled", "not_paid_out"],
+    );
     assert_eq!(due(&cluster), ["bank/b"]);
 }

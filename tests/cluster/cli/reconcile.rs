@@ -14,11 +14,17 @@ const KEY: &str = "server-key-of-the-test";
 fn start<const N: usize>() -> (Cluster, [String; N]) {
     let mut cluster = Cluster::new(1);
     std::fs::write(cluster.path("midtrans.keys"), KEY).unwrap();
-    cluster.start_with(1, &[&format!("gateways.midtrans_keys_file={}", cluster.path("midtrans.keys").display())]);
+    cluster.start_with(
+        1,
+        &[&format!("gateways.midtrans_keys_file={}", cluster.path("midtrans.keys").display())],
+    );
     cluster.until_started(1);
     cluster.form();
     let place = |()| {
-        cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"])["order_id"].as_str().unwrap().to_owned()
+        cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2"])["order_id"]
+            .as_str()
+            .unwrap()
+            .to_owned()
     };
     let orders = [(); N].map(place);
     (cluster, orders)
@@ -26,9 +32,16 @@ fn start<const N: usize>() -> (Cluster, [String; N]) {
 
 fn notify(cluster: &Cluster, gateway: &str, body: &Value) -> Value {
     let file = cluster.path("notice");
-    std::fs::write(&file, json!({"gateway": gateway, "headers": {"x-callback-token": XENDIT_TOKEN}, "body": body}).to_string())
-        .unwrap();
-    cluster.json(None, &["webhook", "replay", file.to_str().unwrap(), "--webhook", &cluster.webhook_address(1)])[0]["outcome"]
+    std::fs::write(
+        &file,
+        json!({"gateway": gateway, "headers": {"x-callback-token": XENDIT_TOKEN}, "body": body})
+            .to_string(),
+    )
+    .unwrap();
+    cluster.json(
+        None,
+        &["webhook", "replay", file.to_str().unwrap(), "--webhook", &cluster.webhook_address(1)],
+    )[0]["outcome"]
         .clone()
 }
 
@@ -43,56 +56,108 @@ fn settlement(cluster: &Cluster, id: &str) -> Value {
 fn reconcile(cluster: &Cluster, gateway: &str, statement: impl AsRef<[u8]>, more: &str) -> Output {
     let file = cluster.path("statement.csv");
     std::fs::write(&file, statement).unwrap();
-    let args =
-        ["reconcile", "--gateway", gateway, file.to_str().unwrap(), "-o", "json"].into_iter().chain(more.split_whitespace());
+    let args = ["reconcile", "--gateway", gateway, file.to_str().unwrap(), "-o", "json"]
+        .into_iter()
+        .chain(more.split_whitespace());
     let output = cluster.stampede(&args.collect::<Vec<_>>());
-    assert!(!String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat()).contains("example.com"));
+    assert!(
+        !String::from_utf8_lossy(&[&output.stdout[..], &output.stderr].concat())
+            .contains("example.com")
+    );
     output
 }
 
 /// Returns the exit code, and the number of payments of each result.
 fn counts(output: &Output) -> (i32, Vec<u64>) {
-    let rows: Vec<Value> = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
-    (output.status.code().unwrap(), rows.iter().map(|row| row["payments"].as_u64().unwrap()).collect())
+    let rows: Vec<Value> =
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
+    (
+        output.status.code().unwrap(),
+        rows.iter().map(|row| row["payments"].as_u64().unwrap()).collect(),
+    )
 }
 
 #[test]
 fn lost_notifications_are_found_and_recorded_once() {
     let (cluster, [notified, lost, cancelled, by_hand, never_paid]) = start();
-    assert_eq!([settlement(&cluster, &notified), settlement(&cluster, &never_paid)], ["recorded", "recorded"]);
+    assert_eq!(
+        [settlement(&cluster, &notified), settlement(&cluster, &never_paid)],
+        ["recorded", "recorded"]
+    );
     cluster.json(None, &["order", "cancel", &cancelled]);
     cluster.json(None, &["order", "pay", &by_hand, "--gateway", "manual"]);
     let second_charge = format!("{lost}-2");
-    let rows = [&notified, &second_charge, &cancelled, &by_hand, "shop-17"].map(|id| (id, "Settlement"));
-    let line = |(id, status): (&str, &str)| format!("2024-09-02 10:14:51,{id},20000.00,{status},buyer@example.com\n");
+    let rows =
+        [&notified, &second_charge, &cancelled, &by_hand, "shop-17"].map(|id| (id, "Settlement"));
+    let line = |(id, status): (&str, &str)| {
+        format!("2024-09-02 10:14:51,{id},20000.00,{status},buyer@example.com\n")
+    };
     let clean = "Date & time,Order ID,Amount,Transaction status,Customer e-mail\n".to_owned()
         + &rows.into_iter().chain([(never_paid.as_str(), "Expire")]).map(line).collect::<String>();
+    let resaved = clean
+        .replace(',', ";")
+        .replace("20000.00", "Rp 20.000,00")
+        .replace("2024-09-02 10:14:51", "02/09/2024 10.14");
     let resaved =
-        clean.replace(',', ";").replace("20000.00", "Rp 20.000,00").replace("2024-09-02 10:14:51", "02/09/2024 10.14");
-    let resaved = format!("\u{feff}Laporan transaksi\n\n{resaved}Total;;100.000;;\n").replace('\n', "\r\n");
-    let utf16: Vec<u8> = resaved.replace(';', "\t").encode_utf16().flat_map(u16::to_le_bytes).collect();
+        format!("\u{feff}Laporan transaksi\n\n{resaved}Total;;100.000;;\n").replace('\n', "\r\n");
+    let utf16: Vec<u8> =
+        resaved.replace(';', "\t").encode_utf16().flat_map(u16::to_le_bytes).collect();
     for saved in [clean.as_bytes(), resaved.as_bytes(), &utf16] {
-        let compared = reconcile(&cluster, "midtrans", saved, "--summary --date-order dmy --until 2200-01-01");
+        let compared =
+            reconcile(&cluster, "midtrans", saved, "--summary --date-order dmy --until 2200-01-01");
         assert_eq!(counts(&compared), (12, vec![1, 3, 1, 0, 1]));
     }
     for (saved, flags, code, cause) in [
         (&resaved, "--apply --yes", 2, "row 4, column 1 (datetime) has an ambiguous day and month"),
-        (&clean.replace("Expire", "Lunas"), "--apply --yes", 2, "row 7, column 4 (transactionstatus)"),
-        (&clean.replace("Date & time", "Dibuat"), "--apply --yes", 2, "name it with --column time=HEADING"),
-        (&clean.replace(&lost, "").replace("-2,", ","), "--apply --yes", 2, "row 3, column 2 (orderid) is empty"),
+        (
+            &clean.replace("Expire", "Lunas"),
+            "--apply --yes",
+            2,
+            "row 7, column 4 (transactionstatus)",
+        ),
+        (
+            &clean.replace("Date & time", "Dibuat"),
+            "--apply --yes",
+            2,
+            "name it with --column time=HEADING",
+        ),
+        (
+            &clean.replace(&lost, "").replace("-2,", ","),
+            "--apply --yes",
+            2,
+            "row 3, column 2 (orderid) is empty",
+        ),
         (&clean, "--apply", 5, "add --yes"),
     ] {
         let output = reconcile(&cluster, "midtrans", saved, flags);
-        assert!(output.status.code() == Some(code) && String::from_utf8_lossy(&output.stderr).contains(cause), "{output:?}");
+        assert!(
+            output.status.code() == Some(code)
+                && String::from_utf8_lossy(&output.stderr).contains(cause),
+            "{output:?}"
+        );
     }
-    assert_eq!(cluster.json(None, &["payment", "list"]).as_array().unwrap().len(), 3, "nothing was changed");
+    assert_eq!(
+        cluster.json(None, &["payment", "list"]).as_array().unwrap().len(),
+        3,
+        "nothing was changed"
+    );
 
     let applied = reconcile(&cluster, "midtrans", &clean, "--apply --yes");
-    assert!(String::from_utf8_lossy(&applied.stderr).contains("1 issued stamps, and 1 left a refund due"), "{applied:?}");
+    assert!(
+        String::from_utf8_lossy(&applied.stderr)
+            .contains("1 issued stamps, and 1 left a refund due"),
+        "{applied:?}"
+    );
     let again = reconcile(&cluster, "midtrans", &clean, "--apply --yes");
     let left: Value = serde_json::from_slice(&again.stdout).unwrap();
-    assert_eq!((again.status.code(), left.as_array().unwrap().len(), &left[0]["order_id"]), (Some(12), 1, &json!(by_hand)));
-    assert_eq!([settlement(&cluster, &second_charge), settlement(&cluster, &cancelled)], ["replayed", "replayed"]);
+    assert_eq!(
+        (again.status.code(), left.as_array().unwrap().len(), &left[0]["order_id"]),
+        (Some(12), 1, &json!(by_hand))
+    );
+    assert_eq!(
+        [settlement(&cluster, &second_charge), settlement(&cluster, &cancelled)],
+        ["replayed", "replayed"]
+    );
     assert_eq!(cluster.json(None, &["order", "get", &lost])["state"], "issued");
     let due = cluster.json(None, &["refund", "list"]);
     assert_eq!((due.as_array().unwrap().len(), &due[0]["order_id"]), (1, &json!(cancelled)));
@@ -102,7 +167,10 @@ fn lost_notifications_are_found_and_recorded_once() {
 fn xendit_reports_match_by_order_and_rows_without_an_id_are_not_recorded() {
     let (cluster, [wallet, invoice, account]) = start();
     let data = json!({"id": "ewc_5b0c1d52", "reference_id": wallet, "status": "SUCCEEDED", "capture_amount": 20_000});
-    assert_eq!(notify(&cluster, "xendit", &json!({"event": "ewallet.capture", "data": data})), "recorded");
+    assert_eq!(
+        notify(&cluster, "xendit", &json!({"event": "ewallet.capture", "data": data})),
+        "recorded"
+    );
     let history = format!(
         "Product ID,Transaction Type,Line Type,Reference,Currency,Amount,Debit or Credit,Created Date ISO,Invoice ID\n\
          5b0c1d52,EWALLET_PAYMENT,TRANSACTION,{wallet},IDR,20000,CREDIT,2024-09-02T03:15:09.120Z,\n\
@@ -111,11 +179,22 @@ fn xendit_reports_match_by_order_and_rows_without_an_id_are_not_recorded() {
          6701aa02,WITHDRAWAL,TRANSACTION,weekly,IDR,30000,DEBIT,2024-09-03T01:00:00.000Z,\n"
     );
     for reference in ["rfd-1", "0f6e7c1a-0000-4000-8000-000000000001"] {
-        let refunded = format!("{history}6701aa03,REFUND,TRANSACTION,{reference},IDR,20000,DEBIT,2024-09-03T02:00:00.000Z,\n");
-        assert_eq!(counts(&reconcile(&cluster, "xendit", &refunded, "--summary --apply --yes")), (12, vec![1, 1, 0, 0, 0]));
+        let refunded = format!(
+            "{history}6701aa03,REFUND,TRANSACTION,{reference},IDR,20000,DEBIT,2024-09-03T02:00:00.000Z,\n"
+        );
+        assert_eq!(
+            counts(&reconcile(&cluster, "xendit", &refunded, "--summary --apply --yes")),
+            (12, vec![1, 1, 0, 0, 0])
+        );
     }
-    assert_eq!(counts(&reconcile(&cluster, "xendit", &history, "--summary --apply --yes")), (0, vec![1, 1, 0, 0, 0]));
-    assert_eq!(counts(&reconcile(&cluster, "xendit", &history, "--summary")), (0, vec![2, 0, 0, 0, 0]));
+    assert_eq!(
+        counts(&reconcile(&cluster, "xendit", &history, "--summary --apply --yes")),
+        (0, vec![1, 1, 0, 0, 0])
+    );
+    assert_eq!(
+        counts(&reconcile(&cluster, "xendit", &history, "--summary")),
+        (0, vec![2, 0, 0, 0, 0])
+    );
     let paid = json!({"id": "66d5aa", "external_id": invoice, "status": "PAID", "amount": 20_000});
     assert_eq!(notify(&cluster, "xendit", &paid), "replayed");
     let transactions = format!(
@@ -123,10 +202,18 @@ fn xendit_reports_match_by_order_and_rows_without_an_id_are_not_recorded() {
          SUCCESSFUL,PAYMENT,IDR,\"20,000\",{account},\"02 Sep 2024, 10:15:09\"\n\
          SUCCESS,REFUND,IDR,-20000,{wallet},\"03 Sep 2024, 10:15:09\"\n"
     );
-    assert_eq!(counts(&reconcile(&cluster, "xendit", &transactions, "--summary --apply --yes")), (12, vec![0, 1, 0, 1, 0]));
-    let sums: Value = serde_json::from_slice(&reconcile(&cluster, "xendit", &transactions, "--summary").stdout).unwrap();
+    assert_eq!(
+        counts(&reconcile(&cluster, "xendit", &transactions, "--summary --apply --yes")),
+        (12, vec![0, 1, 0, 1, 0])
+    );
+    let sums: Value =
+        serde_json::from_slice(&reconcile(&cluster, "xendit", &transactions, "--summary").stdout)
+            .unwrap();
     assert_eq!(sums[3]["gateway_idr"], 20_000, "the refund has its amount");
-    assert_eq!(reconcile(&cluster, "xendit", transactions.replace("-20000", "n/a"), "").status.code(), Some(2));
+    assert_eq!(
+        reconcile(&cluster, "xendit", transactions.replace("-20000", "n/a"), "").status.code(),
+        Some(2)
+    );
     assert_eq!(cluster.json(None, &["order", "get", &account])["state"], "awaiting_payment");
     assert_eq!(reconcile(&cluster, "midtrans", &history, "").status.code(), Some(2));
 }
@@ -135,8 +222,12 @@ fn xendit_reports_match_by_order_and_rows_without_an_id_are_not_recorded() {
 fn refused_payment_does_not_hold_up_the_others() {
     let (cluster, orders) = start::<4>();
     let [mistaken, paid_instead, ..] = &orders;
-    cluster.json(None, &["order", "pay", paid_instead, "--gateway", "midtrans", "--payment-id", mistaken]);
-    let rows = [mistaken, &orders[2], &orders[3]].map(|order| format!("{order},20000,settlement,2024-09-02 10:00,Pending\n"));
+    cluster.json(
+        None,
+        &["order", "pay", paid_instead, "--gateway", "midtrans", "--payment-id", mistaken],
+    );
+    let rows = [mistaken, &orders[2], &orders[3]]
+        .map(|order| format!("{order},20000,settlement,2024-09-02 10:00,Pending\n"));
     let applied = reconcile(
         &cluster,
         "midtrans",
@@ -145,7 +236,9 @@ fn refused_payment_does_not_hold_up_the_others() {
     );
     let said = String::from_utf8_lossy(&applied.stderr);
     assert!(
-        applied.status.code() == Some(12) && said.contains("PAYMENT_ID_REUSED") && said.contains("2 issued stamps"),
+        applied.status.code() == Some(12)
+            && said.contains("PAYMENT_ID_REUSED")
+            && said.contains("2 issued stamps"),
         "{said}"
     );
 }
@@ -168,7 +261,12 @@ fn xendit_row_is_recorded_so_that_its_notification_is_a_repeat() {
             .to_owned()
             + &rows.concat();
     assert_eq!(
-        counts(&reconcile(&cluster, "xendit", &history, "--summary --apply --yes --fee-max-idr 4000")),
+        counts(&reconcile(
+            &cluster,
+            "xendit",
+            &history,
+            "--summary --apply --yes --fee-max-idr 4000"
+        )),
         (0, vec![0, 3, 0, 0, 0])
     );
     let data = json!({"id": format!("ewc_{UUID}1"), "reference_id": wallet, "status": "SUCCEEDED", "capture_amount": 20_000});
@@ -179,7 +277,10 @@ fn xendit_row_is_recorded_so_that_its_notification_is_a_repeat() {
     ] {
         assert_eq!(notify(&cluster, "xendit", &notified), "replayed", "{notified}");
     }
-    assert_eq!(counts(&reconcile(&cluster, "xendit", &history, "--summary")), (0, vec![3, 0, 0, 0, 0]));
+    assert_eq!(
+        counts(&reconcile(&cluster, "xendit", &history, "--summary")),
+        (0, vec![3, 0, 0, 0, 0])
+    );
     assert_eq!(cluster.json(None, &["refund", "list"]), json!([]));
 }
 
@@ -188,23 +289,46 @@ fn second_transaction_is_recorded_once_and_a_won_chargeback_is_found() {
     const TRANSACTION: &str = "5b0c1d52-7f3e-4c11-9a55-0e6f2a41c00";
     let (cluster, [order]) = start();
     let statement = |statuses: &[&str]| {
-        let row = |(number, status)| format!("\n2024-09-02,{order},QRIS,20000,{status},{TRANSACTION}{number}");
-        format!("Dibuat,Order ID,Channel,Amount,Status,Transaction ID{}", (1..).zip(statuses).map(row).collect::<String>())
+        let row = |(number, status)| {
+            format!("\n2024-09-02,{order},QRIS,20000,{status},{TRANSACTION}{number}")
+        };
+        format!(
+            "Dibuat,Order ID,Channel,Amount,Status,Transaction ID{}",
+            (1..).zip(statuses).map(row).collect::<String>()
+        )
     };
     let run = |statuses: &[&str], flags| {
-        reconcile(&cluster, "midtrans", statement(statuses), &format!("--column time=Dibuat {flags}"))
+        reconcile(
+            &cluster,
+            "midtrans",
+            statement(statuses),
+            &format!("--column time=Dibuat {flags}"),
+        )
     };
     assert_eq!(counts(&run(&["Settlement"], "--summary --apply --yes")), (0, vec![0, 1, 0, 0, 0]));
     let first = format!("midtrans/{order}");
     let second = format!("midtrans/{TRANSACTION}2");
-    cluster.json(None, &["payment", "reverse", &first, "--kind", "chargeback", "--reference", "d-1", "--yes"]);
+    cluster.json(
+        None,
+        &["payment", "reverse", &first, "--kind", "chargeback", "--reference", "d-1", "--yes"],
+    );
 
-    assert_eq!(counts(&run(&["Deny", "Settlement"], "--summary --apply --yes")), (0, vec![0, 1, 0, 0, 0]));
-    assert_eq!(counts(&run(&["Deny", "Settlement"], "--summary --apply --yes")), (0, vec![1, 0, 0, 0, 0]));
+    assert_eq!(
+        counts(&run(&["Deny", "Settlement"], "--summary --apply --yes")),
+        (0, vec![0, 1, 0, 0, 0])
+    );
+    assert_eq!(
+        counts(&run(&["Deny", "Settlement"], "--summary --apply --yes")),
+        (0, vec![1, 0, 0, 0, 0])
+    );
     let due = cluster.json(None, &["refund", "list"]);
-    assert_eq!((due.as_array().unwrap().len(), &due[0]["payment"], &due[0]["method"]), (1, &json!(second), &json!("qris")));
+    assert_eq!(
+        (due.as_array().unwrap().len(), &due[0]["payment"], &due[0]["method"]),
+        (1, &json!(second), &json!("qris"))
+    );
 
-    let won: Value = serde_json::from_slice(&run(&["Settlement", "Settlement"], "").stdout).unwrap();
+    let won: Value =
+        serde_json::from_slice(&run(&["Settlement", "Settlement"], "").stdout).unwrap();
     let (_, command) = won[0]["next"].as_str().unwrap().split_once("stampede ").unwrap();
     cluster.json(None, &command.split(' ').chain(["--yes"]).collect::<Vec<_>>());
     assert_eq!(counts(&run(&["Settlement", "Settlement"], "--summary")), (0, vec![2, 0, 0, 0, 0]));
@@ -222,24 +346,45 @@ fn order_about_to_expire_is_paid_by_its_status() {
     cluster.until_started(1);
     cluster.form();
     cluster.json(None, &["series", "open", "FST", "--capacity", "9", "--payment-window", "12s"]);
-    let orders = ["FST", "FST", "CPN"]
-        .map(|series| cluster.json(None, &["order", "place", "--series", series])["order_id"].as_str().unwrap().to_owned());
+    let orders = ["FST", "FST", "CPN"].map(|series| {
+        cluster.json(None, &["order", "place", "--series", series])["order_id"]
+            .as_str()
+            .unwrap()
+            .to_owned()
+    });
     let paid = orders[0].clone();
     let midtrans = std::thread::spawn(move || {
         let answer = |stream: std::io::Result<TcpStream>| {
             let mut stream = stream.unwrap();
-            let head: Vec<_> =
-                BufReader::new(&stream).lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
-            let settled =
-                json!({"order_id": paid, "status_code": "200", "gross_amount": "10000.00", "transaction_status": "settlement"});
-            let body = if head[0].contains(&paid) { settled } else { json!({"status_code": "404"}) }.to_string();
-            write!(stream, "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}", body.len()).unwrap();
+            let head: Vec<_> = BufReader::new(&stream)
+                .lines()
+                .map(Result::unwrap)
+                .take_while(|line| !line.is_empty())
+                .collect();
+            let settled = json!({"order_id": paid, "status_code": "200", "gross_amount": "10000.00", "transaction_status": "settlement"});
+            let body =
+                if head[0].contains(&paid) { settled } else { json!({"status_code": "404"}) }
+                    .to_string();
+            write!(
+                stream,
+                "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}",
+                body.len()
+            )
+            .unwrap();
         };
         listener.incoming().take(2).for_each(answer);
     });
-    let states = || orders.each_ref().map(|order| cluster.json(None, &["order", "get", order])["state"].clone());
-    until("one order is paid and one has expired", || states() == ["issued", "expired", "awaiting_payment"]);
+    let states = || {
+        orders.each_ref().map(|order| cluster.json(None, &["order", "get", order])["state"].clone())
+    };
+    until("one order is paid and one has expired", || {
+        states() == ["issued", "expired", "awaiting_payment"]
+    });
     midtrans.join().unwrap();
-    let polls = |result| cluster.metric(1, &format!("stampede_midtrans_polls_total{{result=\"{result}\"}}"));
-    until("both answers are counted", || ["paid", "unpaid", "failed"].map(polls) == [Some(1), Some(1), Some(0)]);
+    let polls = |result| {
+        cluster.metric(1, &format!("stampede_midtrans_polls_total{{result=\"{result}\"}}"))
+    };
+    until("both answers are counted", || {
+        ["paid", "unpaid", "failed"].map(polls) == [Some(1), Some(1), Some(0)]
+    });
 }

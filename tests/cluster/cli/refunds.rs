@@ -15,7 +15,10 @@ fn start(due: &[&str]) -> (Cluster, String) {
     let order = ok(&cluster, "order place --series CPN")["order_id"].as_str().unwrap().to_owned();
     for name in [&["bank/first"], due].concat() {
         let (gateway, id) = name.split_once('/').unwrap();
-        ok(&cluster, &format!("order pay {order} --gateway {gateway} --payment-id {id} --method QRIS"));
+        ok(
+            &cluster,
+            &format!("order pay {order} --gateway {gateway} --payment-id {id} --method QRIS"),
+        );
     }
     (cluster, order)
 }
@@ -32,7 +35,11 @@ fn ok(cluster: &Cluster, line: &str) -> Value {
 fn assert_says(cluster: &Cluster, line: &str, code: i32, words: &str) {
     let output = run(cluster, line);
     let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.code() == Some(code) && said.contains(words), "{line}: {}: {said}", output.status);
+    assert!(
+        output.status.code() == Some(code) && said.contains(words),
+        "{line}: {}: {said}",
+        output.status
+    );
 }
 
 fn column(cluster: &Cluster, line: &str, name: &str) -> Value {
@@ -47,58 +54,101 @@ fn fields(record: &Value, names: &str) -> Value {
 fn two_batches_never_get_the_same_refund() {
     let (cluster, _) = start(&["bank/a", "bank/b", "bank/c", "cash/d"]);
     let csv = String::from_utf8(run(&cluster, "refund list -o csv").stdout).unwrap();
-    assert!(csv.starts_with("payment,order_id,amount_idr,due_at,reason,method,state,obstacle\nbank/a,"), "{csv}");
+    assert!(
+        csv.starts_with("payment,order_id,amount_idr,due_at,reason,method,state,obstacle\nbank/a,"),
+        "{csv}"
+    );
     assert!(csv.ends_with(",already_paid,qris,due,automatic_off\n"), "{csv}");
 
     let monday = "refund claim --batch monday --limit 2";
     assert_eq!(column(&cluster, monday, "payment"), json!(["bank/a", "bank/b"]));
     assert_eq!(column(&cluster, "refund claim --gateway bank", "payment"), json!(["bank/c"]));
-    assert_eq!(column(&cluster, monday, "payment"), json!(["bank/a", "bank/b"]), "a repeat claims no others");
+    assert_eq!(
+        column(&cluster, monday, "payment"),
+        json!(["bank/a", "bank/b"]),
+        "a repeat claims no others"
+    );
     assert_says(&cluster, monday, 0, "had already claimed 2 refunds");
     assert_says(&cluster, "refund claim bank/a", 5, "REFUND_CLAIMED");
     assert_says(&cluster, "refund claim bank/a --limit 1", 2, "cannot be used with");
     assert_eq!(column(&cluster, "refund list", "payment"), json!(["cash/d"]));
     assert_says(&cluster, "refund list", 0, "left out: 3 refunds");
-    assert_eq!(column(&cluster, "refund list --all", "state"), json!(["in_flight", "in_flight", "in_flight", "due"]));
-    assert_eq!(column(&cluster, "refund list --state in-flight --limit 2", "batch"), json!(["monday", "monday"]));
-    assert_says(&cluster, "payment list --state refund-due", 0, "Pay only from `stampede refund list`");
+    assert_eq!(
+        column(&cluster, "refund list --all", "state"),
+        json!(["in_flight", "in_flight", "in_flight", "due"])
+    );
+    assert_eq!(
+        column(&cluster, "refund list --state in-flight --limit 2", "batch"),
+        json!(["monday", "monday"])
+    );
+    assert_says(
+        &cluster,
+        "payment list --state refund-due",
+        0,
+        "Pay only from `stampede refund list`",
+    );
     assert_says(&cluster, "report", 0, "Rp30 000 of what is due back is claimed");
 
     ok(&cluster, "refund settle bank/a --amount-idr 10000 --reference t-1");
     assert_says(&cluster, "refund unclaim --batch monday", 5, "--yes");
     assert_says(&cluster, "refund unclaim bank/c --batch monday --yes", 7, "no such claim");
-    assert_eq!(column(&cluster, "refund unclaim --batch monday --yes", "payment"), json!(["bank/b"]));
+    assert_eq!(
+        column(&cluster, "refund unclaim --batch monday --yes", "payment"),
+        json!(["bank/b"])
+    );
     assert_eq!(column(&cluster, "refund unclaim bank/c --yes", "payment"), json!(["bank/c"]));
 
     let race = || column(&cluster, "refund claim", "payment").as_array().unwrap().clone();
-    let mut claimed = std::thread::scope(|scope| [(); 3].map(|()| scope.spawn(race)).map(|it| it.join().unwrap())).concat();
+    let mut claimed = std::thread::scope(|scope| {
+        [(); 3].map(|()| scope.spawn(race)).map(|it| it.join().unwrap())
+    })
+    .concat();
     claimed.sort_by_key(Value::to_string);
-    assert_eq!(claimed, ["bank/b", "bank/c", "cash/d"], "clerks who claim at once share the refunds");
+    assert_eq!(
+        claimed,
+        ["bank/b", "bank/c", "cash/d"],
+        "clerks who claim at once share the refunds"
+    );
 }
 
 #[test]
 fn bounce_undoes_the_transfer_that_exists_or_fails() {
     let (cluster, order) = start(&["bank/a"]);
-    let settle = |reference: &str| format!("refund settle bank/a --amount-idr 10000 --reference {reference}");
+    let settle = |reference: &str| {
+        format!("refund settle bank/a --amount-idr 10000 --reference {reference}")
+    };
     assert_says(&cluster, "refund bounce bank/a --yes", 7, "has no payout");
     ok(&cluster, &settle("2912/FTSCY/1"));
     assert_says(&cluster, "refund bounce bank/a --reference t-2 --yes", 7, "it has 2912-FTSCY-1.");
     assert_says(&cluster, "payment reinstate bank/a --yes", 7, "stampede refund bounce");
     assert_says(&cluster, "refund bounce bank/a", 5, "--yes");
     let bounced = ok(&cluster, "refund bounce bank/a --yes");
-    assert_eq!(fields(&bounced, "undone made_due_idr replayed"), json!(["settlement", 10_000, false]));
+    assert_eq!(
+        fields(&bounced, "undone made_due_idr replayed"),
+        json!(["settlement", 10_000, false])
+    );
     assert_eq!(column(&cluster, "refund list", "state"), json!(["bounced"]));
     assert_says(&cluster, &settle("2912/FTSCY/1"), 1, "TRANSFER_FAILED");
 
-    // The mistyped reference was not recorded as failed, and a repeat leaves the new transfer alone.
+    // The mistyped reference was not recorded as failed, and a repeat leaves the new transfer
+    // alone.
     ok(&cluster, &settle("t-2"));
     assert_eq!(ok(&cluster, "refund bounce bank/a --reference 2912/FTSCY/1")["replayed"], true);
     let failed = format!("{} of Rp10 000", bounced["reference"].as_str().unwrap());
-    let shown = [ok(&cluster, "payment get bank/a"), ok(&cluster, &format!("order get {order}"))["payments"][1].clone()];
+    let shown = [
+        ok(&cluster, "payment get bank/a"),
+        ok(&cluster, &format!("order get {order}"))["payments"][1].clone(),
+    ];
     for payment in &shown {
-        assert_eq!(fields(payment, "method refund_state failed_transfers"), json!(["qris", "paid", [failed]]));
+        assert_eq!(
+            fields(payment, "method refund_state failed_transfers"),
+            json!(["qris", "paid", [failed]])
+        );
     }
-    assert!(String::from_utf8_lossy(&run(&cluster, &format!("order get {order}")).stdout).contains(&failed));
+    assert!(
+        String::from_utf8_lossy(&run(&cluster, &format!("order get {order}")).stdout)
+            .contains(&failed)
+    );
     ok(&cluster, "check invariants");
 }
 
@@ -106,40 +156,76 @@ fn bounce_undoes_the_transfer_that_exists_or_fails() {
 fn dispute_holds_a_refund_and_a_won_one_gives_the_money_back_to_the_buyer() {
     let (cluster, _) = start(&["bank/a"]);
     for reference in ["d-1", "d-2"] {
-        assert_eq!(ok(&cluster, &format!("payment dispute bank/a --reference {reference}"))["open"], true);
+        assert_eq!(
+            ok(&cluster, &format!("payment dispute bank/a --reference {reference}"))["open"],
+            true
+        );
     }
     let held = ok(&cluster, "payment get bank/a");
-    assert_eq!(fields(&held, "refund_payer obstacle open_disputes"), json!(["nobody", "disputed", ["d-1", "d-2"]]));
+    assert_eq!(
+        fields(&held, "refund_payer obstacle open_disputes"),
+        json!(["nobody", "disputed", ["d-1", "d-2"]])
+    );
     assert_eq!(ok(&cluster, "refund claim"), json!([]));
     assert_says(&cluster, "refund claim bank/a", 5, "PAYMENT_DISPUTED");
     assert_says(&cluster, "payment reinstate bank/a --yes", 2, "one of d-1, d-2");
     ok(&cluster, "payment reinstate bank/a --reference d-2 --yes");
-    assert_eq!(fields(&ok(&cluster, "payment reinstate bank/a --yes"), "reference undone"), json!(["d-1", null]));
+    assert_eq!(
+        fields(&ok(&cluster, "payment reinstate bank/a --yes"), "reference undone"),
+        json!(["d-1", null])
+    );
     assert_says(&cluster, "payment dispute bank/a --reference d-1", 0, "already ended");
 
     ok(&cluster, "payment reverse bank/first --kind chargeback --reference d-3 --yes");
-    assert_says(&cluster, "refund bounce bank/first --reference d-3 --yes", 7, "stampede payment reinstate");
+    assert_says(
+        &cluster,
+        "refund bounce bank/first --reference d-3 --yes",
+        7,
+        "stampede payment reinstate",
+    );
     assert_eq!(
         fields(&ok(&cluster, "payment reinstate bank/first --yes"), "undone made_due_idr"),
         json!(["chargeback", 10_000])
     );
-    assert_eq!(column(&cluster, "refund list", "reason"), json!(["already_paid", "reversal_undone"]));
+    assert_eq!(
+        column(&cluster, "refund list", "reason"),
+        json!(["already_paid", "reversal_undone"])
+    );
 
     let events = String::from_utf8(run(&cluster, "events --limit 11").stdout).unwrap();
-    let names: Vec<_> = events.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["event"].clone()).collect();
+    let names: Vec<_> = events
+        .lines()
+        .map(|line| serde_json::from_str::<Value>(line).unwrap()["event"].clone())
+        .collect();
     let opened = "dispute_opened";
     let failed = "transfer_failed";
-    assert_eq!(names[4..], [opened, opened, failed, failed, "payment_reversed", "order_voided", failed]);
+    assert_eq!(
+        names[4..],
+        [opened, opened, failed, failed, "payment_reversed", "order_voided", failed]
+    );
     ok(&cluster, "check invariants");
 }
 
 #[test]
 fn turning_automatic_refunds_on_shows_their_sum_and_asks() {
     let (cluster, order) = start(&["xendit/a", "xendit/b", "midtrans/c", "bank/d"]);
-    ok(&cluster, &format!("order pay {order} --gateway xendit --payment-id large --amount-idr 70000"));
-    let policy = || fields(&ok(&cluster, "settings get"), "refund_policy_version automatic_refunds daily_refund_cap_idr");
+    ok(
+        &cluster,
+        &format!("order pay {order} --gateway xendit --payment-id large --amount-idr 70000"),
+    );
+    let policy = || {
+        fields(
+            &ok(&cluster, "settings get"),
+            "refund_policy_version automatic_refunds daily_refund_cap_idr",
+        )
+    };
     let on = "settings set --automatic-refunds xendit --daily-refund-cap-idr 50.000";
-    assert_says(&cluster, "settings set --automatic-refunds xendit --yes", 2, "--daily-refund-cap-idr");
+    assert_says(
+        &cluster,
+        "settings set --automatic-refunds xendit --yes",
+        2,
+        "--daily-refund-cap-idr",
+    );
     assert_says(&cluster, "settings set --yes", 2, "required");
     assert_says(&cluster, &format!("{on} --void-refund-percent 80"), 2, "cannot be used with");
     assert_says(&cluster, "settings set --second-clerk-above-idr 1000000", 5, "CALLER_UNKNOWN");
@@ -149,8 +235,14 @@ fn turning_automatic_refunds_on_shows_their_sum_and_asks() {
     ok(&cluster, &format!("{on} --refund-dry-run true"));
     assert_says(&cluster, "refund list", 0, "refunds due: 5,");
     assert_says(&cluster, "settings set --refund-dry-run false --yes", 0, "2 refunds of Rp20 000");
-    assert_eq!((ok(&cluster, on)["replayed"].clone(), policy()), (json!(true), json!([2, "xendit", 50_000])));
-    assert_eq!(column(&cluster, "refund list", "obstacle"), json!(["automatic_off", "automatic_off", "above_daily_cap"]));
+    assert_eq!(
+        (ok(&cluster, on)["replayed"].clone(), policy()),
+        (json!(true), json!([2, "xendit", 50_000]))
+    );
+    assert_eq!(
+        column(&cluster, "refund list", "obstacle"),
+        json!(["automatic_off", "automatic_off", "above_daily_cap"])
+    );
     assert_says(&cluster, "settings set --daily-refund-cap-idr 70000", 5, "1 refund of Rp70 000");
     assert_says(&cluster, "refund retry bank/d", 0, "automatic refunds are off for this gateway");
     assert_says(&cluster, "refund abandon xendit/a", 7, "no such open attempt");

@@ -26,8 +26,18 @@ fn payment_in_a_workbook_is_recorded_and_refunded() {
     let mut statement = Workbook::new();
     statement.add_worksheet().write(0, 0, "Ringkasan").unwrap();
     let sheet = statement.add_worksheet();
-    sheet.write_row(2, 0, ["Order ID", "Transaction status", "Customer e-mail", "Amount", "Date & time"]).unwrap();
-    sheet.write_row(3, 0, [order, "Settlement", "buyer@example.com"]).unwrap().write(3, 3, 20_000).unwrap();
+    sheet
+        .write_row(
+            2,
+            0,
+            ["Order ID", "Transaction status", "Customer e-mail", "Amount", "Date & time"],
+        )
+        .unwrap();
+    sheet
+        .write_row(3, 0, [order, "Settlement", "buyer@example.com"])
+        .unwrap()
+        .write(3, 3, 20_000)
+        .unwrap();
     let paid_at = ExcelDateTime::parse_from_str("2024-09-02 10:14:51").unwrap();
     sheet.write_with_format(3, 4, &paid_at, &Format::new().set_num_format("mm/dd/yy")).unwrap();
     let applied = run(&cluster, "reconcile --gateway midtrans --apply --yes", &mut statement);
@@ -38,8 +48,15 @@ fn payment_in_a_workbook_is_recorded_and_refunded() {
     let due = || cluster.json(None, &["refund", "list"]).as_array().unwrap().len();
     for (reference, code, left) in [(2.024_090_300_012_345e18, 2, 1), (20_240_903_001.0, 0, 0)] {
         let mut payouts = Workbook::new();
-        let sheet = payouts.add_worksheet().write_row(0, 0, ["Payment", "Nominal", "No. Referensi"]).unwrap();
-        sheet.write(1, 0, format!("midtrans/{order}")).unwrap().write_row(1, 1, [20_000.0, reference]).unwrap();
+        let sheet = payouts
+            .add_worksheet()
+            .write_row(0, 0, ["Payment", "Nominal", "No. Referensi"])
+            .unwrap();
+        sheet
+            .write(1, 0, format!("midtrans/{order}"))
+            .unwrap()
+            .write_row(1, 1, [20_000.0, reference])
+            .unwrap();
         let settled = run(&cluster, "refund settle --file", &mut payouts);
         assert_eq!((settled.status.code(), due()), (Some(code), left), "{settled:?}");
     }

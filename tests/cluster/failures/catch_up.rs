@@ -8,7 +8,8 @@ use super::divergence::change_the_account_of;
 use crate::harness::{Cluster, until};
 use crate::rejoin::place_orders;
 
-const SHORT_LOG: [&str; 2] = ["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"];
+const SHORT_LOG: [&str; 2] =
+    ["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"];
 
 /// Starts a cluster of one, so that the sender is known.
 fn alone(settings: &[&str]) -> Cluster {
@@ -21,7 +22,9 @@ fn alone(settings: &[&str]) -> Cluster {
 
 pub(super) fn write_and_purge(cluster: &Cluster, node: u64, orders: u64) {
     place_orders(cluster.client_address(node), orders);
-    until("the log is purged", || cluster.metric(node, "stampede_raft_purged_index") > Some(orders - 100));
+    until("the log is purged", || {
+        cluster.metric(node, "stampede_raft_purged_index") > Some(orders - 100)
+    });
 }
 
 fn join(cluster: &mut Cluster) -> u64 {
@@ -33,7 +36,11 @@ fn join(cluster: &mut Cluster) -> u64 {
 
 /// The bytes that the node asked for in each attempt.
 fn requested_bytes(cluster: &Cluster, node: u64) -> Vec<u64> {
-    cluster.log(node).lines().filter_map(|line| serde_json::from_str::<Value>(line).ok()?["missing_bytes"].as_u64()).collect()
+    cluster
+        .log(node)
+        .lines()
+        .filter_map(|line| serde_json::from_str::<Value>(line).ok()?["missing_bytes"].as_u64())
+        .collect()
 }
 
 #[test]
@@ -64,7 +71,11 @@ fn sender_of_a_wrong_record_exits_and_the_receiver_carries_on() {
     let node = join(&mut cluster);
     assert_eq!(cluster.wait(1).code(), Some(21));
     assert!(cluster.log(1).contains("the records hash to"), "{}", cluster.log(1));
-    assert!(cluster.is_running(node) && !requested_bytes(&cluster, node).is_empty(), "{}", cluster.log(node));
+    assert!(
+        cluster.is_running(node) && !requested_bytes(&cluster, node).is_empty(),
+        "{}",
+        cluster.log(node)
+    );
     assert_eq!(cluster.metric(node, "stampede_raft_applied_index").unwrap_or(0), 0);
 }
 
@@ -81,5 +92,7 @@ fn receiver_that_cannot_resume_gets_the_whole_snapshot() {
     let node = cluster.add();
     cluster.start_in(node, &[old, ("STAMPEDE_JOIN", token.as_ref())]);
     until("both hold the same", || cluster.same_digest());
-    assert!(cluster.log(1).contains("snapshot_sending") && requested_bytes(&cluster, node).is_empty());
+    assert!(
+        cluster.log(1).contains("snapshot_sending") && requested_bytes(&cluster, node).is_empty()
+    );
 }

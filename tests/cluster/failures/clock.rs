@@ -30,10 +30,15 @@ struct Shim {
 impl Shim {
     fn make() -> Self {
         let shim = Self { folder: tempfile::tempdir().unwrap() };
-        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/failures/clock_shim.c");
+        let source =
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/cluster/failures/clock_shim.c");
         // There is one: rustc links with it.
-        let compiled =
-            Command::new("cc").args(["-shared", "-fPIC", "-O1", "-o"]).arg(shim.library()).arg(source).arg("-ldl").output();
+        let compiled = Command::new("cc")
+            .args(["-shared", "-fPIC", "-O1", "-o"])
+            .arg(shim.library())
+            .arg(source)
+            .arg("-ldl")
+            .output();
         let compiled = compiled.unwrap();
         assert!(compiled.status.success(), "{}", String::from_utf8_lossy(&compiled.stderr));
         fs::write(shim.ahead(), (AHEAD_MS * 1_000_000).to_ne_bytes()).unwrap();
@@ -51,12 +56,18 @@ impl Shim {
     fn start(&self, cluster: &mut Cluster, node: u64) {
         let library = self.library();
         let ahead = self.ahead();
-        cluster.start_in(node, &[("LD_PRELOAD", library.as_os_str()), ("CLOCK_SHIM", ahead.as_os_str())]);
+        cluster.start_in(
+            node,
+            &[("LD_PRELOAD", library.as_os_str()), ("CLOCK_SHIM", ahead.as_os_str())],
+        );
         cluster.until_started(node);
     }
 }
 
-#[expect(clippy::disallowed_methods, reason = "the machine's clock is the reference for the node's")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the machine's clock is the reference for the node's"
+)]
 fn machine_ms() -> i64 {
     i64::try_from(SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_millis()).unwrap()
 }
@@ -75,17 +86,28 @@ fn set_clock(cluster: &Cluster, node: u64, ahead_ms: i64) {
 /// in seconds, milliseconds, microseconds or nanoseconds.
 fn timestamps(text: &str) -> Vec<(String, i64)> {
     let near = |ms: i64| (ms - machine_ms()).abs() <= NEAR_MS;
-    let is_part = |c: char| c.is_ascii_digit() || matches!(c, '-' | ':' | '.' | 'T' | 'Z' | 'e' | '+');
+    let is_part =
+        |c: char| c.is_ascii_digit() || matches!(c, '-' | ':' | '.' | 'T' | 'Z' | 'e' | '+');
     let mut found = Vec::new();
     for line in text.lines() {
-        let words = line.split(|c| !is_part(c)).map(|word| word.trim_matches(|c: char| !c.is_ascii_digit() && c != 'Z'));
+        let words = line
+            .split(|c| !is_part(c))
+            .map(|word| word.trim_matches(|c: char| !c.is_ascii_digit() && c != 'Z'));
         for word in words.filter(|word| word.len() >= 10) {
             let number = || word.parse::<f64>().ok();
             #[expect(clippy::cast_possible_truncation, reason = "a moment near now")]
-            let scaled =
-                |number: f64| [1e3, 1.0, 1e-3, 1e-6].map(|scale| (number * scale) as i64).into_iter().find(|ms| near(*ms));
-            let written = humantime::parse_rfc3339(word).ok().and_then(|at| at.duration_since(UNIX_EPOCH).ok());
-            let written = written.and_then(|since| i64::try_from(since.as_millis()).ok()).filter(|ms| near(*ms));
+            let scaled = |number: f64| {
+                [1e3, 1.0, 1e-3, 1e-6]
+                    .map(|scale| (number * scale) as i64)
+                    .into_iter()
+                    .find(|ms| near(*ms))
+            };
+            let written = humantime::parse_rfc3339(word)
+                .ok()
+                .and_then(|at| at.duration_since(UNIX_EPOCH).ok());
+            let written = written
+                .and_then(|since| i64::try_from(since.as_millis()).ok())
+                .filter(|ms| near(*ms));
             found.extend(written.or_else(|| scaled(number()?)).map(|ms| (line.to_owned(), ms)));
         }
     }
@@ -108,7 +130,9 @@ fn exercise_node(cluster: &Cluster) -> Vec<(&'static str, String)> {
     json(&["stamp", "apply", &bought, "--sha256", &"5a".repeat(32)]);
     let folder = tempfile::tempdir().unwrap();
     let exported = folder.path().join("audit.jsonl");
-    assert!(cluster.stampede_at(1, &["audit", "export", exported.to_str().unwrap()]).status.success());
+    assert!(
+        cluster.stampede_at(1, &["audit", "export", exported.to_str().unwrap()]).status.success()
+    );
     vec![
         ("order", json(&["order", "get", &bought]).to_string()),
         ("orders", json(&["order", "list"]).to_string()),
@@ -127,7 +151,10 @@ fn assert_all_within(said: &[(&str, String)], expected: &Range<i64>, speakers: &
         assert!(!(times.is_empty() && speakers.contains(who)), "{who} has no timestamp: {text}");
         for (line, ms) in times {
             let off_s = (ms - expected.start) / 1000;
-            assert!(expected.contains(&ms), "{who} is {off_s} s off the clock reader's time: {line}");
+            assert!(
+                expected.contains(&ms),
+                "{who} is {off_s} s off the clock reader's time: {line}"
+            );
         }
     }
 }
@@ -143,7 +170,9 @@ fn all_reported_times_come_from_the_clock_reader() {
             set_clock(&cluster, 1, taken_back_ms);
             // The metrics include the time of the last storage sample, which must be after the
             // change.
-            let asked = |cluster: &Cluster| cluster.metric_as::<f64>(1, "stampede_storage_asked_timestamp_seconds");
+            let asked = |cluster: &Cluster| {
+                cluster.metric_as::<f64>(1, "stampede_storage_asked_timestamp_seconds")
+            };
             let before = asked(&cluster);
             until("the storage is asked once more", || asked(&cluster) != before);
         }
@@ -162,7 +191,11 @@ fn all_reported_times_come_from_the_clock_reader() {
 fn drop_earlier_output(said: &mut [(&str, String)]) {
     for (who, text) in said {
         if *who == "metrics" {
-            *text = text.lines().filter(|line| !line.starts_with("process_start_time_seconds")).collect::<Vec<_>>().join("\n");
+            *text = text
+                .lines()
+                .filter(|line| !line.starts_with("process_start_time_seconds"))
+                .collect::<Vec<_>>()
+                .join("\n");
         } else if *who == "log" {
             let (_, after) = text.split_once("a drill set the clock of this process").unwrap();
             *text = after.to_owned();
@@ -198,7 +231,8 @@ fn peers_see_shifted_clock_and_its_correction() {
 #[test]
 fn timestamps_are_found_in_every_format() {
     let now = machine_ms();
-    let rfc = humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(now.unsigned_abs()));
+    let rfc =
+        humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(now.unsigned_abs()));
     let text = format!(
         "{{\"at\":\"{rfc}\",\"ms\":{now},\"s\":{}}}\nus={}\nstart 1.{:09}e9\n",
         now / 1000,
@@ -207,5 +241,10 @@ fn timestamps_are_found_in_every_format() {
     );
     let found: Vec<i64> = timestamps(&text).into_iter().map(|(_, ms)| (ms - now) / 1000).collect();
     assert_eq!(found, [0; 5], "{text}");
-    assert!(timestamps("2024-09-01T00:00:00Z 1234567890123456 0192f0c1-2345-7abc-8def-0123456789ab 20260 [1]").is_empty());
+    assert!(
+        timestamps(
+            "2024-09-01T00:00:00Z 1234567890123456 0192f0c1-2345-7abc-8def-0123456789ab 20260 [1]"
+        )
+        .is_empty()
+    );
 }

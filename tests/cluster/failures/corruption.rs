@@ -5,7 +5,9 @@ use prost::Message;
 use stampede::proto::admin::ExportLogRequest;
 use stampede::proto::admin::admin_service_client::AdminServiceClient;
 use stampede::proto::storage::{LogEntry, log_entry};
-use stampede::storage::{DataDir, LogPosition, LogRecord, LogStore, LogWrite, MemoryBudget, RocksLog};
+use stampede::storage::{
+    DataDir, LogPosition, LogRecord, LogStore, LogWrite, MemoryBudget, RocksLog,
+};
 
 use crate::harness::{Cluster, until};
 
@@ -25,8 +27,10 @@ fn running_alone() -> Cluster {
 
 /// Modifies the log of a stopped node. All writes are complete on return.
 fn with_log(cluster: &Cluster, work: impl FnOnce(&RocksLog)) {
-    let (log, _ledger) =
-        DataDir::open(&cluster.data_dir(1), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
+    let (log, _ledger) = DataDir::open(&cluster.data_dir(1), 1)
+        .unwrap()
+        .open_stores_with_memory(MemoryBudget::default())
+        .unwrap();
     work(&log);
 }
 
@@ -37,7 +41,10 @@ fn write(log: &RocksLog, write: LogWrite) {
 /// Returns a record with a valid frame, so that only decoding its commands fails.
 fn undecodable(position: LogPosition) -> LogRecord {
     let payload = Some(log_entry::Payload::Commands(vec![0xff; 7].into()));
-    LogRecord { index: position.index, bytes: LogEntry { position: Some(position), payload }.encode_to_vec().into() }
+    LogRecord {
+        index: position.index,
+        bytes: LogEntry { position: Some(position), payload }.encode_to_vec().into(),
+    }
 }
 
 #[test]
@@ -52,7 +59,12 @@ fn undecodable_committed_entry_is_fatal_at_startup() {
     });
     cluster.start(1);
     assert_eq!(cluster.wait(1).code(), EXIT_CORRUPT, "{}", cluster.log(1));
-    assert_eq!(cluster.log(1).matches("\"event\":\"fatal\"").count(), 1, "also at a start: {}", cluster.log(1));
+    assert_eq!(
+        cluster.log(1).matches("\"event\":\"fatal\"").count(),
+        1,
+        "also at a start: {}",
+        cluster.log(1)
+    );
 }
 
 #[test]
@@ -68,7 +80,9 @@ fn undecodable_applied_entry_is_fatal_on_export() {
     cluster.start(1);
     cluster.until_started(1);
     let exported = runtime().block_on(async {
-        let mut admin = AdminServiceClient::connect(format!("http://{}", cluster.admin_address(1))).await.unwrap();
+        let mut admin = AdminServiceClient::connect(format!("http://{}", cluster.admin_address(1)))
+            .await
+            .unwrap();
         let mut entries = admin.export_log(ExportLogRequest { from_index: 0 }).await?.into_inner();
         while entries.message().await?.is_some() {}
         Ok::<_, tonic::Status>(())

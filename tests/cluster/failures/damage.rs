@@ -33,7 +33,9 @@ pub(super) fn revert_disk(cluster: &Cluster, node: u64, snapshot: &Path) {
 }
 
 pub(super) fn newest_wal(cluster: &Cluster, node: u64) -> PathBuf {
-    let files = fs::read_dir(cluster.data_dir(node).join("log")).unwrap().map(|entry| entry.unwrap().path());
+    let files = fs::read_dir(cluster.data_dir(node).join("log"))
+        .unwrap()
+        .map(|entry| entry.unwrap().path());
     files.filter(|path| path.extension().is_some_and(|kind| kind == "log")).max().unwrap()
 }
 
@@ -82,7 +84,10 @@ pub(super) fn code_of(cluster: &Cluster, order: &str) -> Value {
 pub(super) fn repairs_of(cluster: &Cluster, node: u64) -> Vec<String> {
     let log = cluster.log(node);
     let events = log.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
-    events.filter(|it| it["event"] == "repair_finished").map(|it| it["cause"].as_str().unwrap().to_owned()).collect()
+    events
+        .filter(|it| it["event"] == "repair_finished")
+        .map(|it| it["cause"].as_str().unwrap().to_owned())
+        .collect()
 }
 
 pub(super) fn until_repaired(cluster: &Cluster, node: u64, causes: &[&str]) {

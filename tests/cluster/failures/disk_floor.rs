@@ -11,15 +11,20 @@ use crate::harness::{Cluster, until};
 use crate::support::own_disks::{OwnDisk, unshare_options};
 
 /// The floor, and election timeouts long enough to prevent spurious elections on a busy machine.
-const SETTINGS: [&str; 4] =
-    ["node.disk_floor=64MiB", "raft.heartbeat=100ms", "raft.election_timeout_min=2s", "raft.election_timeout_max=3s"];
+const SETTINGS: [&str; 4] = [
+    "node.disk_floor=64MiB",
+    "raft.heartbeat=100ms",
+    "raft.election_timeout_min=2s",
+    "raft.election_timeout_max=3s",
+];
 /// Mebibytes: below the floor, and far from full.
 const LOW_MIB: u64 = 40;
 
 /// Three nodes that serve, each with a disk of its own, in the order of their ids.
 fn with_own_disks(way: &[&str]) -> (Cluster, Vec<OwnDisk>) {
     let mut cluster = Cluster::with_settings(3, &SETTINGS);
-    let disks = cluster.nodes().into_iter().map(|node| OwnDisk::start(&mut cluster, node, way)).collect();
+    let disks =
+        cluster.nodes().into_iter().map(|node| OwnDisk::start(&mut cluster, node, way)).collect();
     for node in cluster.nodes() {
         cluster.until_started(node);
     }
@@ -35,10 +40,15 @@ fn disk(disks: &[OwnDisk], node: u64) -> &OwnDisk {
 fn place(cluster: &Cluster, node: u64) -> Result<String, Status> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let order_id = uuid::Uuid::now_v7().to_string();
-    let request =
-        PlaceOrderRequest { order_id: order_id.clone(), account_id: "portal".into(), series_code: "CPN".into(), quantity: 1 };
+    let request = PlaceOrderRequest {
+        order_id: order_id.clone(),
+        account_id: "portal".into(),
+        series_code: "CPN".into(),
+        quantity: 1,
+    };
     runtime.block_on(async {
-        let mut client = Client::connect(format!("http://{}", cluster.client_address(node))).await.unwrap();
+        let mut client =
+            Client::connect(format!("http://{}", cluster.client_address(node))).await.unwrap();
         client.place_order(request).await
     })?;
     Ok(order_id)
@@ -74,22 +84,37 @@ fn low_majority_rejects_new_orders_and_accepts_payments() {
 
     disk(&disks, low[0]).fill_until_free(LOW_MIB);
     until("the first says so", || {
-        cluster.http(low[0], "/readyz").is_some_and(|(code, body)| code == 503 && body.contains("[-]disk"))
+        cluster
+            .http(low[0], "/readyz")
+            .is_some_and(|(code, body)| code == 503 && body.contains("[-]disk"))
     });
     assert_eq!(disk_of(&cluster, low[0]), "low");
-    assert_eq!(cluster.stampede(&["status"]).status.code(), Some(11), "one more disk, and no orders are taken");
+    assert_eq!(
+        cluster.stampede(&["status"]).status.code(),
+        Some(11),
+        "one more disk, and no orders are taken"
+    );
     assert!(place(&cluster, low[0]).is_ok(), "two have room");
 
     disk(&disks, low[1]).fill_until_free(LOW_MIB);
     for node in cluster.nodes() {
-        until("new orders are refused at every node", || is_rejected_as_disk_low(&place(&cluster, node)));
+        until("new orders are refused at every node", || {
+            is_rejected_as_disk_low(&place(&cluster, node))
+        });
         let status = place(&cluster, node).unwrap_err();
         assert_eq!(status.code(), Code::ResourceExhausted);
         assert!(status.get_details_retry_info().is_some(), "it says when to come back");
         assert_eq!(cluster.metric(node, "stampede_admission_new_orders_refused"), Some(1));
         assert!(cluster.metric(node, "stampede_admission_disk_low_total").unwrap() > 0);
-        assert_eq!(cluster.metric(node, "stampede_storage_disk_below_floor"), Some(u64::from(node != leader)));
-        assert_eq!(cluster.http(node, "/readyz").unwrap().0, 200, "no other node is better: payments must find one");
+        assert_eq!(
+            cluster.metric(node, "stampede_storage_disk_below_floor"),
+            Some(u64::from(node != leader))
+        );
+        assert_eq!(
+            cluster.http(node, "/readyz").unwrap().0,
+            200,
+            "no other node is better: payments must find one"
+        );
     }
     let output = cluster.stampede(&["status"]);
     assert_eq!(output.status.code(), Some(10));
@@ -105,7 +130,9 @@ fn low_majority_rejects_new_orders_and_accepts_payments() {
     }
     disk(&disks, low[1]).free_space();
     for node in cluster.nodes() {
-        until("all are ready", || cluster.http(node, "/readyz").is_some_and(|(code, _)| code == 200));
+        until("all are ready", || {
+            cluster.http(node, "/readyz").is_some_and(|(code, _)| code == 200)
+        });
     }
     for order in &unpaid {
         assert_eq!(cluster.json(None, &["order", "get", order])["state"], "issued");
@@ -123,7 +150,9 @@ fn leader_with_low_disk_transfers_leadership() {
     disk(&disks, low).fill_until_free(LOW_MIB);
     until("it hands over", || {
         placed.extend(cluster.nodes().into_iter().filter_map(|node| place(&cluster, node).ok()));
-        cluster.metric(low, "stampede_raft_disk_low_step_downs_total").is_some_and(|handed_over| handed_over > 0)
+        cluster
+            .metric(low, "stampede_raft_disk_low_step_downs_total")
+            .is_some_and(|handed_over| handed_over > 0)
     });
     until("another leads", || cluster.leader().is_some_and(|leader| leader != low));
     assert!(cluster.log(low).contains("\"event\":\"disk_low_hand_over\""), "it says why");

@@ -25,7 +25,9 @@ pub(super) fn change_the_account_of(order: &str, cluster: &Cluster, node: u64) {
 
 fn failing_checks(cluster: &Cluster, node: u64) -> Vec<String> {
     let (_, body) = cluster.http(node, "/readyz").unwrap();
-    body.lines().filter_map(|line| Some(line.strip_prefix("[-]")?.split(' ').next()?.to_owned())).collect()
+    body.lines()
+        .filter_map(|line| Some(line.strip_prefix("[-]")?.split(' ').next()?.to_owned()))
+        .collect()
 }
 
 #[test]
@@ -40,7 +42,9 @@ fn diverged_node_is_identified_and_stops_serving() {
     assert!(cluster.wait(odd).success());
     change_the_account_of(&order, &cluster, odd);
     cluster.start(odd);
-    until("it is ready: nobody has looked at the order", || cluster.http(odd, "/readyz").is_some_and(|(code, _)| code == 200));
+    until("it is ready: nobody has looked at the order", || {
+        cluster.http(odd, "/readyz").is_some_and(|(code, _)| code == 200)
+    });
     // Make it the leader, which is the worst case.
     until("it leads", || {
         cluster.stampede(&["leader", "transfer", "--to", &odd.to_string()]);
@@ -53,13 +57,24 @@ fn diverged_node_is_identified_and_stops_serving() {
     until("another leads", || cluster.leader().is_some_and(|leader| leader != odd));
     // On a busy machine the command may time out before the node has answered.
     until("a read is refused because of the ledger", || {
-        let refused = cluster.stampede(&["order", "get", &order, "--server", &cluster.client_address(odd), "--timeout", "1s"]);
+        let refused = cluster.stampede(&[
+            "order",
+            "get",
+            &order,
+            "--server",
+            &cluster.client_address(odd),
+            "--timeout",
+            "1s",
+        ]);
         assert!(!refused.status.success(), "{refused:?}");
         String::from_utf8_lossy(&refused.stderr).contains("ledger")
     });
     for node in cluster.nodes() {
-        let named = |of: u64| cluster.metric(node, &format!("stampede_ledger_differs{{node=\"{of}\"}}"));
-        until("every node knows which", || cluster.nodes().into_iter().all(|of| named(of) == Some(u64::from(of == odd))));
+        let named =
+            |of: u64| cluster.metric(node, &format!("stampede_ledger_differs{{node=\"{of}\"}}"));
+        until("every node knows which", || {
+            cluster.nodes().into_iter().all(|of| named(of) == Some(u64::from(of == odd)))
+        });
         if node != odd {
             assert_eq!(cluster.http(node, "/readyz").unwrap().0, 200);
             assert_eq!(cluster.json(Some(node), &["order", "get", &order])["state"], "issued");
@@ -67,7 +82,11 @@ fn diverged_node_is_identified_and_stops_serving() {
     }
     let output = cluster.stampede(&["status"]);
     let named = format!("degraded: node {odd} has diverged from the majority's ledger");
-    assert!(output.status.code() == Some(11) && String::from_utf8_lossy(&output.stderr).contains(&named), "{output:?}");
+    assert!(
+        output.status.code() == Some(11)
+            && String::from_utf8_lossy(&output.stderr).contains(&named),
+        "{output:?}"
+    );
     if let Some(prometheus) = prometheus {
         prometheus.until_firing("one differs", &["StampedeLedgerDiffers", "StampedeNodeNotReady"]);
         assert_eq!(prometheus.labels("StampedeLedgerDiffers", "node"), [odd.to_string()]);
@@ -77,5 +96,7 @@ fn diverged_node_is_identified_and_stops_serving() {
     cluster.send_sigterm(odd);
     assert!(cluster.wait(odd).success());
     cluster.start(odd);
-    until("it is out again", || cluster.http(odd, "/readyz").is_some() && failing_checks(&cluster, odd) == ["ledger"]);
+    until("it is out again", || {
+        cluster.http(odd, "/readyz").is_some() && failing_checks(&cluster, odd) == ["ledger"]
+    });
 }

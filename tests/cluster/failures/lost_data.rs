@@ -3,8 +3,8 @@
 use serde_json::Value;
 
 use super::damage::{
-    assert_refuses, assert_sells_nothing, by_role, change_wal, code_of, revert_disk, sell, snapshot_disk, tear, until_repaired,
-    until_status_says, wal_bytes,
+    assert_refuses, assert_sells_nothing, by_role, change_wal, code_of, revert_disk, sell,
+    snapshot_disk, tear, until_repaired, until_status_says, wal_bytes,
 };
 use crate::harness::{Cluster, until};
 
@@ -35,7 +35,10 @@ impl Sales {
 
     fn assert_waits_and_loses_nothing(mut self, causes: &[&str]) {
         self.start_without_the_holder();
-        until_status_says(&self.cluster, &["wait", &format!("for node {}", self.holder), "stampede recover"]);
+        until_status_says(
+            &self.cluster,
+            &["wait", &format!("for node {}", self.holder), "stampede recover"],
+        );
         assert_sells_nothing(&self.cluster);
         self.cluster.start(self.holder);
         until_repaired(&self.cluster, self.victim, causes);
@@ -48,8 +51,11 @@ impl Sales {
 
 #[test]
 fn node_with_a_lost_tail_waits_for_the_only_copy() {
-    let losses: [fn(&mut Vec<u8>, usize); 3] =
-        [|wal, kept| wal[kept..].fill(0), |wal, kept| wal.truncate(kept), |wal, kept| wal.truncate(kept + 9)];
+    let losses: [fn(&mut Vec<u8>, usize); 3] = [
+        |wal, kept| wal[kept..].fill(0),
+        |wal, kept| wal.truncate(kept),
+        |wal, kept| wal.truncate(kept + 9),
+    ];
     for lose in losses {
         let (sales, kept) = Sales::on_two_nodes(&[], wal_bytes);
         change_wal(&sales.cluster, sales.victim, |wal| lose(wal, kept));
@@ -66,9 +72,12 @@ fn distrusted_restart_waits_for_the_only_copy() {
 
 #[test]
 fn cluster_stays_down_when_every_copy_is_lost() {
-    let (mut sales, kept) = Sales::on_two_nodes(&[], |cluster, _| [1, 2, 3].map(|node| wal_bytes(cluster, node)));
+    let (mut sales, kept) =
+        Sales::on_two_nodes(&[], |cluster, _| [1, 2, 3].map(|node| wal_bytes(cluster, node)));
     for node in [sales.holder, sales.victim] {
-        change_wal(&sales.cluster, node, |wal| wal.truncate(kept[usize::try_from(node).unwrap() - 1]));
+        change_wal(&sales.cluster, node, |wal| {
+            wal.truncate(kept[usize::try_from(node).unwrap() - 1])
+        });
     }
     sales.start_without_the_holder();
     sales.cluster.start(sales.holder);
@@ -79,7 +88,11 @@ fn cluster_stays_down_when_every_copy_is_lost() {
     sales.cluster.kill(sales.victim);
     let dir = sales.cluster.data_dir(sales.victim).display().to_string();
     let planned = sales.cluster.stampede(&["recover", "plan", "--from", &dir, "--floor", "CPN=1"]);
-    assert!(planned.status.code() == Some(5) && String::from_utf8_lossy(&planned.stderr).contains("had synced"), "{planned:?}");
+    assert!(
+        planned.status.code() == Some(5)
+            && String::from_utf8_lossy(&planned.stderr).contains("had synced"),
+        "{planned:?}"
+    );
 }
 
 /// No running node can recognise this copy, so it is outside the promise.
@@ -92,9 +105,14 @@ fn fork_stops_the_cluster_and_both_histories_can_be_listed() {
     let (second_buyer, code) = sell(&cluster);
     assert_eq!(code, sold[0].1);
     cluster.start(holder);
-    until("all know", || cluster.nodes().into_iter().all(|node| cluster.log(node).contains("\"history_forked\"")));
+    until("all know", || {
+        cluster.nodes().into_iter().all(|node| cluster.log(node).contains("\"history_forked\""))
+    });
     let message = until_status_says(&cluster, &["forked", "recover compare"]);
-    assert!(["corrupt", "diverged", "replace"].iter().all(|word| !message.contains(word)), "{message}");
+    assert!(
+        ["corrupt", "diverged", "replace"].iter().all(|word| !message.contains(word)),
+        "{message}"
+    );
     assert_sells_nothing(&cluster);
 
     for node in [holder, victim, stale] {
@@ -105,7 +123,13 @@ fn fork_stops_the_cluster_and_both_histories_can_be_listed() {
     let compared = cluster.stampede(&["recover", "compare", "--from", &one, "--from", &other]);
     let listed = String::from_utf8_lossy(&compared.stdout);
     assert_eq!(compared.status.code(), Some(12), "{compared:?}");
-    assert!(sold.iter().map(|(order, _)| order).chain([&second_buyer]).all(|order| listed.contains(order)), "{listed}");
+    assert!(
+        sold.iter()
+            .map(|(order, _)| order)
+            .chain([&second_buyer])
+            .all(|order| listed.contains(order)),
+        "{listed}"
+    );
 
     [victim, stale].into_iter().for_each(|node| cluster.start(node));
     until_status_says(&cluster, &["forked"]);
@@ -125,7 +149,11 @@ fn torn_writes_on_all_nodes_need_no_operator() {
     cluster.start(3);
     cluster.nodes().into_iter().for_each(|node| until_repaired(&cluster, node, &["torn_write"]));
     assert_eq!(code_of(&cluster, &order), code);
-    assert_eq!(std::fs::read_dir(cluster.data_dir(3).join("repairs/1")).unwrap().count(), 1, "the cut bytes are kept");
+    assert_eq!(
+        std::fs::read_dir(cluster.data_dir(3).join("repairs/1")).unwrap().count(),
+        1,
+        "the cut bytes are kept"
+    );
 }
 
 /// Starts a follower on an old copy, after the others have restarted and elected a leader.

@@ -13,7 +13,8 @@ fn corrupt_ledger(cluster: &mut Cluster, node: u64) {
 }
 
 fn has_damaged_ledger(cluster: &Cluster, node: u64, dir: &str) -> bool {
-    fs::read(cluster.data_dir(node).join(dir).join("ledger/CURRENT")).is_ok_and(|bytes| bytes == b"damaged")
+    fs::read(cluster.data_dir(node).join(dir).join("ledger/CURRENT"))
+        .is_ok_and(|bytes| bytes == b"damaged")
 }
 
 #[test]
@@ -48,7 +49,12 @@ fn corrupt_node_keeps_its_files_while_there_is_no_majority_without_it() {
     cluster.kill(node);
     cluster.start(node);
     until("it waits again", || cluster.log(node).matches("repair_waiting").count() == 2);
-    assert!(!cluster.stampede(&["order", "place", "--series", "CPN", "--timeout", "2s"]).status.success());
+    assert!(
+        !cluster
+            .stampede(&["order", "place", "--series", "CPN", "--timeout", "2s"])
+            .status
+            .success()
+    );
     assert!(has_damaged_ledger(&cluster, node, "."));
     cluster.start(other);
     until_repaired(&cluster, node, &["corruption"]);
@@ -69,12 +75,18 @@ fn rebuild_that_was_interrupted_while_it_moved_the_stores_is_finished() {
     fs::rename(dir.join("log"), dir.join("repairs/1/log")).unwrap();
     [other, node].into_iter().for_each(|node| cluster.start(node));
     until_repaired(&cluster, node, &["corruption"]);
-    assert!(has_damaged_ledger(&cluster, node, "repairs/1") && dir.join("repairs/1/log/CURRENT").exists());
+    assert!(
+        has_damaged_ledger(&cluster, node, "repairs/1")
+            && dir.join("repairs/1/log/CURRENT").exists()
+    );
 }
 
 #[test]
 fn diverged_node_is_rebuilt_from_a_snapshot() {
-    let mut cluster = Cluster::running_with(&["raft.snapshot_after_entries=100", "raft.entries_kept_after_snapshot=0"]);
+    let mut cluster = Cluster::running_with(&[
+        "raft.snapshot_after_entries=100",
+        "raft.entries_kept_after_snapshot=0",
+    ]);
     let [leader, node, _] = by_role(&cluster);
     let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--account", "buyer"]);
     let order = placed["order_id"].as_str().unwrap();

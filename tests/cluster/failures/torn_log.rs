@@ -7,7 +7,10 @@ use crate::harness::{Cluster, until};
 fn repair_by_hand(cluster: &mut Cluster, node: u64) {
     let dir = cluster.data_dir(node).display().to_string();
     assert_refuses(cluster, node, 21, &format!("stampede repair log --data-dir {dir}"));
-    assert_eq!(cluster.json(None, &["repair", "log", "--data-dir", &dir, "--confirm", "test"])["outcome"], "cut");
+    assert_eq!(
+        cluster.json(None, &["repair", "log", "--data-dir", &dir, "--confirm", "test"])["outcome"],
+        "cut"
+    );
     cluster.start(node);
 }
 
@@ -48,6 +51,9 @@ fn node_below_level_2_exits_on_a_lost_tail() {
     change_wal(&cluster, node, |wal| wal[intact..].fill(0));
     assert_refuses(&mut cluster, node, 21, "needs feature level 2");
     let dir = cluster.data_dir(node).display().to_string();
-    assert_eq!(cluster.stampede(&["repair", "log", "--data-dir", &dir, "--confirm", "test"]).status.code(), Some(5));
+    assert_eq!(
+        cluster.stampede(&["repair", "log", "--data-dir", &dir, "--confirm", "test"]).status.code(),
+        Some(5)
+    );
     assert_refuses(&mut cluster, node, 21, "the log had synced entry");
 }

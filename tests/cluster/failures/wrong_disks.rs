@@ -22,7 +22,15 @@ fn wiped_follower_rejoins_at_same_address_as_new_member() {
     cluster.kill(lost);
 
     let address = cluster.peer_address(lost);
-    let begun = cluster.spawn_command(&["member", "replace", &lost.to_string(), "--with", &address, "--confirm", "test"]);
+    let begun = cluster.spawn_command(&[
+        "member",
+        "replace",
+        &lost.to_string(),
+        "--with",
+        &address,
+        "--confirm",
+        "test",
+    ]);
     let token = begun.token();
     // It can present the token neither under its old id nor with the data that it wrote under that
     // id. Neither attempt uses up an id.
@@ -68,8 +76,11 @@ fn copied_disk_is_refused_at_any_address() {
     // Without `node.id`, it advertises its listen address.
     cluster.start(other);
     assert_eq!(cluster.wait(other).code(), Some(22), "{}", cluster.log(other));
-    let message =
-        format!("node {original} is a member at {}, not at {}", cluster.peer_address(original), cluster.peer_address(other));
+    let message = format!(
+        "node {original} is a member at {}, not at {}",
+        cluster.peer_address(original),
+        cluster.peer_address(other)
+    );
     assert!(cluster.log(other).contains(&message), "{}", cluster.log(other));
     assert!(cluster.log(other).contains("stampede member add"));
     assert!(cluster.stampede(&["order", "place", "--series", "CPN"]).status.success());

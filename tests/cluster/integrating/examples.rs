@@ -30,7 +30,11 @@ fn blocks(page: &str, heading: &str) -> Vec<String> {
 fn succeeds(command: &mut Command) -> String {
     let Output { status, stdout, stderr } = command.output().unwrap();
     let printed = String::from_utf8(stdout).unwrap();
-    assert!(status.success(), "{command:?}: {status}\n{printed}{}", String::from_utf8_lossy(&stderr));
+    assert!(
+        status.success(),
+        "{command:?}: {status}\n{printed}{}",
+        String::from_utf8_lossy(&stderr)
+    );
     printed
 }
 
@@ -38,7 +42,10 @@ fn succeeds(command: &mut Command) -> String {
 fn assert_fails(command: &mut Command, cause: &str) {
     let output = command.output().unwrap();
     let said = String::from_utf8_lossy(&output.stderr);
-    assert!(!output.status.success() && said.contains(cause) && !said.contains("retrying"), "{command:?}: {said}");
+    assert!(
+        !output.status.success() && said.contains(cause) && !said.contains("retrying"),
+        "{command:?}: {said}"
+    );
 }
 
 fn has(what: &str, check: &str) -> bool {
@@ -56,10 +63,15 @@ fn has_curl() -> bool {
 /// A program that runs in the cluster's folder, and knows all of its nodes.
 fn client(cluster: &Cluster, program: impl AsRef<Path>) -> Command {
     let mut command = Command::new(program.as_ref());
-    for setting in ["STAMPEDE_TLS_DIR", "STAMPEDE_TLS_NAME", "STAMPEDE_API_KEY_FILE", "GATEWAY_API_KEY_FILE"] {
+    for setting in
+        ["STAMPEDE_TLS_DIR", "STAMPEDE_TLS_NAME", "STAMPEDE_API_KEY_FILE", "GATEWAY_API_KEY_FILE"]
+    {
         command.env_remove(setting);
     }
-    command.current_dir(cluster.path("")).env("STAMPEDE_SERVER", servers(cluster)).env("no_proxy", "*");
+    command
+        .current_dir(cluster.path(""))
+        .env("STAMPEDE_SERVER", servers(cluster))
+        .env("no_proxy", "*");
     command
 }
 
@@ -70,7 +82,12 @@ fn example(cluster: &Cluster, sealer: &Sealer, program: impl AsRef<Path>) -> Com
 }
 
 fn servers(cluster: &Cluster) -> String {
-    cluster.nodes().into_iter().map(|node| cluster.client_address(node)).collect::<Vec<_>>().join(",")
+    cluster
+        .nodes()
+        .into_iter()
+        .map(|node| cluster.client_address(node))
+        .collect::<Vec<_>>()
+        .join(",")
 }
 
 /// A copy of `examples/purchase.py`, with the stubs that the README's command generates.
@@ -84,7 +101,10 @@ impl Python {
         fs::copy(repository("examples/purchase.py"), python.example()).unwrap();
         fs::copy(repository(LETTER), python.folder().join("letter.pdf")).unwrap();
         std::os::unix::fs::symlink(repository("proto"), python.0.path().join("proto")).unwrap();
-        let generate = blocks("examples/README.md", "## Python").into_iter().find(|block| block.contains("protoc")).unwrap();
+        let generate = blocks("examples/README.md", "## Python")
+            .into_iter()
+            .find(|block| block.contains("protoc"))
+            .unwrap();
         succeeds(Command::new("sh").args(["-ec", &generate]).current_dir(&python.0));
         Some(python)
     }
@@ -99,7 +119,10 @@ impl Python {
 
     fn test_script(&self, name: &str) -> Command {
         let mut command = Command::new("python3");
-        command.arg(repository("tests/cluster/integrating").join(name)).env("PYTHONPATH", self.folder()).env("no_proxy", "*");
+        command
+            .arg(repository("tests/cluster/integrating").join(name))
+            .env("PYTHONPATH", self.folder())
+            .env("no_proxy", "*");
         command
     }
 }
@@ -125,17 +148,30 @@ fn assert_each_issued_once(cluster: &Cluster, printed: &str) {
     let orders = values(printed, "order");
     let codes = values(printed, "stamp");
     let rows = |what| cluster.json(None, &[what, "list"]).as_array().unwrap().len();
-    assert_eq!([rows("order"), rows("payment"), rows("refund"), codes.len()], [orders.len(), orders.len(), 0, orders.len()]);
+    assert_eq!(
+        [rows("order"), rows("payment"), rows("refund"), codes.len()],
+        [orders.len(), orders.len(), 0, orders.len()]
+    );
     for (order, code) in orders.iter().zip(codes) {
         let file = cluster.path(&format!("{code}.pdf"));
-        let stamp = cluster.json(None, &["stamp", "verify", code, "--file", file.to_str().unwrap()]);
+        let stamp =
+            cluster.json(None, &["stamp", "verify", code, "--file", file.to_str().unwrap()]);
         assert_eq!(stamp["file_verdict"], "valid", "{stamp}");
         assert!(fs::read(&file).unwrap().starts_with(&fs::read(repository(LETTER)).unwrap()));
         assert_ne!(fs::read_to_string(file.with_extension("receipt")).unwrap().trim(), "");
-        assert_eq!((&stamp["status"], &stamp["order_id"]), (&Value::from("stamped"), &Value::from(*order)), "{stamp}");
+        assert_eq!(
+            (&stamp["status"], &stamp["order_id"]),
+            (&Value::from("stamped"), &Value::from(*order)),
+            "{stamp}"
+        );
     }
     let verified = values(printed, "verified");
-    assert!(verified.iter().all(|line| line.to_lowercase().ends_with("stamped, on this document: true")), "{printed}");
+    assert!(
+        verified
+            .iter()
+            .all(|line| line.to_lowercase().ends_with("stamped, on this document: true")),
+        "{printed}"
+    );
     assert_eq!(verified.len(), orders.len());
     let series = cluster.json(None, &["series", "list"]);
     assert_eq!(series[0]["issued"], orders.len(), "{series}");
@@ -217,7 +253,10 @@ fn examples_take_tls_and_the_keys_of_the_readme() {
     let mut printed = String::new();
     for program in [repository("examples/purchase.sh"), python.example()] {
         printed += &succeeds(example(&cluster, &sealer, &program).envs(settings()));
-        assert_fails(example(&cluster, &sealer, &program).env("STAMPEDE_TLS_DIR", "certs"), "CREDENTIALS_INVALID");
+        assert_fails(
+            example(&cluster, &sealer, &program).env("STAMPEDE_TLS_DIR", "certs"),
+            "CREDENTIALS_INVALID",
+        );
     }
     assert_each_issued_once(&cluster, &printed);
 }
@@ -229,7 +268,9 @@ fn stock_grpc_compresses_and_gets_advice_about_its_authority() {
     let call = |args: &[&str]| succeeds(python.test_script("stock_call.py").args(args));
     assert_eq!(call(&[&cluster.client_address(1), "gzip"]), "20000\n");
 
-    let is_logged = || cluster.nodes().into_iter().any(|node| cluster.log(node).contains("grpc.default_authority"));
+    let is_logged = || {
+        cluster.nodes().into_iter().any(|node| cluster.log(node).contains("grpc.default_authority"))
+    };
     assert!(!is_logged());
     assert_eq!(call(&[&format!("ipv4:{}", servers(&cluster))]), "INTERNAL\n");
     until("a node's log names the option", is_logged);

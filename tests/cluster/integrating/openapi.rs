@@ -30,7 +30,18 @@ fn stdout_of(output: &Output) -> String {
 
 fn download(cluster: &Cluster, path: &str, name: &str) {
     let url = format!("http://{}{path}", cluster.client_address(1));
-    let options = ["--silent", "--show-error", "--fail", "--noproxy", "*", "--max-time", "60", "--output", name, &url];
+    let options = [
+        "--silent",
+        "--show-error",
+        "--fail",
+        "--noproxy",
+        "*",
+        "--max-time",
+        "60",
+        "--output",
+        name,
+        &url,
+    ];
     stdout_of(&Command::new("curl").args(options).current_dir(cluster.path("")).output().unwrap());
 }
 
@@ -44,15 +55,35 @@ fn node_conforms_to_its_openapi_document() {
     let order = "0191b1c2-7a00-7000-8000-000000000001";
     cluster.json(
         None,
-        &["order", "place", "--series", "CPN", "--quantity", "2", "--order-id", order, "--account", "shop.buyer-1"],
+        &[
+            "order",
+            "place",
+            "--series",
+            "CPN",
+            "--quantity",
+            "2",
+            "--order-id",
+            order,
+            "--account",
+            "shop.buyer-1",
+        ],
     );
     cluster.json(None, &["order", "pay", order, "--gateway", "manual", "--payment-id", "p-1"]);
     download(&cluster, "/v1/openapi.json", "openapi.json");
-    let mut document: Value = serde_json::from_slice(&fs::read(cluster.path("openapi.json")).unwrap()).unwrap();
-    let routes = document["paths"].as_object().unwrap().values().map(|path| path.as_object().unwrap().len()).sum::<usize>();
+    let mut document: Value =
+        serde_json::from_slice(&fs::read(cluster.path("openapi.json")).unwrap()).unwrap();
+    let routes = document["paths"]
+        .as_object()
+        .unwrap()
+        .values()
+        .map(|path| path.as_object().unwrap().len())
+        .sum::<usize>();
     // A deadline of a millisecond rightly gets a 503 or 504, which schemathesis takes for a fault.
-    for operation in
-        document["paths"].as_object_mut().unwrap().values_mut().flat_map(|path| path.as_object_mut().unwrap().values_mut())
+    for operation in document["paths"]
+        .as_object_mut()
+        .unwrap()
+        .values_mut()
+        .flat_map(|path| path.as_object_mut().unwrap().values_mut())
     {
         operation["parameters"]
             .as_array_mut()
@@ -62,8 +93,9 @@ fn node_conforms_to_its_openapi_document() {
     fs::write(cluster.path("openapi.json"), document.to_string()).unwrap();
     // The node rejects more than a schema can say, such as 20.000 and ids that look like phone
     // numbers. And a batch succeeds with an error for each invalid command.
-    let settings = "[checks]\npositive_data_acceptance.enabled = false\n\n\
-                    [[operations]]\ninclude-path = \"/v1/batches\"\nchecks.negative_data_rejection.enabled = false\n";
+    let settings = "[checks]\npositive_data_acceptance.enabled = \
+                    false\n\n[[operations]]\ninclude-path = \
+                    \"/v1/batches\"\nchecks.negative_data_rejection.enabled = false\n";
     fs::write(cluster.path("schemathesis.toml"), settings).unwrap();
 
     let url = format!("http://{}", cluster.client_address(1));
@@ -79,11 +111,24 @@ fn node_conforms_to_its_openapi_document() {
         "--request-timeout",
         "60",
     ]);
-    run.args(["--seed", "1", "--max-examples", "40", "--generation-database", "none", "--suppress-health-check", "too_slow"]);
-    let report = stdout_of(&run.env("NO_PROXY", "*").current_dir(cluster.path("")).output().unwrap());
+    run.args([
+        "--seed",
+        "1",
+        "--max-examples",
+        "40",
+        "--generation-database",
+        "none",
+        "--suppress-health-check",
+        "too_slow",
+    ]);
+    let report =
+        stdout_of(&run.env("NO_PROXY", "*").current_dir(cluster.path("")).output().unwrap());
     assert!(report.contains(&format!("Tested: {routes}\n")), "{report}");
     let payments = cluster.json(None, &["payment", "list"]);
-    assert!(payments.as_array().unwrap().len() > 1, "no generated payment reached the ledger: {payments}");
+    assert!(
+        payments.as_array().unwrap().len() > 1,
+        "no generated payment reached the ledger: {payments}"
+    );
     assert!(cluster.stampede(&["check", "invariants"]).status.success());
 }
 
@@ -95,36 +140,83 @@ fn generated_client_buys_and_uses_a_stamp() {
     let (cluster, _ca) = secure(1);
     let url = format!("https://{}", cluster.client_address(1));
     for (role, name) in [("portal", "shop"), ("gateway", "bank")] {
-        cluster.json(None, &["key", "create", role, name, "--file", cluster.path(&format!("{name}.key")).to_str().unwrap()]);
+        cluster.json(
+            None,
+            &[
+                "key",
+                "create",
+                role,
+                name,
+                "--file",
+                cluster.path(&format!("{name}.key")).to_str().unwrap(),
+            ],
+        );
     }
     let run = |program: &str, args: &[&str]| {
         let mut command = Command::new(program);
-        command.args(args).current_dir(cluster.path("")).env("NO_PROXY", "*").env("PYTHONPATH", cluster.path(""));
+        command
+            .args(args)
+            .current_dir(cluster.path(""))
+            .env("NO_PROXY", "*")
+            .env("PYTHONPATH", cluster.path(""));
         stdout_of(&command.output().unwrap())
     };
-    run("curl", &["-sSf", "--max-time", "60", "--cacert", "certs/ca.crt", "-O", &format!("{url}/openapi.json")]);
-    run("openapi-python-client", &["generate", "--path", "openapi.json", "--meta", "none", "--fail-on-warning"]);
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/integrating/generated_client.py");
+    run(
+        "curl",
+        &[
+            "-sSf",
+            "--max-time",
+            "60",
+            "--cacert",
+            "certs/ca.crt",
+            "-O",
+            &format!("{url}/openapi.json"),
+        ],
+    );
+    run(
+        "openapi-python-client",
+        &["generate", "--path", "openapi.json", "--meta", "none", "--fail-on-warning"],
+    );
+    let script =
+        concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/integrating/generated_client.py");
     let code = run("python3", &[script, &url]);
-    let verified = cluster.json(None, &["stamp", "verify", code.trim(), "--sha256", &"ab".repeat(32)]);
+    let verified =
+        cluster.json(None, &["stamp", "verify", code.trim(), "--sha256", &"ab".repeat(32)]);
     assert_eq!(verified["status"], "stamped", "{verified}");
 }
 
 #[test]
 fn qr_image_leads_to_the_verification_page() {
-    const READ: &str =
-        "import sys, zxingcpp, PIL.Image; print(*(c.text for c in zxingcpp.read_barcodes(PIL.Image.open(sys.argv[1]))))";
+    const READ: &str = "import sys, zxingcpp, PIL.Image; print(*(c.text for c in \
+                        zxingcpp.read_barcodes(PIL.Image.open(sys.argv[1]))))";
     if !succeeds("python3", &["-c", "import zxingcpp, PIL"]) || !succeeds("curl", &["--version"]) {
         return skip("zxing-cpp and curl");
     }
     for public_url in ["", "https://meterai.example/"] {
         let cluster = one_node(&[&format!("serials.public_url={public_url}")]);
         let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
-        let paid = cluster.json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
+        let paid = cluster.json(
+            None,
+            &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"],
+        );
         let code = paid["codes"][0].as_str().unwrap_or_else(|| panic!("{paid}"));
-        download(&cluster, &format!("/v1/stamps/{}-{}/qr", code[..3].to_lowercase(), &code[3..]), "stamp.png");
-        let read = stdout_of(&Command::new("python3").args(["-c", READ]).arg(cluster.path("stamp.png")).output().unwrap());
-        let base = if public_url.is_empty() { format!("http://{}/", cluster.client_address(1)) } else { public_url.to_owned() };
+        download(
+            &cluster,
+            &format!("/v1/stamps/{}-{}/qr", code[..3].to_lowercase(), &code[3..]),
+            "stamp.png",
+        );
+        let read = stdout_of(
+            &Command::new("python3")
+                .args(["-c", READ])
+                .arg(cluster.path("stamp.png"))
+                .output()
+                .unwrap(),
+        );
+        let base = if public_url.is_empty() {
+            format!("http://{}/", cluster.client_address(1))
+        } else {
+            public_url.to_owned()
+        };
         assert_eq!(read.trim(), format!("{base}verify/{code}"), "the image has the clean code");
         download(&cluster, &format!("/verify/{code}"), "page.html");
     }

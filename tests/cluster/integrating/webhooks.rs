@@ -10,27 +10,56 @@ use crate::harness::{Cluster, WAIT_TIMEOUT, XENDIT_TOKEN, until};
 
 /// Posts an invoice callback to one node. Returns the command's exit code, the response and the
 /// standard error.
-fn post(cluster: &Cluster, node: u64, timeout: &str, invoice: &Value) -> (Option<i32>, Value, String) {
+fn post(
+    cluster: &Cluster,
+    node: u64,
+    timeout: &str,
+    invoice: &Value,
+) -> (Option<i32>, Value, String) {
     let headers = json!({ "x-callback-token": XENDIT_TOKEN });
-    replay(cluster, node, timeout, &json!({ "gateway": "xendit", "headers": headers, "body": invoice.to_string() }))
+    replay(
+        cluster,
+        node,
+        timeout,
+        &json!({ "gateway": "xendit", "headers": headers, "body": invoice.to_string() }),
+    )
 }
 
-fn replay(cluster: &Cluster, node: u64, timeout: &str, notice: &Value) -> (Option<i32>, Value, String) {
+fn replay(
+    cluster: &Cluster,
+    node: u64,
+    timeout: &str,
+    notice: &Value,
+) -> (Option<i32>, Value, String) {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), notice.to_string()).unwrap();
     let address = cluster.webhook_address(node);
     let path = file.path().to_str().unwrap();
-    let sent = cluster.stampede(&["webhook", "replay", path, "--webhook", &address, "--timeout", timeout, "-o", "json"]);
+    let sent = cluster.stampede(&[
+        "webhook",
+        "replay",
+        path,
+        "--webhook",
+        &address,
+        "--timeout",
+        timeout,
+        "-o",
+        "json",
+    ]);
     let stderr = String::from_utf8_lossy(&sent.stderr).into_owned();
-    (sent.status.code(), serde_json::from_slice::<Value>(&sent.stdout).unwrap_or_default()[0].clone(), stderr)
+    (
+        sent.status.code(),
+        serde_json::from_slice::<Value>(&sent.stdout).unwrap_or_default()[0].clone(),
+        stderr,
+    )
 }
 
 /// Posts an invoice once, as a gateway does, and asserts that the node asks for a retry.
 fn assert_asked_to_retry(cluster: &Cluster, node: u64, invoice: &Value) {
     let body = invoice.to_string();
     let head = format!(
-        "POST /v1/webhooks/xendit HTTP/1.1\r\nHost: node\r\nX-Callback-Token: {XENDIT_TOKEN}\r\nContent-Length: {}\r\n\
-         Connection: close\r\n\r\n",
+        "POST /v1/webhooks/xendit HTTP/1.1\r\nHost: node\r\nX-Callback-Token: \
+         {XENDIT_TOKEN}\r\nContent-Length: {}\r\nConnection: close\r\n\r\n",
         body.len()
     );
     let mut stream = TcpStream::connect(cluster.webhook_address(node)).unwrap();
@@ -78,7 +107,8 @@ fn notification_for_unknown_order_names_its_refund() {
 fn gateway_is_asked_to_retry_until_majority_returns() {
     let mut cluster = Cluster::running();
     let order = &cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"];
-    let survivor = cluster.nodes().into_iter().find(|node| Some(*node) != cluster.leader()).unwrap();
+    let survivor =
+        cluster.nodes().into_iter().find(|node| Some(*node) != cluster.leader()).unwrap();
     let others: Vec<u64> = cluster.nodes().into_iter().filter(|node| *node != survivor).collect();
     for node in &others {
         cluster.kill(*node);
@@ -86,7 +116,9 @@ fn gateway_is_asked_to_retry_until_majority_returns() {
     assert_asked_to_retry(&cluster, survivor, &invoice("inv-1", order));
     let (code, answer, stderr) = post(&cluster, survivor, "4s", &invoice("inv-1", order));
     assert_eq!((code, &answer["status"]), (Some(3), &json!(503)), "not taken: {stderr}");
-    let may_come_again = [r#""effect":"retry""#, r#""effect":"unknown""#].iter().any(|effect| stderr.contains(effect));
+    let may_come_again = [r#""effect":"retry""#, r#""effect":"unknown""#]
+        .iter()
+        .any(|effect| stderr.contains(effect));
     assert!(stderr.contains(r#""outcome":"unavailable""#) && may_come_again, "{stderr}");
     for node in others {
         cluster.start(node);
@@ -102,15 +134,21 @@ fn payment_recorded_by_runbook_matches_later_notification() {
     const KEY: &str = "server-key-of-the-test";
     let keys = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(keys.path(), KEY).unwrap();
-    let cluster = Cluster::running_with(&[&format!("gateways.midtrans_keys_file={}", keys.path().display())]);
-    let order = cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"].as_str().unwrap().to_owned();
+    let cluster =
+        Cluster::running_with(&[&format!("gateways.midtrans_keys_file={}", keys.path().display())]);
+    let order = cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"]
+        .as_str()
+        .unwrap()
+        .to_owned();
     let tell = |fraud_status: &str| {
         let signature = hex::encode(Sha512::digest(format!("{order}20010000.00{KEY}")));
         let body = json!({
             "order_id": order, "status_code": "200", "gross_amount": "10000.00", "signature_key": signature,
             "transaction_status": "settlement", "fraud_status": fraud_status,
         });
-        replay(&cluster, 1, "60s", &json!({ "gateway": "midtrans", "body": body.to_string() })).1["outcome"].clone()
+        replay(&cluster, 1, "60s", &json!({ "gateway": "midtrans", "body": body.to_string() })).1
+            ["outcome"]
+            .clone()
     };
     assert_eq!(tell("a-word-of-next-year"), "unknown");
 
@@ -119,8 +157,11 @@ fn payment_recorded_by_runbook_matches_later_notification() {
     let noted = log.lines().find(|line| line.contains("\"event\":\"webhook_notice\"")).unwrap();
     let noted: Value = serde_json::from_str(noted).unwrap();
     let (gateway, payment_id) = noted["payment"].as_str().unwrap().split_once('/').unwrap();
-    let runbook = include_str!("../../../cluster-config/monitoring/runbooks/StampedePaymentNoticesUnrecorded.md");
-    let command = runbook.lines().find_map(|line| line.strip_prefix("stampede order pay ")).unwrap();
+    let runbook = include_str!(
+        "../../../cluster-config/monitoring/runbooks/StampedePaymentNoticesUnrecorded.md"
+    );
+    let command =
+        runbook.lines().find_map(|line| line.strip_prefix("stampede order pay ")).unwrap();
     let words = command.split(' ').map(|word| match word {
         "ORDER_ID" => noted["order"].as_str().unwrap(),
         "GATEWAY" => gateway,
@@ -141,7 +182,13 @@ fn replay_goes_on_after_a_stuck_line_and_lists_it() {
     let mut cluster = Cluster::new(1);
     std::fs::write(cluster.path("midtrans.keys"), format!("\u{feff}{KEY}\r\n")).unwrap();
     let keys = format!("gateways.midtrans_keys_file={}", cluster.path("midtrans.keys").display());
-    cluster.start_with(1, &[&keys, &format!("gateways.midtrans_status_address=127.0.0.1:{}", crate::harness::free_port())]);
+    cluster.start_with(
+        1,
+        &[
+            &keys,
+            &format!("gateways.midtrans_status_address=127.0.0.1:{}", crate::harness::free_port()),
+        ],
+    );
     cluster.until_started(1);
     cluster.form();
     let order = &cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"];
@@ -173,20 +220,30 @@ fn replay_goes_on_after_a_stuck_line_and_lists_it() {
 #[test]
 fn terminal_asks_before_recording_money_that_issues_nothing() {
     let cluster = Cluster::running();
-    let order = cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"].as_str().unwrap().to_owned();
+    let order = cluster.json(None, &["order", "place", "--series", "CPN"])["order_id"]
+        .as_str()
+        .unwrap()
+        .to_owned();
     let pay = |amount: &str, reply: &str| {
         let program = env!("CARGO_BIN_EXE_stampede");
         let server = cluster.client_address(1);
         let line = format!(
-            "'{program}' order pay {order} --gateway bank --payment-id p-{amount} --amount-idr {amount} --server {server}"
+            "'{program}' order pay {order} --gateway bank --payment-id p-{amount} --amount-idr \
+             {amount} --server {server}"
         );
         let mut script = std::process::Command::new("script");
-        script.args(["-qec", &line, "/dev/null"]).stdin(std::process::Stdio::piped()).stdout(std::process::Stdio::piped());
+        script
+            .args(["-qec", &line, "/dev/null"])
+            .stdin(std::process::Stdio::piped())
+            .stdout(std::process::Stdio::piped());
         let mut child = script.env("STAMPEDE_CONTEXT", "none").spawn().unwrap();
         let mut keyboard = child.stdin.take().unwrap();
         keyboard.write_all(reply.as_bytes()).unwrap();
         let output = child.wait_with_output().unwrap();
-        (output.status.code(), String::from_utf8_lossy(&output.stdout).contains("the order costs Rp10 000"))
+        (
+            output.status.code(),
+            String::from_utf8_lossy(&output.stdout).contains("the order costs Rp10 000"),
+        )
     };
     assert_eq!(pay("1000", "\n"), (Some(5), true));
     assert_eq!(cluster.json(None, &["payment", "list"]), json!([]));

@@ -28,28 +28,33 @@ impl ApiServer {
 
     pub(super) fn start() -> Self {
         let mut server = Self { folder: tempfile::tempdir().unwrap(), processes: Vec::new() };
-        let [etcd, peers] = [free_port(), free_port()].map(|port| format!("http://127.0.0.1:{port}"));
+        let [etcd, peers] =
+            [free_port(), free_port()].map(|port| format!("http://127.0.0.1:{port}"));
         let port = free_port();
         server.write_credentials(port);
         server.spawn(
             "etcd",
             &format!(
-                "--data-dir=etcd --listen-client-urls={etcd} --advertise-client-urls={etcd} --listen-peer-urls={peers} \
-                 --initial-advertise-peer-urls={peers} --initial-cluster=default={peers}"
+                "--data-dir=etcd --listen-client-urls={etcd} --advertise-client-urls={etcd} \
+                 --listen-peer-urls={peers} --initial-advertise-peer-urls={peers} \
+                 --initial-cluster=default={peers}"
             ),
         );
         // The service `kubernetes` may not point at loopback, so it gets no endpoints.
         server.spawn(
             "kube-apiserver",
             &format!(
-                "--etcd-servers={etcd} --bind-address=127.0.0.1 --advertise-address=127.0.0.1 --secure-port={port} \
-                 --endpoint-reconciler-type=none --service-cluster-ip-range=10.96.0.0/24 --cert-dir=. \
-                 --token-auth-file=tokens.csv --authorization-mode=RBAC --service-account-issuer=test \
-                 --service-account-key-file=accounts.key --service-account-signing-key-file=accounts.key"
+                "--etcd-servers={etcd} --bind-address=127.0.0.1 --advertise-address=127.0.0.1 \
+                 --secure-port={port} --endpoint-reconciler-type=none \
+                 --service-cluster-ip-range=10.96.0.0/24 --cert-dir=. \
+                 --token-auth-file=tokens.csv --authorization-mode=RBAC \
+                 --service-account-issuer=test --service-account-key-file=accounts.key \
+                 --service-account-signing-key-file=accounts.key"
             ),
         );
         until("the API server is ready", || {
-            let has_exited = server.processes.iter_mut().any(|process| process.try_wait().unwrap().is_some());
+            let has_exited =
+                server.processes.iter_mut().any(|process| process.try_wait().unwrap().is_some());
             assert!(!has_exited, "{}", fs::read_to_string(server.path("log")).unwrap());
             server.command("kubectl get --raw /readyz").output().unwrap().status.success()
         });
@@ -58,7 +63,8 @@ impl ApiServer {
 
     /// From now on, StatefulSets get their pods and claims, which stay pending.
     pub(super) fn start_stateful_set_controller(&mut self) {
-        let flags = "--kubeconfig=kubeconfig --controllers=statefulset --leader-elect=false --secure-port=0";
+        let flags = "--kubeconfig=kubeconfig --controllers=statefulset --leader-elect=false \
+                     --secure-port=0";
         self.spawn("kube-controller-manager", flags);
     }
 
@@ -68,7 +74,8 @@ impl ApiServer {
 
     fn write_credentials(&self, port: u16) {
         let token = format!("{:016x}", getrandom::u64().unwrap());
-        fs::write(self.path("tokens.csv"), format!("{token},admin,admin,system:masters\n")).unwrap();
+        fs::write(self.path("tokens.csv"), format!("{token},admin,admin,system:masters\n"))
+            .unwrap();
         let key = rcgen::KeyPair::generate().unwrap();
         fs::write(self.path("accounts.key"), key.serialize_pem() + &key.public_key_pem()).unwrap();
         let cluster = json!({"server": format!("https://127.0.0.1:{port}"), "certificate-authority": "apiserver.crt"});
@@ -83,7 +90,11 @@ impl ApiServer {
 
     fn spawn(&mut self, program: &str, args: &str) {
         let log = File::options().create(true).append(true).open(self.path("log")).unwrap();
-        let process = self.command(&format!("{program} {args}")).stdout(log.try_clone().unwrap()).stderr(log).spawn();
+        let process = self
+            .command(&format!("{program} {args}"))
+            .stdout(log.try_clone().unwrap())
+            .stderr(log)
+            .spawn();
         self.processes.push(process.unwrap());
     }
 
@@ -92,7 +103,11 @@ impl ApiServer {
     pub(super) fn command(&self, line: &str) -> Command {
         let mut words = line.split_whitespace();
         let mut command = Command::new(words.next().unwrap());
-        command.args(words).current_dir(&self.folder).env_clear().env("PATH", std::env::var_os("PATH").unwrap());
+        command
+            .args(words)
+            .current_dir(&self.folder)
+            .env_clear()
+            .env("PATH", std::env::var_os("PATH").unwrap());
         command.env("HOME", self.folder.path()).env("KUBECONFIG", self.path("kubeconfig"));
         command
     }

@@ -20,9 +20,11 @@ use serde_json::Value;
 const REPOSITORY: &str = env!("CARGO_MANIFEST_DIR");
 const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster-config/helm/stampede");
 /// Values that turn on every part of the chart.
-const EVERYTHING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/kubernetes/everything.yml");
+const EVERYTHING: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/kubernetes/everything.yml");
 /// Values on top of those, for a managed cluster.
-const PLATFORM: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/kubernetes/platform.yml");
+const PLATFORM: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/kubernetes/platform.yml");
 const STAMPEDE: &str = env!("CARGO_BIN_EXE_stampede");
 
 fn find_program(name: &str) -> Option<PathBuf> {
@@ -37,7 +39,9 @@ fn has(programs: &[&str]) -> bool {
 }
 
 fn printed(output: &Output) -> String {
-    [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned()).concat()
+    [&output.stdout, &output.stderr]
+        .map(|bytes| String::from_utf8_lossy(bytes).into_owned())
+        .concat()
 }
 
 /// Runs a command that must succeed, and returns its standard output.
@@ -50,11 +54,16 @@ fn run(command: &mut Command) -> String {
 /// Runs a command that must fail and print `message`.
 fn assert_fails(command: &mut Command, message: &str) {
     let output = command.output().unwrap();
-    assert!(!output.status.success() && printed(&output).contains(message), "{command:?}: {}", printed(&output));
+    assert!(
+        !output.status.success() && printed(&output).contains(message),
+        "{command:?}: {}",
+        printed(&output)
+    );
 }
 
 /// Returns the objects in a stream of YAML documents.
 fn objects_in(yaml: &str) -> Vec<Value> {
-    let documents = yaml_serde::Deserializer::from_str(yaml).map(|document| Value::deserialize(document).unwrap());
+    let documents = yaml_serde::Deserializer::from_str(yaml)
+        .map(|document| Value::deserialize(document).unwrap());
     documents.filter(|object| !object.is_null()).collect()
 }

@@ -20,25 +20,35 @@ fn define(server: &ApiServer, group: &str, kind: &str) {
             "versions": [{"name": "v1", "served": true, "storage": true, "schema": schema}],
         },
     })));
-    run(&mut server.command(&format!("kubectl wait --for condition=Established crd/{plural}.{group}")));
+    run(&mut server
+        .command(&format!("kubectl wait --for condition=Established crd/{plural}.{group}")));
 }
 
 /// `helm VERB RELEASE` with every part of the chart. A hook would never finish without a kubelet.
 fn helm(server: &ApiServer, verb_and_release: &str, flags: &str) -> Command {
-    let mut command = server.command(&format!("helm {verb_and_release} --namespace shop --no-hooks {flags}"));
+    let mut command =
+        server.command(&format!("helm {verb_and_release} --namespace shop --no-hooks {flags}"));
     command.args([CHART, "--values", EVERYTHING]);
     command
 }
 
 fn get(server: &ApiServer, what: &str) -> Value {
-    serde_json::from_str(&run(&mut server.command(&format!("kubectl get {what} --namespace shop --output json")))).unwrap()
+    serde_json::from_str(&run(
+        &mut server.command(&format!("kubectl get {what} --namespace shop --output json"))
+    ))
+    .unwrap()
 }
 
 /// Returns the pod templates of a release, with those of its hooks.
 fn pod_templates(server: &ApiServer, release: &str) -> Vec<Value> {
-    let parts = ["manifest", "hooks"].map(|part| run(&mut server.command(&format!("helm get {part} {release} -n shop"))));
-    let template =
-        |object: &Value| object.pointer("/spec/template").or(object.pointer("/spec/jobTemplate/spec/template")).cloned();
+    let parts = ["manifest", "hooks"]
+        .map(|part| run(&mut server.command(&format!("helm get {part} {release} -n shop"))));
+    let template = |object: &Value| {
+        object
+            .pointer("/spec/template")
+            .or(object.pointer("/spec/jobTemplate/spec/template"))
+            .cloned()
+    };
     objects_in(&parts.join("\n")).iter().filter_map(template).collect()
 }
 
@@ -89,7 +99,8 @@ fn assert_drill_has_only_its_rights(server: &ApiServer) {
         ("create networkpolicies -n default", "no"),
     ];
     for (action, expected) in rights {
-        let line = format!("kubectl auth can-i {action} --as system:serviceaccount:shop:ledger-drill");
+        let line =
+            format!("kubectl auth can-i {action} --as system:serviceaccount:shop:ledger-drill");
         let answer = server.command(&line).output().unwrap().stdout;
         assert_eq!(String::from_utf8(answer).unwrap().trim(), expected, "{action}");
     }
@@ -98,8 +109,14 @@ fn assert_drill_has_only_its_rights(server: &ApiServer) {
 fn assert_only_new_settings_restart_pods(server: &ApiServer) {
     let template = || get(server, "statefulset/ledger")["spec"]["template"].clone();
     let first = template();
-    assert_fails(&mut helm(server, "upgrade ledger", "--set nodes.storageSize=40Gi"), "Enlarge the volumes");
-    assert_fails(&mut helm(server, "upgrade ledger", "--set nodes.count=4"), "add 3 to nodes.joined");
+    assert_fails(
+        &mut helm(server, "upgrade ledger", "--set nodes.storageSize=40Gi"),
+        "Enlarge the volumes",
+    );
+    assert_fails(
+        &mut helm(server, "upgrade ledger", "--set nodes.count=4"),
+        "add 3 to nodes.joined",
+    );
     run(&mut helm(server, "upgrade ledger", "--set nodes.count=4,nodes.joined={0,3}"));
     assert_eq!(template(), first);
     run(&mut helm(server, "upgrade ledger", "--set sealer.enabled=false"));
@@ -109,7 +126,8 @@ fn assert_only_new_settings_restart_pods(server: &ApiServer) {
 }
 
 fn assert_init_runs_only_on_new_volumes(server: &ApiServer) {
-    let has_init = || pod_templates(server, "ledger").iter().any(|template| component(template) == "init");
+    let has_init =
+        || pod_templates(server, "ledger").iter().any(|template| component(template) == "init");
     run(&mut helm(server, "upgrade ledger", "--set init=true"));
     assert!(!has_init(), "in an upgrade");
 
@@ -118,14 +136,21 @@ fn assert_init_runs_only_on_new_volumes(server: &ApiServer) {
         "apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "data-ledger-2", "namespace": "shop"},
         "spec": {"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}},
     })));
-    assert_fails(&mut helm(server, "install ledger", "--set restore.target=s3://backups/old"), "a restore needs new volumes");
+    assert_fails(
+        &mut helm(server, "install ledger", "--set restore.target=s3://backups/old"),
+        "a restore needs new volumes",
+    );
     let notes = run(&mut helm(server, "install ledger", "--set init=true"));
     assert!(!has_init() && notes.contains("no new cluster was formed"), "{notes}");
 }
 
 /// Applies the chart as Argo CD does, and waits until the controller has acted on it.
 fn sync(server: &ApiServer, release: &str, set: &str) {
-    let objects = objects_in(&run(&mut helm(server, &format!("template {release}"), &format!("--set {set}"))));
+    let objects = objects_in(&run(&mut helm(
+        server,
+        &format!("template {release}"),
+        &format!("--set {set}"),
+    )));
     run(&mut server.apply(&json!({"apiVersion": "v1", "kind": "List", "items": objects})));
     until("the controller has seen the StatefulSet", || {
         let set = get(server, &format!("statefulset/{release}"));
@@ -138,7 +163,12 @@ fn gates(server: &ApiServer, release: &str) -> Vec<bool> {
     let mut gates = Vec::new();
     until("the release has its pods", || {
         let pods = get(server, &format!("pods --selector app.kubernetes.io/instance={release}"));
-        gates = pods["items"].as_array().unwrap().iter().map(|pod| pod["spec"]["schedulingGates"].is_array()).collect();
+        gates = pods["items"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|pod| pod["spec"]["schedulingGates"].is_array())
+            .collect();
         gates.len() == 3
     });
     gates
@@ -160,7 +190,8 @@ fn assert_restore_without_lookup_holds_back_only_new_pods(server: &ApiServer) {
     assert_eq!(gates(server, "new"), [true; 3]);
     assert_eq!(get(server, "pvc/data-new-0")["spec"]["storageClassName"], "fast");
     sync(server, "new", "init=false");
-    run(&mut server.command("kubectl delete pods --namespace shop --selector app.kubernetes.io/instance=new"));
+    run(&mut server
+        .command("kubectl delete pods --namespace shop --selector app.kubernetes.io/instance=new"));
     assert_eq!(gates(server, "new"), [false; 3]);
 }
 
@@ -174,7 +205,8 @@ fn chart_installs_and_upgrades_in_a_restricted_namespace() {
     define(&server, "monitoring.coreos.com", "PrometheusRule");
     define(&server, "cert-manager.io", "Certificate");
     run(&mut server.command("kubectl create namespace shop"));
-    run(&mut server.command("kubectl label namespace shop pod-security.kubernetes.io/enforce=restricted"));
+    run(&mut server
+        .command("kubectl label namespace shop pod-security.kubernetes.io/enforce=restricted"));
     run(&mut server.command("kubectl create serviceaccount default --namespace shop"));
 
     run(&mut helm(&server, "install ledger", "--set init=true"));
@@ -182,14 +214,26 @@ fn chart_installs_and_upgrades_in_a_restricted_namespace() {
     run(&mut helm(&server, "install restored", "--set restore.target=s3://backups/old"));
     assert_pods_are_restricted(&server, "restored", &["node", "restore", "sealer"]);
     assert_eq!(get(&server, "statefulset/restored")["spec"]["replicas"], 0);
-    assert_eq!(get(&server, "pvc/data-restored-0")["metadata"]["annotations"]["helm.sh/resource-policy"], "keep");
+    assert_eq!(
+        get(&server, "pvc/data-restored-0")["metadata"]["annotations"]["helm.sh/resource-policy"],
+        "keep"
+    );
     run(helm(&server, "install managed", "--set init=true").args(["--values", PLATFORM]));
-    assert_pods_are_restricted(&server, "managed", &["backup", "drill", "init", "maintenance", "node", "sealer"]);
+    assert_pods_are_restricted(
+        &server,
+        "managed",
+        &["backup", "drill", "init", "maintenance", "node", "sealer"],
+    );
     assert_drill_has_only_its_rights(&server);
 
     // The drill tool finds the nodes by these labels, and the ServiceMonitor their service.
-    let found = get(&server, "statefulset,services -l app.kubernetes.io/instance=ledger,app.kubernetes.io/component=node");
-    let names: Vec<_> = found["items"].as_array().unwrap().iter().map(|item| &item["metadata"]["name"]).collect();
+    let found = get(
+        &server,
+        "statefulset,services -l \
+         app.kubernetes.io/instance=ledger,app.kubernetes.io/component=node",
+    );
+    let names: Vec<_> =
+        found["items"].as_array().unwrap().iter().map(|item| &item["metadata"]["name"]).collect();
     assert_eq!(names, ["ledger", "ledger-nodes"]);
 
     assert_only_new_settings_restart_pods(&server);

@@ -9,13 +9,14 @@ use std::process::Command;
 
 use super::{REPOSITORY, STAMPEDE, find_program, has, printed, run};
 
-const PROGRAMS: &str = "docker containerd ctr runc ip nft openssl etcd kube-apiserver kubelet kubectl helm coredns host-local \
-    prometheus-pushgateway";
+const PROGRAMS: &str = "docker containerd ctr runc ip nft openssl etcd kube-apiserver kubelet \
+                        kubectl helm coredns host-local prometheus-pushgateway";
 /// The container's image is empty, and gets these of the machine, read-only.
-const SYSTEM: [&str; 8] = ["/usr", "/bin", "/sbin", "/lib", "/lib64", "/etc/alternatives", "/etc/ssl", "/etc/passwd"];
-const CONTAINER_FLAGS: &str = "--detach --network none --cgroupns private --cap-add SYS_ADMIN --cap-add NET_ADMIN \
-    --cap-add SYS_PTRACE --security-opt seccomp=unconfined --security-opt apparmor=unconfined \
-    --tmpfs /run:exec --tmpfs /tmp --volume /var --workdir /state --env KUBECONFIG=/state/kubeconfig";
+const SYSTEM: [&str; 8] =
+    ["/usr", "/bin", "/sbin", "/lib", "/lib64", "/etc/alternatives", "/etc/ssl", "/etc/passwd"];
+const CONTAINER_FLAGS: &str = "--detach --network none --cgroupns private --cap-add SYS_ADMIN --cap-add NET_ADMIN --cap-add \
+     SYS_PTRACE --security-opt seccomp=unconfined --security-opt apparmor=unconfined --tmpfs \
+     /run:exec --tmpfs /tmp --volume /var --workdir /state --env KUBECONFIG=/state/kubeconfig";
 
 /// The drill tool, which `make test` builds first.
 fn tool() -> PathBuf {
@@ -36,7 +37,8 @@ impl Drop for OneNode {
         if std::thread::panicking() {
             let mut node_log = Command::new("docker");
             node_log.args(["logs", &self.name]);
-            let pod_logs = "kubectl logs --selector app.kubernetes.io/name --all-containers --prefix --tail 20";
+            let pod_logs = "kubectl logs --selector app.kubernetes.io/name --all-containers \
+                            --prefix --tail 20";
             let warnings = "kubectl get events --field-selector reason=FailedScheduling";
             let lines = ["kubectl get pods,pvc", warnings, "kubectl get events", pod_logs];
             for mut command in lines.map(|line| self.command(line)).into_iter().chain([node_log]) {
@@ -44,7 +46,10 @@ impl Drop for OneNode {
             }
         }
         let _ = Command::new("docker").args(["rm", "--force", "--volumes", &self.name]).output();
-        let _ = Command::new("docker").arg("rmi").args(["empty", "pause", "node", "drill"].map(|it| self.image(it))).output();
+        let _ = Command::new("docker")
+            .arg("rmi")
+            .args(["empty", "pause", "node", "drill"].map(|it| self.image(it)))
+            .output();
     }
 }
 
@@ -55,16 +60,29 @@ impl OneNode {
             return None;
         }
         // The container's root writes to the test's folder.
-        if run(Command::new("id").arg("-u")) != "0" || !Command::new("docker").arg("info").output().unwrap().status.success() {
+        if run(Command::new("id").arg("-u")) != "0"
+            || !Command::new("docker").arg("info").output().unwrap().status.success()
+        {
             crate::support::skip("root, or a running Docker engine");
             return None;
         }
-        let node = Self { name: format!("stampede-kubernetes-{}", std::process::id()), state: tempfile::tempdir().unwrap() };
+        let node = Self {
+            name: format!("stampede-kubernetes-{}", std::process::id()),
+            state: tempfile::tempdir().unwrap(),
+        };
         node.build_images();
         node.run_container();
         // The wait also ends if the container does.
-        let waited = node.command("timeout 5m sh -c").arg("until [ -e ready ]; do sleep 0.2; done").status().unwrap();
-        assert!(waited.success(), "{}", run(Command::new("sh").args(["-c", "tail -n 10 *.log"]).current_dir(&node.state)));
+        let waited = node
+            .command("timeout 5m sh -c")
+            .arg("until [ -e ready ]; do sleep 0.2; done")
+            .status()
+            .unwrap();
+        assert!(
+            waited.success(),
+            "{}",
+            run(Command::new("sh").args(["-c", "tail -n 10 *.log"]).current_dir(&node.state))
+        );
         Some(node)
     }
 
@@ -79,16 +97,24 @@ impl OneNode {
 
     fn build_images(&self) {
         let folder = Path::new(REPOSITORY).join("cluster-config/containers");
-        fs::write(self.path("pause.Dockerfile"), "FROM scratch\nCOPY root/ /\nENTRYPOINT [\"/usr/bin/sleep\", \"infinity\"]\n")
-            .unwrap();
+        fs::write(
+            self.path("pause.Dockerfile"),
+            "FROM scratch\nCOPY root/ /\nENTRYPOINT [\"/usr/bin/sleep\", \"infinity\"]\n",
+        )
+        .unwrap();
         let images = [
             ("pause", vec![find_program("sleep").unwrap(), self.path("pause.Dockerfile")]),
             ("node", vec![STAMPEDE.into(), folder.join("Dockerfile")]),
-            ("drill", vec![tool(), folder.join("drill.Dockerfile"), find_program("kubectl").unwrap()]),
+            (
+                "drill",
+                vec![tool(), folder.join("drill.Dockerfile"), find_program("kubectl").unwrap()],
+            ),
         ];
         for (name, args) in images {
             run(Command::new(folder.join("image.sh")).arg(self.image(name)).args(args));
-            run(Command::new("docker").args(["save", &self.image(name), "--output"]).arg(self.path(&format!("{name}.tar"))));
+            run(Command::new("docker")
+                .args(["save", &self.image(name), "--output"])
+                .arg(self.path(&format!("{name}.tar"))));
         }
         // A tar archive without entries is two blocks of zeros.
         fs::write(self.path("empty"), [0; 1024]).unwrap();
@@ -97,15 +123,25 @@ impl OneNode {
 
     fn run_container(&self) {
         let libraries = run(Command::new("ldd").arg(STAMPEDE));
-        let libraries = libraries.split_whitespace().filter(|word| word.starts_with('/')).map(PathBuf::from);
-        let programs: Vec<_> = PROGRAMS.split(' ').map(|name| find_program(name).unwrap()).chain([STAMPEDE.into()]).collect();
+        let libraries =
+            libraries.split_whitespace().filter(|word| word.starts_with('/')).map(PathBuf::from);
+        let programs: Vec<_> = PROGRAMS
+            .split(' ')
+            .map(|name| find_program(name).unwrap())
+            .chain([STAMPEDE.into()])
+            .collect();
         let folder_of = |file: &PathBuf| file.parent().unwrap().to_owned();
         let folders: BTreeSet<_> = programs.iter().map(folder_of).collect();
-        let path = std::env::join_paths(folders.iter().map(PathBuf::as_path).chain(["/usr/bin", "/usr/sbin"].map(Path::new)));
+        let path = std::env::join_paths(
+            folders.iter().map(PathBuf::as_path).chain(["/usr/bin", "/usr/sbin"].map(Path::new)),
+        );
 
-        let mut mounts: BTreeSet<_> = folders.iter().cloned().chain(libraries.map(|file| folder_of(&file))).collect();
+        let mut mounts: BTreeSet<_> =
+            folders.iter().cloned().chain(libraries.map(|file| folder_of(&file))).collect();
         mounts.retain(|folder| !SYSTEM.iter().any(|system| folder.starts_with(system)));
-        mounts.extend(SYSTEM.into_iter().chain([REPOSITORY]).map(PathBuf::from).filter(|path| path.exists()));
+        mounts.extend(
+            SYSTEM.into_iter().chain([REPOSITORY]).map(PathBuf::from).filter(|path| path.exists()),
+        );
         let mut command = Command::new("docker");
         command.args(["run", "--name", &self.name]).args(CONTAINER_FLAGS.split_whitespace());
         command.args(mounts.iter().map(|path| format!("--volume={0}:{0}:ro", path.display())));
@@ -113,7 +149,9 @@ impl OneNode {
         command
             .arg(format!("--env=PATH={}", path.unwrap().display()))
             .arg(format!("--env=PAUSE_IMAGE={}", self.image("pause")));
-        run(command.arg(self.image("empty")).arg(Path::new(REPOSITORY).join(".ci/one-node-kubernetes")));
+        run(command
+            .arg(self.image("empty"))
+            .arg(Path::new(REPOSITORY).join(".ci/one-node-kubernetes")));
     }
 
     /// Returns a command that runs on the node: `kubectl` and `helm` as the cluster's admin, or

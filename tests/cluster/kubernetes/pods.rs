@@ -40,8 +40,12 @@ impl Release {
 
     /// Returns a command of the admin, which reaches the client API through its service.
     fn stampede(&self, line: &str) -> Command {
-        let admins: Vec<_> = (0..self.count).map(|ordinal| format!("{}:7703", host(ordinal))).collect();
-        let flags = format!("--tls-dir certs/admin-test --server rush.default.svc:7700 --admin {}", admins.join(","));
+        let admins: Vec<_> =
+            (0..self.count).map(|ordinal| format!("{}:7703", host(ordinal))).collect();
+        let flags = format!(
+            "--tls-dir certs/admin-test --server rush.default.svc:7700 --admin {}",
+            admins.join(",")
+        );
         self.node.command(&format!("stampede {line} {flags} --timeout 90s --output json"))
     }
 
@@ -56,18 +60,23 @@ impl Release {
 
     fn enforce(&self, pod_security_level: &str) {
         self.run(&format!(
-            "kubectl label namespace default --overwrite pod-security.kubernetes.io/enforce={pod_security_level}"
+            "kubectl label namespace default --overwrite \
+             pod-security.kubernetes.io/enforce={pod_security_level}"
         ));
     }
 
     fn addresses(&self) -> Vec<String> {
-        let address = |ordinal| self.run(&format!("kubectl get pod rush-{ordinal} --output jsonpath={{.status.podIP}}"));
+        let address = |ordinal| {
+            self.run(&format!("kubectl get pod rush-{ordinal} --output jsonpath={{.status.podIP}}"))
+        };
         (0..self.count).map(address).collect()
     }
 
     fn until_job_succeeds(&self, name: &str) {
         until(&format!("job {name} is complete"), || {
-            let conditions = self.run(&format!("kubectl get job {name} --output jsonpath={{.status.conditions[*].type}}"));
+            let conditions = self.run(&format!(
+                "kubectl get job {name} --output jsonpath={{.status.conditions[*].type}}"
+            ));
             assert!(!conditions.contains("Failed"), "job {name} failed");
             conditions.contains("Complete")
         });
@@ -82,12 +91,20 @@ impl Release {
     /// Waits for `SERVICE/PORT`. kube-proxy learns of ready pods a moment after their owner does.
     fn until_connectable(&self, service: &str) {
         until(&format!("{service} has a pod"), || {
-            self.node.command(&format!("bash -c </dev/tcp/{service}")).output().unwrap().status.success()
+            self.node
+                .command(&format!("bash -c </dev/tcp/{service}"))
+                .output()
+                .unwrap()
+                .status
+                .success()
         });
     }
 
     fn sell(&mut self) {
-        let order = self.ask("order place --series CPN --quantity 1")["order_id"].as_str().unwrap().to_owned();
+        let order = self.ask("order place --series CPN --quantity 1")["order_id"]
+            .as_str()
+            .unwrap()
+            .to_owned();
         self.ask(&format!("order pay {order} --gateway manual"));
         let stamp = self.ask(&format!("stamp apply {order} --file values.json"));
         self.codes.push(stamp["code"].as_str().unwrap().to_owned());
@@ -105,7 +122,10 @@ impl Release {
         self.run("kubectl rollout status deployment/rush-sealer --timeout 2m");
         self.until_connectable("rush-sealer.default.svc/7705");
         let flags = "--sealer rush-sealer.default.svc:7705 --api-key-file shop.key";
-        self.ask(&format!("stamp apply --account shop.buyer --file {REPOSITORY}/examples/letter.pdf --out out.pdf {flags}"));
+        self.ask(&format!(
+            "stamp apply --account shop.buyer --file {REPOSITORY}/examples/letter.pdf --out \
+             out.pdf {flags}"
+        ));
         self.ask("stamp verify out.pdf");
         let stamped = fs::read(self.node.path("out.pdf")).unwrap();
         fs::remove_file(self.node.path("out.pdf")).unwrap();
@@ -121,7 +141,10 @@ impl Release {
     fn assert_is_uninitialized(&self, ordinal: usize) {
         let mut status = Value::Null;
         until(&format!("pod {ordinal} responds"), || {
-            let output = self.node.command(&format!("kubectl exec rush-{ordinal} -- stampede status -o json")).output();
+            let output = self
+                .node
+                .command(&format!("kubectl exec rush-{ordinal} -- stampede status -o json"))
+                .output();
             status = serde_json::from_slice(&output.unwrap().stdout).unwrap_or_default();
             status[0]["node"].is_number()
         });
@@ -132,9 +155,13 @@ impl Release {
 fn create_secrets_and_values(release: &Release) {
     release.run("stampede cert create-ca rush");
     release.run("stampede cert create-node rush.default.svc --also *.rush-nodes.default.svc");
-    for client in
-        ["operator init", "auditor backup", "drill weekly", "admin test", "sealer documents --hosts rush-sealer.default.svc"]
-    {
+    for client in [
+        "operator init",
+        "auditor backup",
+        "drill weekly",
+        "admin test",
+        "sealer documents --hosts rush-sealer.default.svc",
+    ] {
         release.run(&format!("stampede cert create-client {client}"));
     }
     let folders = [
@@ -145,10 +172,15 @@ fn create_secrets_and_values(release: &Release) {
         ("sealer", "sealer-documents"),
     ];
     for (holder, folder) in folders {
-        release.run(&format!("kubectl create secret generic rush-tls-{holder} --from-file certs/{folder}"));
+        release.run(&format!(
+            "kubectl create secret generic rush-tls-{holder} --from-file certs/{folder}"
+        ));
     }
     release.run("stampede cert signing --name Rush --out signing");
-    release.run("kubectl create secret tls rush-signing --cert signing/signing.crt --key signing/signing.key");
+    release.run(
+        "kubectl create secret tls rush-signing --cert signing/signing.crt --key \
+         signing/signing.key",
+    );
     release.run("openssl rand -hex -out serial.key 32");
     release.run("kubectl create secret generic rush-serial-key --from-file serial.key");
     release.run("kubectl create secret generic gateways --from-literal xendit=token-of-the-test");
@@ -181,24 +213,34 @@ fn buy_for_a_portal(release: &Release) {
 }
 
 fn commands_work_through_forwarded_ports(release: &Release) {
-    let forward = "for pod in 0 1 2; do kubectl port-forward rush-$pod 77${pod}3:7703 >/dev/null 2>&1 & done";
+    let forward =
+        "for pod in 0 1 2; do kubectl port-forward rush-$pod 77${pod}3:7703 >/dev/null 2>&1 & done";
     run(release.node.command("sh -c").arg(forward));
     // The first leader is listed last, so that a follower is asked first.
-    let flags = "--tls-dir certs/admin-test --admin 127.0.0.1:7723,127.0.0.1:7713,127.0.0.1:7703 --timeout 90s";
+    let flags = "--tls-dir certs/admin-test --admin 127.0.0.1:7723,127.0.0.1:7713,127.0.0.1:7703 \
+                 --timeout 90s";
     release.run(&format!("stampede health --wait {flags}"));
     assert!(release.run(&format!("stampede member list {flags}")).contains(&host(2)));
 }
 
 /// Runs the drill's CronJob, which deletes the leader's pod.
 fn drill_holds_and_the_leader_returns_at_a_new_address(release: &Release) {
-    let start =
-        format!("prometheus-pushgateway --persistence.file= --web.listen-address={PUSHGATEWAY} >pushgateway.log 2>&1 &");
+    let start = format!(
+        "prometheus-pushgateway --persistence.file= --web.listen-address={PUSHGATEWAY} \
+         >pushgateway.log 2>&1 &"
+    );
     run(release.node.command("sh -c").arg(start));
-    release.run(&format!("kubectl create configmap scenarios --from-file {REPOSITORY}/tests/cluster/kubernetes/drill.toml"));
+    release.run(&format!(
+        "kubectl create configmap scenarios --from-file \
+         {REPOSITORY}/tests/cluster/kubernetes/drill.toml"
+    ));
     let before = release.addresses();
     let drill = |job: &str| {
         release.run(&format!("kubectl create job {job} --from cronjob/rush-drill"));
-        release.run(&format!("kubectl wait job/{job} --for jsonpath={{.status.conditions[0].status}}=True --timeout 5m"));
+        release.run(&format!(
+            "kubectl wait job/{job} --for jsonpath={{.status.conditions[0].status}}=True \
+             --timeout 5m"
+        ));
         release.run(&format!("kubectl logs job/{job}"))
     };
     let log = drill("refused");
@@ -211,8 +253,11 @@ fn drill_holds_and_the_leader_returns_at_a_new_address(release: &Release) {
     release.until_healthy();
     assert_ne!(release.addresses(), before);
     assert_eq!(release.run("kubectl get networkpolicies --output name"), "");
-    let pushed = release.run(&format!("kubectl --server http://{PUSHGATEWAY} --kubeconfig /dev/null get --raw /metrics"));
-    let result = "stampede_drill_result_exit_code{cluster=\"rush\",instance=\"\",job=\"stampede-drill\",scenario=\"pods\"} 0";
+    let pushed = release.run(&format!(
+        "kubectl --server http://{PUSHGATEWAY} --kubeconfig /dev/null get --raw /metrics"
+    ));
+    let result = "stampede_drill_result_exit_code{cluster=\"rush\",instance=\"\",job=\"\
+                  stampede-drill\",scenario=\"pods\"} 0";
     assert!(pushed.contains(result), "{pushed}");
 }
 
@@ -222,8 +267,14 @@ fn leftover_cut_is_reported_and_healed(release: &Release) {
         release.run(&format!("stampede-chaos kubernetes-link {action} rush-{from} rush-0"));
     }
     let senders = "jsonpath={.spec.ingress[0].from[0].podSelector.matchExpressions[0].values}";
-    assert_eq!(release.run(&format!("kubectl get networkpolicy stampede-drill-rush-0 --output {senders}")), r#"["rush-2"]"#);
-    assert_fails(&mut release.node.command("stampede-chaos run weekly --target kubernetes"), "heal --target kubernetes");
+    assert_eq!(
+        release.run(&format!("kubectl get networkpolicy stampede-drill-rush-0 --output {senders}")),
+        r#"["rush-2"]"#
+    );
+    assert_fails(
+        &mut release.node.command("stampede-chaos run weekly --target kubernetes"),
+        "heal --target kubernetes",
+    );
     release.run("stampede-chaos heal --target kubernetes");
     assert_eq!(release.run("kubectl get networkpolicies --output name"), "");
 }
@@ -241,15 +292,23 @@ fn node_with_a_lost_volume_is_replaced(release: &Release) {
     assert_fails(&mut release.node.command("kubectl exec rush-0 -- stampede init"), "exit code 5");
 
     let log = release.node.path("replace.log");
-    let mut replace = release.stampede(&format!("member replace 1 --with {}:7701 --confirm rush --wait 2m", host(0)));
-    let mut replace = replace.stdout(Stdio::null()).stderr(File::create(&log).unwrap()).spawn().unwrap();
+    let mut replace = release
+        .stampede(&format!("member replace 1 --with {}:7701 --confirm rush --wait 2m", host(0)));
+    let mut replace =
+        replace.stdout(Stdio::null()).stderr(File::create(&log).unwrap()).spawn().unwrap();
     let mut token = None;
     until("a token is printed", || {
         let text = fs::read_to_string(&log).unwrap();
-        token = text.split_once("--join ").and_then(|(_, rest)| rest.split_once('\n')).map(|(token, _)| token.to_owned());
+        token = text
+            .split_once("--join ")
+            .and_then(|(_, rest)| rest.split_once('\n'))
+            .map(|(token, _)| token.to_owned());
         token.is_some()
     });
-    release.run(&format!("kubectl create secret generic rush-join --from-literal token={}", token.unwrap()));
+    release.run(&format!(
+        "kubectl create secret generic rush-join --from-literal token={}",
+        token.unwrap()
+    ));
     release.helm("upgrade", "--reuse-values --set nodes.joined={0}");
     release.lose_volume(0);
     assert!(replace.wait().unwrap().success(), "{}", fs::read_to_string(&log).unwrap());
@@ -284,8 +343,11 @@ fn node_is_added_and_removed(release: &mut Release) {
 fn maintenance_job_reads_the_volume_of_a_stopped_node(release: &Release) {
     release.run("kubectl scale statefulset rush --replicas 0");
     release.run("kubectl wait pod/rush-1 --for delete --timeout 2m");
-    let job = "maintenance.claims={data-rush-1},maintenance.args={repair,log,--data-dir=/claims/data-rush-1}";
-    let flags = format!("--values values.json --show-only templates/maintenance.yaml --set backup.work=null,{job}");
+    let job = "maintenance.claims={data-rush-1},maintenance.args={repair,log,--data-dir=/claims/\
+               data-rush-1}";
+    let flags = format!(
+        "--values values.json --show-only templates/maintenance.yaml --set backup.work=null,{job}"
+    );
     release.create(&objects_in(&release.helm("template", &flags))[0]);
     release.until_job_succeeds("rush-maintenance");
     let log = release.run("kubectl logs job/rush-maintenance");
@@ -305,15 +367,20 @@ fn backup_is_restored(release: &Release) {
     release.run("helm uninstall rush");
     release.run("kubectl delete pvc --selector app.kubernetes.io/instance=rush");
     release.helm("install", "--values values.json --set restore.target=/backups/mistyped");
-    let mut upgrade = release.node.command("helm upgrade rush --reuse-values --set restore.target=");
+    let mut upgrade =
+        release.node.command("helm upgrade rush --reuse-values --set restore.target=");
     assert_fails(upgrade.arg(CHART), "the job rush-restore has not succeeded");
     release.run("helm uninstall rush --cascade=foreground --wait");
     release.run("kubectl delete pvc --selector app.kubernetes.io/instance=rush");
-    release.helm("install", "--values values.json --set restore.target=/backups/rush,backup.target=/backups/restored");
+    release.helm(
+        "install",
+        "--values values.json --set restore.target=/backups/rush,backup.target=/backups/restored",
+    );
     release.until_job_succeeds("rush-restore");
     release.helm("upgrade", "--reuse-values --set restore.target=");
     until("the restored node runs", || {
-        let started = "kubectl get pod rush-0 --ignore-not-found --output jsonpath={.status.containerStatuses[0].started}";
+        let started = "kubectl get pod rush-0 --ignore-not-found --output \
+                       jsonpath={.status.containerStatuses[0].started}";
         release.run(started) == "true"
     });
     release.run("kubectl exec rush-0 -- stampede init --wait --timeout 90s");

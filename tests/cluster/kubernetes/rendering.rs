@@ -4,11 +4,16 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, IsCa, KeyPair, SanType};
+use rcgen::{
+    BasicConstraints, CertificateParams, CertifiedIssuer, ExtendedKeyUsagePurpose, IsCa, KeyPair,
+    SanType,
+};
 use serde_json::Value;
 use stampede::operations::config::{Sources, load};
 
-use super::{CHART, EVERYTHING, PLATFORM, REPOSITORY, STAMPEDE, assert_fails, has, objects_in, run};
+use super::{
+    CHART, EVERYTHING, PLATFORM, REPOSITORY, STAMPEDE, assert_fails, has, objects_in, run,
+};
 
 fn helm(args: &[&str]) -> Command {
     let mut command = Command::new("helm");
@@ -17,7 +22,17 @@ fn helm(args: &[&str]) -> Command {
 }
 
 pub(super) fn template(chart: &str, set: &str) -> Command {
-    helm(&["template", "ledger", chart, "--namespace", "shop", "--values", EVERYTHING, "--set", set])
+    helm(&[
+        "template",
+        "ledger",
+        chart,
+        "--namespace",
+        "shop",
+        "--values",
+        EVERYTHING,
+        "--set",
+        set,
+    ])
 }
 
 pub(super) fn render(set: &str) -> Vec<Value> {
@@ -25,7 +40,8 @@ pub(super) fn render(set: &str) -> Vec<Value> {
 }
 
 pub(super) fn find<'a>(objects: &'a [Value], kind: &str, name: &str) -> &'a Value {
-    let found = objects.iter().find(|object| object["kind"] == kind && object["metadata"]["name"] == name);
+    let found =
+        objects.iter().find(|object| object["kind"] == kind && object["metadata"]["name"] == name);
     found.unwrap_or_else(|| panic!("there is no {kind} {name}"))
 }
 
@@ -41,9 +57,14 @@ fn chart_passes_the_strict_lint_and_has_the_version_of_the_program() {
     run(&mut helm(&["lint", "--strict", CHART, "--set", "image=stampede:test"]));
     for set in ["init=true", "restore.target=s3://backups/old"] {
         run(&mut helm(&["lint", "--strict", CHART, "--values", EVERYTHING, "--set", set]));
-        run(&mut helm(&["lint", "--strict", CHART, "--values", EVERYTHING, "--values", PLATFORM, "--set", set]));
+        run(&mut helm(&[
+            "lint", "--strict", CHART, "--values", EVERYTHING, "--values", PLATFORM, "--set", set,
+        ]));
     }
-    assert_eq!(objects_in(&run(&mut helm(&["show", "chart", CHART])))[0]["appVersion"], env!("CARGO_PKG_VERSION"));
+    assert_eq!(
+        objects_in(&run(&mut helm(&["show", "chart", CHART])))[0]["appVersion"],
+        env!("CARGO_PKG_VERSION")
+    );
 }
 
 #[test]
@@ -61,9 +82,15 @@ fn bad_values_fail_with_the_cause_and_the_next_step() {
         ("config.node.id=4", "config.node.id belongs to the chart: remove it"),
         ("config.security.insecure=true", "config.security.insecure belongs to the chart"),
         ("gateways.secret=", "webhook port would stay closed: name the Secret"),
-        ("gateways.midtransKey=,gateways.xenditKey=", "no gateway uses it: set gateways.midtransKey"),
+        (
+            "gateways.midtransKey=,gateways.xenditKey=",
+            "no gateway uses it: set gateways.midtransKey",
+        ),
         ("config.serials.key_file=/tmp/key", "config.serials.key_file belongs to the chart"),
-        ("config.serials.public_url=meterai.example", "would lead nowhere: set config.serials.public_url"),
+        (
+            "config.serials.public_url=meterai.example",
+            "would lead nowhere: set config.serials.public_url",
+        ),
         ("sealer.replicas=null", "upgrade with --reset-then-reuse-values"),
         ("sealer.signingSecret=public", "the nodes would hold the signing key"),
         ("tls.secrets.sealer=ledger-tls-node", "the sealers would hold the nodes' Secret"),
@@ -73,7 +100,10 @@ fn bad_values_fail_with_the_cause_and_the_next_step() {
         ("backup.recipients={AGE-SECRET-KEY-1}", "has a private key"),
         ("backup.target=/tmp/backups", "use s3://bucket/prefix, or /backups/FOLDER"),
         ("backup.target=/backups/rush", "no volume holds it: set backup.claim"),
-        ("backup.target=/backups/rush,backup.claim=backups", "every node reaches: set backup.target to s3://"),
+        (
+            "backup.target=/backups/rush,backup.claim=backups",
+            "every node reaches: set backup.target to s3://",
+        ),
         ("restore.target=s3://backups/old,init=true", "set only one of them"),
         ("restore.target=s3://backups/rush", "give the new cluster another backup.target"),
         ("drill.image=", "drill.image is not set: build one with `make drill-image"),
@@ -84,8 +114,14 @@ fn bad_values_fail_with_the_cause_and_the_next_step() {
     for (set, message) in cases {
         assert_fails(&mut template(CHART, set), message);
     }
-    assert_fails(template(CHART, "restore.target=s3://backups/old").arg("--is-upgrade"), "would stop every node");
-    assert_fails(&mut helm(&["template", "2024.rush", CHART, "--values", EVERYTHING]), "that begin with a letter");
+    assert_fails(
+        template(CHART, "restore.target=s3://backups/old").arg("--is-upgrade"),
+        "would stop every node",
+    );
+    assert_fails(
+        &mut helm(&["template", "2024.rush", CHART, "--values", EVERYTHING]),
+        "that begin with a letter",
+    );
 }
 
 #[test]
@@ -99,14 +135,18 @@ fn every_pod_gets_a_configuration_that_the_node_accepts() {
         fs::write(folder.path().join(name), text.as_str().unwrap()).unwrap();
     }
     for (ordinal, id) in [1, 0, 3, 4, 5].into_iter().enumerate() {
-        let files = vec![folder.path().join("shared.toml"), folder.path().join(format!("ledger-{ordinal}.toml"))];
+        let files = vec![
+            folder.path().join("shared.toml"),
+            folder.path().join(format!("ledger-{ordinal}.toml")),
+        ];
         let loaded = load(&Sources { files, ..Sources::default() }).unwrap();
         assert_eq!(loaded.warnings, Vec::<String>::new());
         assert_eq!(loaded.config.node.id, id);
         assert_eq!(loaded.config.raft.snapshot_after_entries, 2_000_000);
     }
     let objects = render("nodes.joined={1,2}");
-    let last_founder = find(&objects, "ConfigMap", "ledger-config")["data"]["ledger-0.toml"].as_str().unwrap();
+    let last_founder =
+        find(&objects, "ConfigMap", "ledger-config")["data"]["ledger-0.toml"].as_str().unwrap();
     assert!(!last_founder.contains("members"), "it could form a cluster alone: {last_founder}");
 }
 
@@ -117,10 +157,17 @@ fn only_the_init_job_of_an_installation_sets_quotas() {
     }
     let args = |set| {
         let objects = render(set);
-        strings(&find(&objects, "Job", "ledger-init")["spec"]["template"]["spec"]["containers"][0]["args"])[4..].join(" ")
+        strings(
+            &find(&objects, "Job", "ledger-init")["spec"]["template"]["spec"]["containers"][0]
+                ["args"],
+        )[4..]
+            .join(" ")
     };
     assert_eq!(args("init=true"), "--portal-limit=100000 --account-limit=10000");
-    assert_eq!(args("init=true,quotas.portalLimit=5000000,quotas.accountLimit=null"), "--portal-limit=5000000");
+    assert_eq!(
+        args("init=true,quotas.portalLimit=5000000,quotas.accountLimit=null"),
+        "--portal-limit=5000000"
+    );
     assert_eq!(args("init=true,quotas=null"), "");
     let upgrade = run(template(CHART, "init=true").arg("--is-upgrade"));
     assert!(!upgrade.contains("portal-limit=") && !upgrade.contains("PORTAL_LIMIT"));
@@ -132,21 +179,31 @@ fn sealers_run_only_on_request_and_share_no_key_with_the_nodes() {
         return;
     }
     // The second is what `--reuse-values` leaves of a chart that had no sealer.
-    for set in
-        ["image=stampede:test", "image=stampede:test,sealer=null,tls.secrets.sealer=null,tls.certManager.sealerDnsNames=null"]
-    {
+    for set in [
+        "image=stampede:test",
+        "image=stampede:test,sealer=null,tls.secrets.sealer=null,tls.certManager.\
+         sealerDnsNames=null",
+    ] {
         let all = "monitoring.serviceMonitor.enabled=true,tls.certManager.issuerRef.name=ca";
         let text = run(&mut helm(&["template", "ledger", CHART, "--set", set, "--set", all]));
         assert!(text.contains("kind: StatefulSet") && !text.contains("sealer"), "{text}");
     }
     let objects = render("sealer.httpsSecret=documents");
     let secrets = |kind, name| -> Vec<&Value> {
-        let volumes = find(&objects, kind, name)["spec"]["template"]["spec"]["volumes"].as_array().unwrap();
+        let volumes =
+            find(&objects, kind, name)["spec"]["template"]["spec"]["volumes"].as_array().unwrap();
         volumes.iter().filter_map(|volume| volume.pointer("/secret/secretName")).collect()
     };
-    assert_eq!(secrets("Deployment", "ledger-sealer"), ["ledger-tls-sealer", "ledger-signing", "documents"]);
-    assert_eq!(secrets("StatefulSet", "ledger"), ["ledger-tls-node", "ledger-serial-key", "gateways", "public"]);
-    let scraped = &find(&objects, "ServiceMonitor", "ledger-sealer")["spec"]["selector"]["matchLabels"];
+    assert_eq!(
+        secrets("Deployment", "ledger-sealer"),
+        ["ledger-tls-sealer", "ledger-signing", "documents"]
+    );
+    assert_eq!(
+        secrets("StatefulSet", "ledger"),
+        ["ledger-tls-node", "ledger-serial-key", "gateways", "public"]
+    );
+    let scraped =
+        &find(&objects, "ServiceMonitor", "ledger-sealer")["spec"]["selector"]["matchLabels"];
     assert_eq!(scraped, &find(&objects, "Service", "ledger-sealer-metrics")["spec"]["selector"]);
 }
 
@@ -159,10 +216,16 @@ fn packaged_chart_has_the_rules_and_dashboards_of_the_program() {
     let packed = run(helm(&["package", CHART, "--destination"]).arg(folder.path()));
     let objects = objects_in(&run(&mut template(packed.rsplit(' ').next().unwrap(), "init=false")));
 
-    let rules =
-        run(Command::new(STAMPEDE).args(["generate", "prometheus-rules", "--runbooks", "https://wiki.example/stampede"]));
+    let rules = run(Command::new(STAMPEDE).args([
+        "generate",
+        "prometheus-rules",
+        "--runbooks",
+        "https://wiki.example/stampede",
+    ]));
     assert_eq!(find(&objects, "PrometheusRule", "ledger")["spec"], objects_in(&rules)[0]);
-    for file in fs::read_dir(Path::new(REPOSITORY).join("cluster-config/monitoring/dashboards")).unwrap() {
+    for file in
+        fs::read_dir(Path::new(REPOSITORY).join("cluster-config/monitoring/dashboards")).unwrap()
+    {
         let path = file.unwrap().path();
         let name = path.file_stem().unwrap().to_str().unwrap();
         let map = find(&objects, "ConfigMap", &name.replace("stampede", "ledger-dashboard"));
@@ -175,7 +238,10 @@ fn drill_alerts_fire_for_a_failed_and_an_overdue_drill() {
     if !has(&["helm", "promtool"]) {
         return;
     }
-    test_rules(find(&render("init=false"), "PrometheusRule", "ledger-drill"), include_str!("drill-alerts.yml"));
+    test_rules(
+        find(&render("init=false"), "PrometheusRule", "ledger-drill"),
+        include_str!("drill-alerts.yml"),
+    );
 }
 
 #[test]
@@ -183,11 +249,17 @@ fn backup_job_has_alerts_wherever_the_prometheus_operator_is_installed() {
     if !has(&["helm", "promtool"]) {
         return;
     }
-    let set = "image=stampede:test,clusterName=rush,backup.target=/backups/rush,backup.claim=backups";
+    let set =
+        "image=stampede:test,clusterName=rush,backup.target=/backups/rush,backup.claim=backups";
     let to_folder = || helm(&["template", "ledger", CHART, "--namespace", "shop", "--set", set]);
     assert!(!run(&mut to_folder()).contains("PrometheusRule"));
-    let objects = objects_in(&run(to_folder().args(["--api-versions", "monitoring.coreos.com/v1/PrometheusRule"])));
-    test_rules(find(&objects, "PrometheusRule", "ledger-backup"), include_str!("backup-alerts.yml"));
+    let objects = objects_in(&run(
+        to_folder().args(["--api-versions", "monitoring.coreos.com/v1/PrometheusRule"])
+    ));
+    test_rules(
+        find(&objects, "PrometheusRule", "ledger-backup"),
+        include_str!("backup-alerts.yml"),
+    );
 }
 
 fn test_rules(rules: &Value, tests: &str) {
@@ -202,12 +274,22 @@ fn issue(spec: &Value, folder: &Path) {
     let mut authority = CertificateParams::default();
     authority.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     let authority = CertifiedIssuer::self_signed(authority, KeyPair::generate().unwrap()).unwrap();
-    let mut params = CertificateParams::new([strings(&spec["dnsNames"]), strings(&spec["ipAddresses"])].concat()).unwrap();
+    let mut params = CertificateParams::new(
+        [strings(&spec["dnsNames"]), strings(&spec["ipAddresses"])].concat(),
+    )
+    .unwrap();
     params.distinguished_name.push(rcgen::DnType::CommonName, spec["commonName"].as_str().unwrap());
-    params.subject_alt_names.extend(strings(&spec["uris"]).into_iter().map(|uri| SanType::URI(uri.try_into().unwrap())));
-    let usages = [("server auth", ExtendedKeyUsagePurpose::ServerAuth), ("client auth", ExtendedKeyUsagePurpose::ClientAuth)];
+    params.subject_alt_names.extend(
+        strings(&spec["uris"]).into_iter().map(|uri| SanType::URI(uri.try_into().unwrap())),
+    );
+    let usages = [
+        ("server auth", ExtendedKeyUsagePurpose::ServerAuth),
+        ("client auth", ExtendedKeyUsagePurpose::ClientAuth),
+    ];
     let is_wanted = |name: &str| strings(&spec["usages"]).iter().any(|usage| usage == name);
-    params.extended_key_usages.extend(usages.into_iter().filter(|(name, _)| is_wanted(name)).map(|(_, usage)| usage));
+    params
+        .extended_key_usages
+        .extend(usages.into_iter().filter(|(name, _)| is_wanted(name)).map(|(_, usage)| usage));
     let key = KeyPair::generate().unwrap();
     fs::write(folder.join("ca.crt"), authority.pem()).unwrap();
     fs::write(folder.join("tls.crt"), params.signed_by(&key, &authority).unwrap().pem()).unwrap();
@@ -235,11 +317,15 @@ fn certificates_for_cert_manager_have_identities_that_the_program_accepts() {
         assert!(report.contains(&format!("spiffe://rush/{identity}")), "{report}");
     }
     let names = strings(&find(&objects, "Certificate", "ledger-node")["spec"]["dnsNames"]);
-    let scraped_as = &find(&objects, "ServiceMonitor", "ledger")["spec"]["endpoints"][0]["tlsConfig"]["serverName"];
+    let scraped_as = &find(&objects, "ServiceMonitor", "ledger")["spec"]["endpoints"][0]["tlsConfig"]
+        ["serverName"];
     for name in ["*.ledger-nodes.shop.svc", scraped_as.as_str().unwrap()] {
         assert!(names.iter().any(|found| found == name), "{name} is not in {names:?}");
     }
     let sealer = &find(&objects, "Certificate", "ledger-sealer")["spec"];
-    assert_eq!(strings(&sealer["dnsNames"]), ["localhost", "ledger-sealer.shop.svc", "documents.example"]);
+    assert_eq!(
+        strings(&sealer["dnsNames"]),
+        ["localhost", "ledger-sealer.shop.svc", "documents.example"]
+    );
     assert!(strings(&sealer["usages"]).contains(&"server auth".to_owned()));
 }

@@ -13,10 +13,16 @@ fn cluster_recovers_when_swapped_addresses_are_corrected() {
         name.point_at(cluster.peer_address(node % 3 + 1));
     }
     restart_all(&mut cluster, &[&members]);
-    let health = until_reported(&cluster, "health", &["at the address of node", "next: point that address at the right node"]);
+    let health = until_reported(
+        &cluster,
+        "health",
+        &["at the address of node", "next: point that address at the right node"],
+    );
     assert_eq!(health.status.code(), Some(10));
     until("the log names the address", || {
-        cluster.log(1).lines().any(|line| line.contains("\"cause\":\"wrong_peer\"") && line.contains(&names[1].address))
+        cluster.log(1).lines().any(|line| {
+            line.contains("\"cause\":\"wrong_peer\"") && line.contains(&names[1].address)
+        })
     });
 
     for (node, name) in (1..).zip(&names) {
@@ -36,22 +42,31 @@ fn name_that_does_not_resolve_is_reported_as_such() {
     const NAME: &str = "no..name:7701";
     let mut cluster = Cluster::running();
     let dial = |node| if node == 3 { format!(", dial = '{NAME}'") } else { String::new() };
-    let members = cluster.members_setting(|node| format!("peer = '{}'{}", cluster.peer_address(node), dial(node)));
+    let members = cluster
+        .members_setting(|node| format!("peer = '{}'{}", cluster.peer_address(node), dial(node)));
     restart_all(&mut cluster, &[&members]);
     for command in ["status", "health"] {
-        until_reported(&cluster, command, &["node 3 at no..name:7701: the host name does not resolve", "its DNS record"]);
+        until_reported(
+            &cluster,
+            command,
+            &["node 3 at no..name:7701: the host name does not resolve", "its DNS record"],
+        );
     }
     until("the log says so", || cluster.log(1).contains("\"cause\":\"dns\""));
 
     let message = stderr(&cluster.stampede(&["status", "--admin", NAME]));
-    assert!(message.contains("does not resolve") && message.contains("next: correct the host name"), "{message}");
+    assert!(
+        message.contains("does not resolve") && message.contains("next: correct the host name"),
+        "{message}"
+    );
 }
 
 #[test]
 fn node_at_a_changed_address_is_advised_to_keep_its_data() {
     let mut cluster = Cluster::running();
     let moved = [(); 3].map(|()| format!("127.0.0.1:{}", free_port()));
-    let members = cluster.members_setting(|node| format!("peer = '{}'", moved[usize::try_from(node).unwrap() - 1]));
+    let members = cluster
+        .members_setting(|node| format!("peer = '{}'", moved[usize::try_from(node).unwrap() - 1]));
     cluster.nodes().into_iter().for_each(|node| cluster.kill(node));
     for (node, address) in (1..).zip(&moved) {
         cluster.start_with(node, &[&members, &format!("listen.peer={address}")]);
@@ -68,14 +83,24 @@ fn node_at_a_changed_address_is_advised_to_keep_its_data() {
 fn status_shows_a_drained_node_and_the_id_of_a_dead_one() {
     let mut cluster = Cluster::running();
     assert!(cluster.stampede(&["drain", "2", "--timeout", "60s"]).status.success());
-    until_reported(&cluster, "status", &["next: restart it, or return it to service with `stampede undrain 2`"]);
-    let drained: Vec<_> = cluster.statuses().iter().map(|row| row["drained"].as_bool().unwrap()).collect();
+    until_reported(
+        &cluster,
+        "status",
+        &["next: restart it, or return it to service with `stampede undrain 2`"],
+    );
+    let drained: Vec<_> =
+        cluster.statuses().iter().map(|row| row["drained"].as_bool().unwrap()).collect();
     assert_eq!(drained, [false, true, false]);
     assert!(cluster.stampede(&["undrain", "2"]).status.success());
 
     cluster.kill(3);
     let refused = format!("node 3 at {}: connection refused", cluster.peer_address(3));
-    until_reported(&cluster, "health", &[&refused, "1 of 3 voters (node 3)", "next: start the node"]);
-    let rows: serde_json::Value = serde_json::from_slice(&cluster.stampede(&["status", "-o", "json"]).stdout).unwrap();
+    until_reported(
+        &cluster,
+        "health",
+        &[&refused, "1 of 3 voters (node 3)", "next: start the node"],
+    );
+    let rows: serde_json::Value =
+        serde_json::from_slice(&cluster.stampede(&["status", "-o", "json"]).stdout).unwrap();
     assert_eq!((&rows[2]["node"], &rows[2]["role"]), (&3.into(), &"unreachable".into()));
 }

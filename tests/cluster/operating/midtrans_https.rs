@@ -34,10 +34,17 @@ fn certificate(ca: &Ca, host: &str) -> Arc<ServerConfig> {
     let key = KeyPair::generate().unwrap();
     let signed = CertificateParams::new([host.to_owned()]).unwrap().signed_by(&key, ca).unwrap();
     let key = PrivateKeyDer::Pkcs8(key.serialize_der().into());
-    #[expect(deprecated, reason = "ring has no post-quantum key exchange, which a mock does not need")]
+    #[expect(
+        deprecated,
+        reason = "ring has no post-quantum key exchange, which a mock does not need"
+    )]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let builder = ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions().unwrap();
-    Arc::new(builder.with_no_client_auth().with_single_cert(vec![signed.der().clone()], key).unwrap())
+    let builder = ServerConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()
+        .unwrap();
+    Arc::new(
+        builder.with_no_client_auth().with_single_cert(vec![signed.der().clone()], key).unwrap(),
+    )
 }
 
 struct MockState {
@@ -55,7 +62,8 @@ struct Mock {
 impl Mock {
     fn start(tls: Arc<ServerConfig>) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let state = Arc::new(Mutex::new(MockState { tls, response: settled(0), requests: Vec::new() }));
+        let state =
+            Arc::new(Mutex::new(MockState { tls, response: settled(0), requests: Vec::new() }));
         let address = listener.local_addr().unwrap();
         let shared = Arc::downgrade(&state);
         std::thread::spawn(move || {
@@ -69,7 +77,10 @@ impl Mock {
 }
 
 fn respond(stream: TcpStream, state: &Mutex<MockState>) -> std::io::Result<()> {
-    let mut stream = BufReader::new(StreamOwned::new(ServerConnection::new(state.lock().tls.clone()).unwrap(), stream));
+    let mut stream = BufReader::new(StreamOwned::new(
+        ServerConnection::new(state.lock().tls.clone()).unwrap(),
+        stream,
+    ));
     let mut head = String::new();
     while stream.read_line(&mut head)? > "\r\n".len() {}
     state.lock().requests.push(head);
@@ -114,10 +125,15 @@ fn start(cluster: &mut Cluster, mock: &Mock, system_cas: &Ca, more: &[&str]) {
     let url = format!("https://{}/", mock.address);
     fs::write(cluster.path("system.pem"), system_cas.pem()).unwrap();
     let mut command = cluster.command(1);
-    command.args(["--set", &keys, "--set", &format!("gateways.midtrans_status_url={url}")]).args(more);
+    command
+        .args(["--set", &keys, "--set", &format!("gateways.midtrans_status_url={url}")])
+        .args(more);
     command.env("SSL_CERT_FILE", cluster.path("system.pem")).env_remove("SSL_CERT_DIR");
     // Nothing listens there, so the check works only if the node ignores the variable.
-    command.env("HTTPS_PROXY", format!("http://127.0.0.1:{}", free_port())).env_remove("NO_PROXY").env_remove("no_proxy");
+    command
+        .env("HTTPS_PROXY", format!("http://127.0.0.1:{}", free_port()))
+        .env_remove("NO_PROXY")
+        .env_remove("no_proxy");
     cluster.start_as(1, command);
     cluster.until_started(1);
     cluster.form();
@@ -144,8 +160,9 @@ fn payment_is_confirmed_only_by_a_trusted_server() {
     assert_eq!(mock.state.lock().requests, [""; 0], "the server key was not sent");
 
     mock.state.lock().tls = certificate(&trusted, "127.0.0.1");
-    mock.state.lock().response =
-        "HTTP/1.1 302 Found\r\nlocation: /moved\r\nconnection: close\r\ncontent-length: 0\r\n\r\n".into();
+    mock.state.lock().response = "HTTP/1.1 302 Found\r\nlocation: /moved\r\nconnection: \
+                                  close\r\ncontent-length: 0\r\n\r\n"
+        .into();
     assert_unavailable(&cluster, "302 Found");
     assert_eq!(mock.state.lock().requests.len(), 1, "the redirect was not followed");
     mock.state.lock().response = settled(64 * 1024);
@@ -157,7 +174,10 @@ fn payment_is_confirmed_only_by_a_trusted_server() {
     assert!(response.starts_with("HTTP/1.1 200 ") && response.contains("refund_due"), "{response}");
     let request = mock.state.lock().requests.pop().unwrap();
     assert!(request.starts_with(&format!("GET /v2/{ORDER}/status ")), "{request}");
-    assert!(request.contains("authorization: Basic c2VydmVyLWtleS1vZi10aGUtdGVzdDo=\r\n"), "{request}");
+    assert!(
+        request.contains("authorization: Basic c2VydmVyLWtleS1vZi10aGUtdGVzdDo=\r\n"),
+        "{request}"
+    );
     assert!(!cluster.log(1).contains(SERVER_KEY) && !cluster.log(1).contains(ORDER));
 }
 
@@ -194,8 +214,16 @@ fn unusable_settings_are_reported_by_config_validate() {
         let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
         command.args(["config", "validate"]).args(cluster.command(1).get_args().skip(1));
         command.args(settings.iter().flat_map(|setting| ["--set", setting]));
-        let output = command.env("SSL_CERT_FILE", Path::new("/dev/null")).env_remove("SSL_CERT_DIR").output().unwrap();
+        let output = command
+            .env("SSL_CERT_FILE", Path::new("/dev/null"))
+            .env_remove("SSL_CERT_DIR")
+            .output()
+            .unwrap();
         assert_eq!(output.status.code(), Some(9), "{settings:?}");
-        assert!(stderr(&output).contains(problem) && !stderr(&output).contains("hush"), "{}", stderr(&output));
+        assert!(
+            stderr(&output).contains(problem) && !stderr(&output).contains("hush"),
+            "{}",
+            stderr(&output)
+        );
     }
 }

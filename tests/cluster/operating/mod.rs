@@ -35,10 +35,15 @@ fn until_healthy(cluster: &Cluster) {
 
 /// Returns a proxy for each node's peer port, and the setting that makes all nodes dial them.
 fn proxies(cluster: &Cluster, round_trip: Duration) -> (Vec<Proxy>, String) {
-    let proxies: Vec<Proxy> =
-        cluster.nodes().into_iter().map(|node| Proxy::start(cluster.peer_address(node), round_trip)).collect();
+    let proxies: Vec<Proxy> = cluster
+        .nodes()
+        .into_iter()
+        .map(|node| Proxy::start(cluster.peer_address(node), round_trip))
+        .collect();
     let dial = |node| &proxies[usize::try_from(node).unwrap() - 1].address;
-    let setting = cluster.members_setting(|node| format!("peer = '{}', dial = '{}'", cluster.peer_address(node), dial(node)));
+    let setting = cluster.members_setting(|node| {
+        format!("peer = '{}', dial = '{}'", cluster.peer_address(node), dial(node))
+    });
     (proxies, setting)
 }
 

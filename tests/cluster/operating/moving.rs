@@ -10,9 +10,11 @@ use crate::harness::{Cluster, free_port, until};
 
 /// Sells two stamps, and returns the order's id and its first serial number.
 fn sell(cluster: &Cluster) -> (String, u64) {
-    let placed = cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2", "--timeout", "60s"]);
+    let placed = cluster
+        .json(None, &["order", "place", "--series", "CPN", "--quantity", "2", "--timeout", "60s"]);
     let order_id = placed["order_id"].as_str().unwrap();
-    let paid = cluster.json(None, &["order", "pay", order_id, "--gateway", "manual", "--timeout", "60s"]);
+    let paid =
+        cluster.json(None, &["order", "pay", order_id, "--gateway", "manual", "--timeout", "60s"]);
     (order_id.to_owned(), paid["first_number"].as_u64().unwrap())
 }
 
@@ -26,7 +28,10 @@ fn set_address(cluster: &Cluster, node: u64) -> Value {
     let id = node.to_string();
     let peer = cluster.peer_address(node);
     let client = cluster.client_address(node);
-    cluster.json(None, &["member", "set-address", &id, "--peer", &peer, "--client", &client, "--timeout", "60s"])
+    cluster.json(
+        None,
+        &["member", "set-address", &id, "--peer", &peer, "--client", &client, "--timeout", "60s"],
+    )
 }
 
 /// Runs the offline command with the arguments of the node.
@@ -44,7 +49,9 @@ fn set_offline(cluster: &Cluster, node: u64) {
 }
 
 fn until_logged(cluster: &Cluster, node: u64, event: &str) {
-    until(&format!("node {node} logs {event}"), || cluster.log(node).contains(&format!("\"event\":\"{event}\"")));
+    until(&format!("node {node} logs {event}"), || {
+        cluster.log(node).contains(&format!("\"event\":\"{event}\""))
+    });
 }
 
 /// Waits for a healthy cluster with one ledger, and checks that it has the configured addresses.
@@ -60,12 +67,18 @@ fn assert_at_configured_addresses(cluster: &Cluster) {
 
 #[track_caller]
 fn assert_refused(output: &Output, code: i32, part: &str) {
-    assert!(output.status.code() == Some(code) && stderr(output).contains(part), "{}: {}", output.status, stderr(output));
+    assert!(
+        output.status.code() == Some(code) && stderr(output).contains(part),
+        "{}: {}",
+        output.status,
+        stderr(output)
+    );
 }
 
 #[test]
 fn node_moves_before_or_after_the_command_without_an_election() {
-    let mut cluster = Cluster::running_with(&["raft.election_timeout_min=3s", "raft.election_timeout_max=4s"]);
+    let mut cluster =
+        Cluster::running_with(&["raft.election_timeout_min=3s", "raft.election_timeout_max=4s"]);
     let nodes = followers(&cluster);
     let term = cluster.statuses()[0]["term"].as_u64().unwrap();
     let (_, first) = sell(&cluster);
@@ -81,7 +94,11 @@ fn node_moves_before_or_after_the_command_without_an_election() {
     cluster.move_node(nodes[1]);
     cluster.start(nodes[1]);
     until_logged(&cluster, nodes[1], "waiting_for_address");
-    assert!(cluster.log(nodes[1]).contains(&format!("set-address {} --peer {}", nodes[1], cluster.peer_address(nodes[1]))));
+    assert!(cluster.log(nodes[1]).contains(&format!(
+        "set-address {} --peer {}",
+        nodes[1],
+        cluster.peer_address(nodes[1])
+    )));
     assert_eq!(sell(&cluster).1, first + 2);
     set_address(&cluster, nodes[1]);
     assert_at_configured_addresses(&cluster);
@@ -119,7 +136,11 @@ fn disk_left_at_the_old_address_is_refused() {
     cluster.json(None, &["member", "set-address", &id, "--peer", &elsewhere, "--timeout", "60s"]);
     cluster.start(node);
     assert_eq!(cluster.wait(node).code(), Some(22));
-    assert!(cluster.log(node).contains(&format!("node {node} is a member at {elsewhere}")), "{}", cluster.log(node));
+    assert!(
+        cluster.log(node).contains(&format!("node {node} is a member at {elsewhere}")),
+        "{}",
+        cluster.log(node)
+    );
 
     // That is also how a mistyped address looks, and the same command corrects it.
     set_address(&cluster, node);
@@ -132,7 +153,14 @@ fn copy_that_was_moved_offline_is_refused_while_the_original_runs() {
     let mut cluster = Cluster::running();
     cluster.kill(1);
     let copy = cluster.add();
-    assert!(Command::new("cp").arg("-r").args([cluster.data_dir(1), cluster.data_dir(copy)]).status().unwrap().success());
+    assert!(
+        Command::new("cp")
+            .arg("-r")
+            .args([cluster.data_dir(1), cluster.data_dir(copy)])
+            .status()
+            .unwrap()
+            .success()
+    );
     cluster.start(1);
     cluster.until_started(1);
     let members = format!(
@@ -142,10 +170,18 @@ fn copy_that_was_moved_offline_is_refused_while_the_original_runs() {
     );
     assert_refused(&try_offline(&cluster, copy, &[]), 9, "but it advertises");
     let set = try_offline(&cluster, copy, &[&members]);
-    assert!(set.status.success() && stderr(&set).contains("node 3 keeps its addresses"), "{}", stderr(&set));
+    assert!(
+        set.status.success() && stderr(&set).contains("node 3 keeps its addresses"),
+        "{}",
+        stderr(&set)
+    );
     cluster.start(copy);
     assert_eq!(cluster.wait(copy).code(), Some(22));
-    assert!(cluster.log(copy).contains(&format!("already running at {}", cluster.peer_address(1))), "{}", cluster.log(copy));
+    assert!(
+        cluster.log(copy).contains(&format!("already running at {}", cluster.peer_address(1))),
+        "{}",
+        cluster.log(copy)
+    );
 }
 
 #[test]
@@ -172,7 +208,9 @@ fn all_nodes_move_offline_and_continue_the_serials() {
 
     restart_all(&mut cluster, &[]);
     assert_at_configured_addresses(&cluster);
-    assert!(cluster.nodes().into_iter().all(|node| !cluster.data_dir(node).join("ADDRESSES").exists()));
+    assert!(
+        cluster.nodes().into_iter().all(|node| !cluster.data_dir(node).join("ADDRESSES").exists())
+    );
 }
 
 #[test]
@@ -206,7 +244,9 @@ fn unsafe_or_invalid_change_is_refused_and_changes_nothing() {
     let mut cluster = Cluster::running();
     let free = format!("127.0.0.1:{}", free_port());
     let taken = cluster.peer_address(2);
-    let set = |cluster: &Cluster, args: &[&str]| cluster.stampede(&[&["member", "set-address"], args].concat());
+    let set = |cluster: &Cluster, args: &[&str]| {
+        cluster.stampede(&[&["member", "set-address"], args].concat())
+    };
     let table: [(&[&str], i32, &str); 9] = [
         (&["1"], 2, "--peer"),
         (&["--peer", &free], 2, "NODE_ID"),
@@ -223,7 +263,11 @@ fn unsafe_or_invalid_change_is_refused_and_changes_nothing() {
     }
     assert_refused(&try_offline(&cluster, 1, &[]), 5, "in use by another process");
     let missing = cluster.data_dir(9);
-    assert_refused(&try_offline(&cluster, 1, &[&format!("node.data_dir={}", missing.display())]), 5, "not the data directory");
+    assert_refused(
+        &try_offline(&cluster, 1, &[&format!("node.data_dir={}", missing.display())]),
+        5,
+        "not the data directory",
+    );
     assert!(!missing.exists());
 
     let nodes = followers(&cluster);
@@ -231,15 +275,32 @@ fn unsafe_or_invalid_change_is_refused_and_changes_nothing() {
     let needed = nodes[1];
     cluster.kill(down);
     assert_refused(&set(&cluster, &[&needed.to_string(), "--peer", &free]), 5, "QUORUM_AT_RISK");
-    assert_refused(&try_offline(&cluster, down, &[&format!("node.id={needed}")]), 5, &format!("belongs to node {down}"));
-    let clash = format!("cluster.members=[{{ id = {down}, client = '{free}', peer = '{}' }}]", cluster.peer_address(needed));
-    assert_refused(&try_offline(&cluster, down, &[&clash]), 9, &format!("already an address of node {needed}"));
-    assert!(cluster.nodes().into_iter().all(|node| !cluster.data_dir(node).join("ADDRESSES").exists()));
+    assert_refused(
+        &try_offline(&cluster, down, &[&format!("node.id={needed}")]),
+        5,
+        &format!("belongs to node {down}"),
+    );
+    let clash = format!(
+        "cluster.members=[{{ id = {down}, client = '{free}', peer = '{}' }}]",
+        cluster.peer_address(needed)
+    );
+    assert_refused(
+        &try_offline(&cluster, down, &[&clash]),
+        9,
+        &format!("already an address of node {needed}"),
+    );
+    assert!(
+        cluster.nodes().into_iter().all(|node| !cluster.data_dir(node).join("ADDRESSES").exists())
+    );
     cluster.start(down);
     assert_at_configured_addresses(&cluster);
 
     let changed = cluster.json(None, &["member", "set-address", "1", "--client", &free]);
-    assert_eq!((&changed["client"], &changed["peer"]), (&free.into(), &cluster.peer_address(1).into()), "it may keep running");
+    assert_eq!(
+        (&changed["client"], &changed["peer"]),
+        (&free.into(), &cluster.peer_address(1).into()),
+        "it may keep running"
+    );
 }
 
 #[test]
@@ -251,7 +312,11 @@ fn offline_command_on_one_node_does_not_move_it_in_a_live_cluster() {
     set_offline(&cluster, node);
     cluster.start(node);
     assert_eq!(cluster.wait(node).code(), Some(22));
-    assert!(cluster.log(node).contains(&format!("stampede member set-address {node} --peer")), "{}", cluster.log(node));
+    assert!(
+        cluster.log(node).contains(&format!("stampede member set-address {node} --peer")),
+        "{}",
+        cluster.log(node)
+    );
     set_address(&cluster, node);
     cluster.start(node);
     assert_at_configured_addresses(&cluster);
@@ -264,7 +329,11 @@ fn cluster_of_level_0_moves_only_offline() {
     cluster.until_started(1);
     cluster.form();
     let (_, first) = sell(&cluster);
-    assert_refused(&cluster.stampede(&["member", "set-address", "1", "--peer", "127.0.0.1:1"]), 5, "LEVEL_TOO_LOW");
+    assert_refused(
+        &cluster.stampede(&["member", "set-address", "1", "--peer", "127.0.0.1:1"]),
+        5,
+        "LEVEL_TOO_LOW",
+    );
     cluster.kill(1);
     cluster.move_node(1);
     set_offline(&cluster, 1);

@@ -11,7 +11,12 @@ const DROPPED: &str = "stampede_log_lines_dropped_total";
 #[test]
 fn node_starts_among_unrelated_and_empty_variables() {
     let mut cluster = Cluster::with_settings(1, &["node.disk_floor=1.5 mb", "log.level=INFO"]);
-    let variables = [("STAMPEDE_IMAGE", "stampede"), ("STAMPEDE_VERSION", "1"), ("STAMPEDE_JOIN", ""), ("STAMPEDE_ADMIN", "")];
+    let variables = [
+        ("STAMPEDE_IMAGE", "stampede"),
+        ("STAMPEDE_VERSION", "1"),
+        ("STAMPEDE_JOIN", ""),
+        ("STAMPEDE_ADMIN", ""),
+    ];
     cluster.start_in(1, &variables.map(|(name, value)| (name, OsStr::new(value))));
     cluster.until_started(1);
     assert_eq!(cluster.metric(1, "stampede_storage_disk_floor_bytes"), Some(1_500_000));
@@ -25,8 +30,11 @@ fn node_starts_among_unrelated_and_empty_variables() {
 fn accepts(cluster: &Cluster, token: &str) -> bool {
     let mut stream = TcpStream::connect(cluster.webhook_address(1)).unwrap();
     stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-    let head = "POST /v1/webhooks/xendit HTTP/1.1\r\nHost: node\r\nConnection: close\r\nContent-Length: 2";
-    stream.write_all(format!("{head}\r\nX-Callback-Token: {token}\r\n\r\n{{}}").as_bytes()).unwrap();
+    let head =
+        "POST /v1/webhooks/xendit HTTP/1.1\r\nHost: node\r\nConnection: close\r\nContent-Length: 2";
+    stream
+        .write_all(format!("{head}\r\nX-Callback-Token: {token}\r\n\r\n{{}}").as_bytes())
+        .unwrap();
     let mut response = String::new();
     stream.read_to_string(&mut response).unwrap();
     assert!(response.starts_with("HTTP/1.1 "), "{response}");
@@ -61,7 +69,9 @@ fn with_unread_log() -> (Cluster, std::io::PipeReader) {
     cluster.start_as(1, command);
     cluster.until_started(1);
     cluster.form();
-    assert!(cluster.stampede(&["log-level", "set", "trace,openraft=trace,h2=trace"]).status.success());
+    assert!(
+        cluster.stampede(&["log-level", "set", "trace,openraft=trace,h2=trace"]).status.success()
+    );
     until("lines are dropped", || {
         assert!(cluster.stampede(&["order", "place", "--series", "CPN"]).status.success());
         cluster.metric(1, DROPPED) > Some(0)
@@ -103,5 +113,8 @@ fn log_that_is_read_again_gets_the_last_lines() {
     assert_eq!(cluster.wait(1).code(), Some(0));
     let log = reading.join().unwrap();
     assert!(log.contains("\"event\":\"stopped\""));
-    assert!(log.lines().all(|line| serde_json::from_str::<serde_json::Value>(line).is_ok()), "only whole lines are dropped");
+    assert!(
+        log.lines().all(|line| serde_json::from_str::<serde_json::Value>(line).is_ok()),
+        "only whole lines are dropped"
+    );
 }

@@ -26,7 +26,11 @@ fn init_refuses_members_with_different_keys() {
 
     restart_all(&mut cluster, &[]);
     let init = cluster.stampede(&["init"]);
-    assert!(init.status.success() && stderr(&init).contains("keep a copy of the serial key"), "{}", stderr(&init));
+    assert!(
+        init.status.success() && stderr(&init).contains("keep a copy of the serial key"),
+        "{}",
+        stderr(&init)
+    );
 
     // No series exists yet that would expose a key that is changed afterwards.
     cluster.until_leader();
@@ -44,7 +48,11 @@ fn join_with_another_key_is_refused_and_keeps_its_token() {
     command.args(["--join", &token, "--set", &other_key(&cluster)]);
     cluster.start_as(node, command);
     assert_eq!(cluster.wait(node).code(), Some(5));
-    assert!(cluster.log(node).contains("next: copy the cluster's serial key to"), "{}", cluster.log(node));
+    assert!(
+        cluster.log(node).contains("next: copy the cluster's serial key to"),
+        "{}",
+        cluster.log(node)
+    );
     assert_eq!(cluster.members().len(), 3);
 
     cluster.start_joining(node, &token);

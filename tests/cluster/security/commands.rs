@@ -13,23 +13,41 @@ use crate::harness::Cluster;
 fn run(cluster: &Cluster, line: &str) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_stampede"));
     command.args(line.split_whitespace()).args(["-o", "json"]).current_dir(cluster.path(""));
-    command.env_remove("STAMPEDE_CONTEXT").env("STAMPEDE_CONTEXTS_FILE", cluster.path("contexts.toml")).output().unwrap()
+    command
+        .env_remove("STAMPEDE_CONTEXT")
+        .env("STAMPEDE_CONTEXTS_FILE", cluster.path("contexts.toml"))
+        .output()
+        .unwrap()
 }
 
 #[test]
 fn commands_of_the_manual_make_the_folders_and_never_overwrite_a_key() {
     let cluster = Cluster::new(1);
     let manual = repository_file("docs/operate/security.md");
-    let block = manual.split("```sh\n").find(|block| block.starts_with("stampede cert create-ca")).unwrap();
-    let lines: Vec<_> = block.split("```").next().unwrap().lines().filter_map(|line| line.strip_prefix("stampede ")).collect();
+    let block =
+        manual.split("```sh\n").find(|block| block.starts_with("stampede cert create-ca")).unwrap();
+    let lines: Vec<_> = block
+        .split("```")
+        .next()
+        .unwrap()
+        .lines()
+        .filter_map(|line| line.strip_prefix("stampede "))
+        .collect();
     let outputs: Vec<_> = lines.iter().map(|line| assert_ok(&run(&cluster, line))).collect();
-    assert_eq!(outputs[3][0]["admin"], json!(["node1.example:7703", "node2.example:7703", "node3.example:7703"]));
-    let shown = assert_ok(&run(&cluster, "cert inspect certs/node2.example certs/admin-ops/tls.crt"));
+    assert_eq!(
+        outputs[3][0]["admin"],
+        json!(["node1.example:7703", "node2.example:7703", "node3.example:7703"])
+    );
+    let shown =
+        assert_ok(&run(&cluster, "cert inspect certs/node2.example certs/admin-ops/tls.crt"));
     let identities: Vec<_> = shown.as_array().unwrap().iter().map(|row| &row["identity"]).collect();
     assert_eq!(identities, ["spiffe://prod/node", "CA spiffe://prod", "spiffe://prod/admin/ops"]);
     assert_eq!(shown[0]["hosts"], json!(["127.0.0.1", "::1", "localhost", "node2.example"]));
 
-    let keys = || ["ca.key", "node1.example/tls.key", "admin-ops/tls.key"].map(|name| cluster.path(&format!("certs/{name}")));
+    let keys = || {
+        ["ca.key", "node1.example/tls.key", "admin-ops/tls.key"]
+            .map(|name| cluster.path(&format!("certs/{name}")))
+    };
     assert!(keys().iter().all(|key| key.metadata().unwrap().permissions().mode() & 0o777 == 0o600));
     let before = keys().map(|key| fs::read(key).unwrap());
     lines[..3].iter().for_each(|line| assert_refused(&run(&cluster, line), 5, "already exists"));
@@ -47,10 +65,17 @@ fn commands_of_the_manual_make_the_folders_and_never_overwrite_a_key() {
     }
     assert_eq!(keys().map(|key| fs::read(key).unwrap()), before);
 
-    let renewed = assert_ok(&run(&cluster, "cert create-node NODE1.example. --overwrite --valid-for 50years"));
+    let renewed = assert_ok(&run(
+        &cluster,
+        "cert create-node NODE1.example. --overwrite --valid-for 50years",
+    ));
     assert_eq!(renewed[0]["expires_at_ms"], outputs[0][0]["expires_at_ms"], "it ends with its CA");
     fs::write(&keys()[1], &before[1]).unwrap();
-    assert_refused(&run(&cluster, "cert inspect certs/node1.example"), 12, "tls.key is not the key of tls.crt");
+    assert_refused(
+        &run(&cluster, "cert inspect certs/node1.example"),
+        12,
+        "tls.key is not the key of tls.crt",
+    );
 }
 
 #[test]
@@ -59,25 +84,61 @@ fn context_replaces_all_flags() {
     let server = cluster.client_address(1);
     let admin = cluster.admin_address(1);
     assert_refused(&run(&cluster, "context set prod --tls-dir nowhere"), 4, "nowhere/ca.crt");
-    assert_ok(&run(&cluster, &format!("context set prod --server https://{server} --admin {admin} --tls-dir certs/admin-ops")));
+    assert_ok(&run(
+        &cluster,
+        &format!(
+            "context set prod --server https://{server} --admin {admin} --tls-dir certs/admin-ops"
+        ),
+    ));
     assert_ok(&run(&cluster, "key create portal shop --file shop.key"));
-    let second = format!("context set shop --server {server} --admin {admin} --tls-dir certs --api-key-file shop.key");
+    let second = format!(
+        "context set shop --server {server} --admin {admin} --tls-dir certs --api-key-file \
+         shop.key"
+    );
     assert_refused(&run(&cluster, &second), 0, "select it with `stampede context use shop`");
-    assert_refused(&run(&cluster, &format!("series list --admin {server}")), 1, "call it on the admin port");
-    assert_refused(&run(&cluster, &format!("order place --series CPN --server {admin}")), 1, "call it on the client port");
+    assert_refused(
+        &run(&cluster, &format!("series list --admin {server}")),
+        1,
+        "call it on the admin port",
+    );
+    assert_refused(
+        &run(&cluster, &format!("order place --series CPN --server {admin}")),
+        1,
+        "call it on the client port",
+    );
     let repeated = run(&cluster, "init --portal-limit 5.000");
-    assert_refused(&repeated, 5, "has no limits: run `stampede portal quota set --portal-limit 5000`");
-    assert_eq!(assert_ok(&run(&cluster, "portal quota list"))[0]["version"], 0, "an existing cluster gets no limits");
+    assert_refused(
+        &repeated,
+        5,
+        "has no limits: run `stampede portal quota set --portal-limit 5000`",
+    );
+    assert_eq!(
+        assert_ok(&run(&cluster, "portal quota list"))[0]["version"],
+        0,
+        "an existing cluster gets no limits"
+    );
     assert_eq!(cluster.data_dir(1).metadata().unwrap().permissions().mode() & 0o777, 0o700);
     assert_ok(&run(&cluster, "order place --series CPN"));
     assert_refused(&run(&cluster, "order place --series CPN --context shop"), 4, "portal shop may");
     assert_ok(&run(&cluster, "context use shop"));
     assert_ok(&run(&cluster, "order place --series CPN --account shop.1"));
     assert_ok(&run(&cluster, &format!("refund list --tls-dir {}", ca.client("clerk", "desk"))));
-    assert_refused(&run(&cluster, &format!("status --context none --admin {admin}")), 4, "requires TLS");
-    let anonymous = run(&cluster, &format!("status --context none --admin {admin} --tls-dir certs"));
-    assert_eq!(serde_json::from_slice::<serde_json::Value>(&anonymous.stdout).unwrap()[0]["role"], "denied");
-    assert_refused(&run(&cluster, &format!("top --looks 1 --context none --admin {admin}")), 4, "requires TLS");
+    assert_refused(
+        &run(&cluster, &format!("status --context none --admin {admin}")),
+        4,
+        "requires TLS",
+    );
+    let anonymous =
+        run(&cluster, &format!("status --context none --admin {admin} --tls-dir certs"));
+    assert_eq!(
+        serde_json::from_slice::<serde_json::Value>(&anonymous.stdout).unwrap()[0]["role"],
+        "denied"
+    );
+    assert_refused(
+        &run(&cluster, &format!("top --looks 1 --context none --admin {admin}")),
+        4,
+        "requires TLS",
+    );
     assert_refused(&run(&cluster, "status --context prdo"), 7, "no context \"prdo\"");
     assert_eq!(assert_ok(&run(&cluster, "context delete shop"))[0]["current"], false);
     fs::write(cluster.path("contexts.toml"), "current = ").unwrap();
@@ -85,17 +146,25 @@ fn context_replaces_all_flags() {
     assert_ok(&run(&cluster, "version"));
     fs::remove_file(cluster.path("contexts.toml")).unwrap();
     std::os::unix::fs::symlink("contexts.toml", cluster.path("contexts.toml")).unwrap();
-    assert_refused(&run(&cluster, &format!("status --admin {admin}")), 9, "cannot read the contexts");
+    assert_refused(
+        &run(&cluster, &format!("status --admin {admin}")),
+        9,
+        "cannot read the contexts",
+    );
 }
 
 #[test]
 fn listener_beyond_loopback_needs_tls_and_roles_or_insecure() {
     let (cluster, _ca) = configured(1);
     let validate = |settings: &str| {
-        let settings: String = settings.split_whitespace().map(|setting| format!(" --set {setting}")).collect();
+        let settings: String =
+            settings.split_whitespace().map(|setting| format!(" --set {setting}")).collect();
         run(
             &cluster,
-            &format!("config validate --config shared.toml --config node-1.toml --set listen.admin=0.0.0.0:1{settings}"),
+            &format!(
+                "config validate --config shared.toml --config node-1.toml --set \
+                 listen.admin=0.0.0.0:1{settings}"
+            ),
         )
     };
     for (settings, code, said) in [

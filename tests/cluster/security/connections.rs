@@ -6,7 +6,10 @@ use std::path::Path;
 
 use stampede::transport::security::Dialer;
 
-use super::{Ca, assert_ok, assert_refused, configured, denials, dialer, last_index, run_as, secure, sell, start};
+use super::{
+    Ca, assert_ok, assert_refused, configured, denials, dialer, last_index, run_as, secure, sell,
+    start,
+};
 use crate::harness::{Cluster, WAIT_TIMEOUT, until};
 
 const PLACE: [&str; 4] = ["order", "place", "--series", "CPN"];
@@ -31,10 +34,18 @@ fn wrong_certificates_are_refused_by_name() {
     let other_ca = Ca::new(cluster.path("other"), "test");
     let foreign = other_ca.client("admin", "ops");
     assert_refused(&run_as(&cluster, "", &PLACE), 4, "this port requires TLS");
-    assert_refused(&run_as(&cluster, &ca.anonymous(), &PLACE), 4, "needs a client certificate or an API key");
+    assert_refused(
+        &run_as(&cluster, &ca.anonymous(), &PLACE),
+        4,
+        "needs a client certificate or an API key",
+    );
     assert_refused(&run_as(&cluster, &foreign, &PLACE), 3, "was not issued by a CA in our ca.crt");
     assert_refused(&run_as(&cluster, &ca.trusted_by(foreign), &PLACE), 3, "does not trust its CA");
-    assert_refused(&run_as(&cluster, &ca.folder("localhost"), &PLACE), 4, "a node's certificate has no role");
+    assert_refused(
+        &run_as(&cluster, &ca.folder("localhost"), &PLACE),
+        4,
+        "a node's certificate has no role",
+    );
 
     for (dialer, cause) in [
         (Dialer::Plaintext, "this port requires TLS"),
@@ -45,7 +56,10 @@ fn wrong_certificates_are_refused_by_name() {
         let refusal = peer_refusal(&cluster, &dialer);
         assert!(refusal.contains(cause), "{refusal}");
     }
-    let expired = || denials(&brief, &cluster.admin_address(1), &[]).is_err_and(|why| why.contains("which has expired"));
+    let expired = || {
+        denials(&brief, &cluster.admin_address(1), &[])
+            .is_err_and(|why| why.contains("which has expired"))
+    };
     until("the node refuses the expired certificate", expired);
     assert_refused(&run_as(&cluster, &ca.folder("admin-brief"), &PLACE), 4, "tls.crt expired");
     assert_eq!(last_index(&cluster), before);
@@ -56,36 +70,53 @@ fn wrong_certificates_are_refused_by_name() {
 fn trusted_ca_does_not_admit_another_cluster() {
     let (mut cluster, ca) = configured(1);
     let staging = Ca::new(cluster.path("staging"), "staging");
-    let both = [&ca, &staging].map(|ca| std::fs::read_to_string(ca.folder("ca.crt")).unwrap()).concat();
+    let both =
+        [&ca, &staging].map(|ca| std::fs::read_to_string(ca.folder("ca.crt")).unwrap()).concat();
     std::fs::write(cluster.path("tls/ca.crt"), both).unwrap();
     start(&mut cluster);
     let cause = "the certificate is of cluster staging, not test";
-    assert_refused(&run_as(&cluster, &ca.trusted_by(staging.client("admin", "ops")), &PLACE), 4, cause);
+    assert_refused(
+        &run_as(&cluster, &ca.trusted_by(staging.client("admin", "ops")), &PLACE),
+        4,
+        cause,
+    );
     assert_eq!(peer_refusal(&cluster, &dialer(&ca.trusted_by(staging.node("localhost")))), cause);
 }
 
 #[test]
 fn stalled_handshakes_block_nobody_and_denials_are_logged_at_a_bounded_rate() {
     let (cluster, ca) = secure(1);
-    let addresses = [cluster.client_address(1), cluster.admin_address(1), cluster.peer_address(1), cluster.webhook_address(1)];
+    let addresses = [
+        cluster.client_address(1),
+        cluster.admin_address(1),
+        cluster.peer_address(1),
+        cluster.webhook_address(1),
+    ];
     let stall = |(address, start): (&String, &[u8])| {
         let mut stream = TcpStream::connect(address).unwrap();
         stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
         stream.write_all(start).unwrap();
         stream
     };
-    let stalled: Vec<_> =
-        addresses.iter().flat_map(|address| [(address, &[][..]), (address, &[0x16, 3, 1, 2])]).map(stall).collect();
+    let stalled: Vec<_> = addresses
+        .iter()
+        .flat_map(|address| [(address, &[][..]), (address, &[0x16, 3, 1, 2])])
+        .map(stall)
+        .collect();
     sell(&cluster);
     for mut stream in stalled {
-        let closed =
-            stream.read_to_end(&mut Vec::new()).err().is_none_or(|error| error.kind() == std::io::ErrorKind::ConnectionReset);
+        let closed = stream
+            .read_to_end(&mut Vec::new())
+            .err()
+            .is_none_or(|error| error.kind() == std::io::ErrorKind::ConnectionReset);
         assert!(closed, "the node closes it");
     }
     let calls = ["/stampede.v1.IssuanceService/PlaceOrder"; 200];
     denials(&dialer(&ca.client("verifier", "kiosk")), &cluster.client_address(1), &calls).unwrap();
     assert_eq!(denied(&cluster, "not_permitted"), 200);
-    until("the denial is logged", || cluster.log(1).contains("verifier kiosk may not call PlaceOrder"));
+    until("the denial is logged", || {
+        cluster.log(1).contains("verifier kiosk may not call PlaceOrder")
+    });
     assert_eq!(cluster.log(1).matches("verifier kiosk").count(), 1);
 }
 
@@ -93,10 +124,17 @@ fn stalled_handshakes_block_nobody_and_denials_are_logged_at_a_bounded_rate() {
 fn https_get(trusted: &str, address: &str, path: &str) -> Result<String, String> {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
     let get = async {
-        let tcp = tokio::net::TcpStream::connect(address).await.map_err(|error| error.to_string())?;
-        let mut stream = dialer(trusted).secure(tcp, "localhost", false).await.map_err(|error| error.to_string())?;
+        let tcp =
+            tokio::net::TcpStream::connect(address).await.map_err(|error| error.to_string())?;
+        let mut stream = dialer(trusted)
+            .secure(tcp, "localhost", false)
+            .await
+            .map_err(|error| error.to_string())?;
         stream
-            .write_all(format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n").as_bytes())
+            .write_all(
+                format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+                    .as_bytes(),
+            )
             .await
             .unwrap();
         let mut response = String::new();
@@ -113,8 +151,12 @@ fn http_ports_serve_https_and_the_webhook_port_reloads_its_own_certificate() {
     let folder = public.node("localhost");
     cluster.settings[1] = format!("gateways.tls_dir={folder}");
     cluster.start(1);
-    let get = |ca: &Ca, address: String, path| https_get(&ca.anonymous(), &address, path).unwrap_or_else(|why| why);
-    until("the node has started", || get(&ca, cluster.metrics_address(1), "/startupz").starts_with("HTTP/1.1 200"));
+    let get = |ca: &Ca, address: String, path| {
+        https_get(&ca.anonymous(), &address, path).unwrap_or_else(|why| why)
+    };
+    until("the node has started", || {
+        get(&ca, cluster.metrics_address(1), "/startupz").starts_with("HTTP/1.1 200")
+    });
     assert_eq!(cluster.http(1, "/metrics"), Some((400, "This port requires HTTPS.\n".to_owned())));
     assert!(get(&public, cluster.webhook_address(1), "/").starts_with("HTTP/1.1 404"));
     assert!(get(&ca, cluster.webhook_address(1), "/").contains("not issued by a CA"));
@@ -122,7 +164,9 @@ fn http_ports_serve_https_and_the_webhook_port_reloads_its_own_certificate() {
     for name in ["tls.crt", "tls.key"] {
         std::fs::copy(Path::new(&new).join(name), Path::new(&folder).join(name)).unwrap();
     }
-    until("the new certificate is served", || get(&renewed, cluster.webhook_address(1), "/").starts_with("HTTP/1.1 404"));
+    until("the new certificate is served", || {
+        get(&renewed, cluster.webhook_address(1), "/").starts_with("HTTP/1.1 404")
+    });
     cluster.form();
     until("gRPC health works in plaintext", || cluster.is_serving(1));
 }

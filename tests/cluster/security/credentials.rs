@@ -11,7 +11,9 @@ use stampede::proto::drill::drill_service_client::DrillServiceClient;
 use stampede::transport::security::{Certificate, Connector};
 
 use super::roles::audit;
-use super::{Ca, assert_ok, assert_refused, configured, denials, dialer, run_as, secure, sell, watches};
+use super::{
+    Ca, assert_ok, assert_refused, configured, denials, dialer, run_as, secure, sell, watches,
+};
 use crate::harness::{Cluster, until};
 
 const UNKNOWN_ORDER: &str = "0192f8c0-7b1e-7c3a-9d52-4e6f8a0b1c2d";
@@ -29,11 +31,22 @@ fn create(cluster: &Cluster, file: &str, args: &[&str]) -> Key {
 }
 
 fn run_with(cluster: &Cluster, key: &Key, args: &[&str]) -> Output {
-    run_as(cluster, cluster.path("certs").to_str().unwrap(), &[args, &["--api-key-file", &key.file]].concat())
+    run_as(
+        cluster,
+        cluster.path("certs").to_str().unwrap(),
+        &[args, &["--api-key-file", &key.file]].concat(),
+    )
 }
 
 fn row(cluster: &Cluster, key: &Key) -> Value {
-    cluster.json(None, &["key", "list"]).as_array().unwrap().iter().find(|row| row["id"] == key.id).unwrap().clone()
+    cluster
+        .json(None, &["key", "list"])
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|row| row["id"] == key.id)
+        .unwrap()
+        .clone()
 }
 
 fn said(output: &Output) -> String {
@@ -60,7 +73,8 @@ fn copy_folder(cluster: &Cluster, from: &str, name: &str) -> String {
 #[test]
 fn followers_record_the_use_of_keys_and_exports_and_a_survivor_still_gives_a_backup() {
     let (mut cluster, ca) = secure(3);
-    let [used, idle] = ["used.key", "idle.key"].map(|file| create(&cluster, file, &["auditor", "books"]));
+    let [used, idle] =
+        ["used.key", "idle.key"].map(|file| create(&cluster, file, &["auditor", "books"]));
     until("all nodes know the keys", || cluster.same_digest());
     let leader = cluster.until_leader();
     let auditor = ca.client("auditor", "books");
@@ -71,16 +85,33 @@ fn followers_record_the_use_of_keys_and_exports_and_a_survivor_still_gives_a_bac
     }
     until("the use is recorded", || row(&cluster, &used)["last_used_at_ms"].is_u64());
     let last_use = row(&cluster, &used);
-    let [export, backup, survivor] = ["own.jsonl", "backup", "survivor"].map(|name| cluster.path(name).display().to_string());
-    for command in [&["audit", "export", &export][..], &["check", "invariants"], &["backup", "create", &backup]] {
+    let [export, backup, survivor] =
+        ["own.jsonl", "backup", "survivor"].map(|name| cluster.path(name).display().to_string());
+    for command in [
+        &["audit", "export", &export][..],
+        &["check", "invariants"],
+        &["backup", "create", &backup],
+    ] {
         assert_ok(&run_with(&cluster, &used, &[command, &at_follower].concat()));
     }
-    assert!(fs::read_to_string(&export).unwrap().contains("export the audit trail"), "the record precedes the data");
+    assert!(
+        fs::read_to_string(&export).unwrap().contains("export the audit trail"),
+        "the record precedes the data"
+    );
 
     let socket = format!("unix:{}", cluster.data_dir(follower).join("admin.sock").display());
     let leader = cluster.until_leader();
     if leader != follower {
-        let rescue = cluster.stampede(&["key", "create", "admin", "rescue", "--admin", &socket, "--timeout", "60s"]);
+        let rescue = cluster.stampede(&[
+            "key",
+            "create",
+            "admin",
+            "rescue",
+            "--admin",
+            &socket,
+            "--timeout",
+            "60s",
+        ]);
         assert_refused(&rescue, 8, &format!("the leader is node {leader}"));
     }
 
@@ -88,9 +119,18 @@ fn followers_record_the_use_of_keys_and_exports_and_a_survivor_still_gives_a_bac
     cluster.start(follower);
     cluster.until_started(follower);
     cluster.json(None, &["backup", "create", &survivor, "--stale", "--admin", &socket]);
-    assert!(cluster.log(follower).lines().any(|line| line.contains("export_not_recorded") && line.contains("admin uid-")));
+    assert!(
+        cluster
+            .log(follower)
+            .lines()
+            .any(|line| line.contains("export_not_recorded") && line.contains("admin uid-"))
+    );
     assert_eq!(cluster.metric(follower, "stampede_exports_not_recorded_total"), Some(1));
-    cluster.nodes().into_iter().filter(|node| *node != follower).for_each(|node| cluster.start(node));
+    cluster
+        .nodes()
+        .into_iter()
+        .filter(|node| *node != follower)
+        .for_each(|node| cluster.start(node));
     until("the cluster is whole", || cluster.same_digest() && cluster.leader().is_some());
 
     assert_eq!(row(&cluster, &used), last_use);
@@ -98,20 +138,32 @@ fn followers_record_the_use_of_keys_and_exports_and_a_survivor_still_gives_a_bac
     let lines = audit(&cluster, &auditor);
     // An entry whose outcome was unknown is repeated, but no call has one of its own.
     assert!((1..5).contains(&of_cluster(&lines, "RECORD_KEY_USE").count()));
-    let mut requests: Vec<_> =
-        of_cluster(&lines, "RECORD_REQUEST").map(|it| json!([it["request"], it["caller"]["credential_id"]])).collect();
+    let mut requests: Vec<_> = of_cluster(&lines, "RECORD_REQUEST")
+        .map(|it| json!([it["request"], it["caller"]["credential_id"]]))
+        .collect();
     requests.dedup();
-    let by_key = ["export the audit trail", "scan the ledger", "take a backup"].map(|request| json!([request, used.id]));
-    assert_eq!(requests, [&by_key[..], &[json!(["export the audit trail", key_hash(&auditor)])]].concat());
+    let by_key = ["export the audit trail", "scan the ledger", "take a backup"]
+        .map(|request| json!([request, used.id]));
+    assert_eq!(
+        requests,
+        [&by_key[..], &[json!(["export the audit trail", key_hash(&auditor)])]].concat()
+    );
 }
 
 #[test]
 fn expired_key_is_refused_and_its_stream_ends() {
     let (cluster, _ca) = secure(1);
-    for (flag, value) in [("--expires", "2020-01-01"), ("--valid-for", "0s"), ("--valid-for", "101years")] {
-        assert_refused(&cluster.stampede(&["key", "create", "clerk", "a", flag, value]), 2, "between 1 second and 100 years");
+    for (flag, value) in
+        [("--expires", "2020-01-01"), ("--valid-for", "0s"), ("--valid-for", "101years")]
+    {
+        assert_refused(
+            &cluster.stampede(&["key", "create", "clerk", "a", flag, value]),
+            2,
+            "between 1 second and 100 years",
+        );
     }
-    let lasting = create(&cluster, "lasting.key", &["clerk", "a", "--expires", "2099-01-01 07:00 WIB"]);
+    let lasting =
+        create(&cluster, "lasting.key", &["clerk", "a", "--expires", "2099-01-01 07:00 WIB"]);
     assert_eq!(row(&cluster, &lasting)["expires_at_ms"], 4_070_908_800_000_u64);
     let short = create(&cluster, "short.key", &["auditor", "books", "--valid-for", "1h"]);
     let has_metric = |key: &Key| {
@@ -120,7 +172,8 @@ fn expired_key_is_refused_and_its_stream_ends() {
     };
     assert!(has_metric(&short) && row(&cluster, &short)["expired"] == false);
     let anonymous = cluster.path("certs").display().to_string();
-    let stream = cluster.spawn_command(&["events", "--tls-dir", &anonymous, "--api-key-file", &short.file]);
+    let stream =
+        cluster.spawn_command(&["events", "--tls-dir", &anonymous, "--api-key-file", &short.file]);
     until("the stream is open", || watches(&cluster) == 1);
 
     set_clock(&cluster, 2 * 60 * 60 * 1_000);
@@ -137,7 +190,8 @@ fn set_clock(cluster: &Cluster, ahead_ms: i64) {
     let connector = Connector::Local(cluster.data_dir(1).join("admin.sock"));
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
         let endpoint = tonic::transport::Endpoint::from_static("http://localhost");
-        let mut client = DrillServiceClient::new(endpoint.connect_with_connector(connector).await.unwrap());
+        let mut client =
+            DrillServiceClient::new(endpoint.connect_with_connector(connector).await.unwrap());
         client.set_clock(SetClockRequest { ahead_ms, gain_ppm: 0 }).await.unwrap();
     });
 }
@@ -147,36 +201,67 @@ fn keys_of_one_name_are_one_person_whom_one_command_revokes() {
     let (cluster, ca) = secure(1);
     let certificate = ca.client("clerk", "leaver");
     let colleague = ca.client("clerk", "stayer");
-    let [first, second] = ["first.key", "second.key"].map(|file| create(&cluster, file, &["clerk", "leaver"]));
+    let [first, second] =
+        ["first.key", "second.key"].map(|file| create(&cluster, file, &["clerk", "leaver"]));
     let namesake = create(&cluster, "namesake.key", &["auditor", "leaver"]);
     for key in [&first, &second] {
         let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
-        assert_ok(&run_with(&cluster, key, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]));
+        assert_ok(&run_with(
+            &cluster,
+            key,
+            &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"],
+        ));
     }
     let lines = audit(&cluster, &ca.folder("admin-ops"));
-    let commands =
-        lines.iter().flat_map(|line| line["commands"].as_array().unwrap()).filter(|it| it["caller"]["role"] == "clerk");
-    assert_eq!(commands.map(|it| it["caller"]["credential_id"].as_str().unwrap()).collect::<Vec<_>>(), [&first.id, &second.id]);
+    let commands = lines
+        .iter()
+        .flat_map(|line| line["commands"].as_array().unwrap())
+        .filter(|it| it["caller"]["role"] == "clerk");
+    assert_eq!(
+        commands.map(|it| it["caller"]["credential_id"].as_str().unwrap()).collect::<Vec<_>>(),
+        [&first.id, &second.id]
+    );
     cluster.json(None, &["settings", "set", "--second-clerk-above-idr", "1"]);
-    let pay = ["order", "pay", UNKNOWN_ORDER, "--gateway", "manual", "--payment-id", "p", "--amount-idr", "5000"];
+    let pay = [
+        "order",
+        "pay",
+        UNKNOWN_ORDER,
+        "--gateway",
+        "manual",
+        "--payment-id",
+        "p",
+        "--amount-idr",
+        "5000",
+    ];
     assert_ok(&run_with(&cluster, &first, &[&pay[..], &["--approve"]].concat()));
     assert_refused(&run_with(&cluster, &second, &pay), 5, "APPROVAL_REQUIRED");
     assert_ok(&run_as(&cluster, &colleague, &pay));
     cluster.json(None, &["settings", "set", "--second-clerk-above-idr", "off"]);
     assert_ok(&run_with(&cluster, &first, &["refund", "claim", "manual/p"]));
-    assert_ok(&run_with(&cluster, &second, &["refund", "settle", "manual/p", "--amount-idr", "5000", "--reference", "t"]));
+    assert_ok(&run_with(
+        &cluster,
+        &second,
+        &["refund", "settle", "manual/p", "--amount-idr", "5000", "--reference", "t"],
+    ));
 
-    let revoke = |name| cluster.stampede(&["key", "revoke", "--role", "clerk", "--name", name, "-o", "json"]);
+    let revoke = |name| {
+        cluster.stampede(&["key", "revoke", "--role", "clerk", "--name", name, "-o", "json"])
+    };
     assert_refused(&revoke("laever"), 0, "knows no credentials of clerk laever");
     assert_refused(&cluster.stampede(&["key", "revoke", "--name", "leaver"]), 2, "--role");
     let revoked = revoke("Leaver");
     assert_eq!(assert_ok(&revoked)["keys"].as_array().unwrap().len(), 2);
-    assert!(said(&revoked).contains("auditor leaver is another holder") && !said(&revoked).contains("knows no"));
+    assert!(
+        said(&revoked).contains("auditor leaver is another holder")
+            && !said(&revoked).contains("knows no")
+    );
     let read = ["refund", "list"];
     let assert_ended = |cluster: &Cluster| {
-        for output in
-            [run_with(cluster, &first, &read), run_with(cluster, &second, &read), run_as(cluster, &certificate, &read)]
-        {
+        for output in [
+            run_with(cluster, &first, &read),
+            run_with(cluster, &second, &read),
+            run_as(cluster, &certificate, &read),
+        ] {
             assert_refused(&output, 4, "of clerk leaver is revoked");
         }
         assert_ok(&run_with(cluster, &namesake, &read));
@@ -184,7 +269,15 @@ fn keys_of_one_name_are_one_person_whom_one_command_revokes() {
     };
     assert_ended(&cluster);
     let kept = key_hash(&certificate);
-    let again = cluster.stampede(&["cert", "create-client", "clerk", "leaver", "--overwrite", "--dir", &ca.anonymous()]);
+    let again = cluster.stampede(&[
+        "cert",
+        "create-client",
+        "clerk",
+        "leaver",
+        "--overwrite",
+        "--dir",
+        &ca.anonymous(),
+    ]);
     assert_refused(&again, 5, "clerk leaver is revoked");
     assert_eq!(key_hash(&certificate), kept);
     assert_ok(&run_with(&cluster, &create(&cluster, "new.key", &["clerk", "leaver"]), &read));
@@ -199,7 +292,14 @@ fn name_is_usable_again_for_a_certificate_that_is_issued_later() {
     cluster.form();
     cluster.json(None, &["key", "revoke", "--role", "portal", "--name", "shop"]);
     set_clock(&cluster, 0);
-    assert_ok(&cluster.stampede(&["cert", "create-client", "portal", "shop", "--dir", &ca.anonymous()]));
+    assert_ok(&cluster.stampede(&[
+        "cert",
+        "create-client",
+        "portal",
+        "shop",
+        "--dir",
+        &ca.anonymous(),
+    ]));
     assert_ok(&run_as(&cluster, &ca.folder("portal-shop"), &["series", "list"]));
 }
 
@@ -209,7 +309,8 @@ fn revocation_of_a_folder_takes_all_its_certificates_and_none_of_another_cluster
     let folder = ca.client("clerk", "desk");
     let earlier = copy_folder(&cluster, &folder, "earlier");
     ca.cert(&["create-client", "clerk", "desk", "--overwrite"]);
-    let revoke = |path: &str| cluster.stampede(&["key", "revoke", "--certificate", path, "-o", "json"]);
+    let revoke =
+        |path: &str| cluster.stampede(&["key", "revoke", "--certificate", path, "-o", "json"]);
     let staging = Ca::new(cluster.path("staging"), "staging").client("clerk", "desk");
     assert_refused(&revoke(&staging), 2, "revoking: certificate is of cluster staging, not test");
     let twin = Ca::new(cluster.path("twin"), "test").client("clerk", "desk");
@@ -234,8 +335,16 @@ fn revocation_of_a_folder_takes_all_its_certificates_and_none_of_another_cluster
     let own = ca.client("admin", "self");
     let earlier = copy_folder(&cluster, &own, "earlier-admin");
     ca.cert(&["create-client", "admin", "self", "--overwrite"]);
-    assert_refused(&run_as(&cluster, &own, &["key", "revoke", "--role", "admin", "--name", "self"]), 5, "--yes");
-    assert_refused(&run_as(&cluster, &own, &["key", "revoke", "--certificate", &own]), 0, "that you are using");
+    assert_refused(
+        &run_as(&cluster, &own, &["key", "revoke", "--role", "admin", "--name", "self"]),
+        5,
+        "--yes",
+    );
+    assert_refused(
+        &run_as(&cluster, &own, &["key", "revoke", "--certificate", &own]),
+        0,
+        "that you are using",
+    );
     for folder in [&own, &earlier] {
         assert_refused(&run_as(&cluster, folder, &["key", "list"]), 4, "is revoked");
     }
@@ -250,26 +359,53 @@ fn mistakes_with_keys_are_named() {
         assert_refused(&careless, 0, warning);
     }
     let bank = create(&cluster, "bank.key", &["gateway", "bank"]);
-    let reverse = ["payment", "reverse", "xendit/p", "--kind", "chargeback", "--reference", "r", "--yes"];
-    assert_refused(&run_with(&cluster, &bank, &reverse), 4, "may do this only for payments of the gateway bank");
-    assert_refused(&run_with(&cluster, &fast, &["order", "place", "--series", "CPN"]), 4, "such as shopfast.buyer-1");
+    let reverse =
+        ["payment", "reverse", "xendit/p", "--kind", "chargeback", "--reference", "r", "--yes"];
+    assert_refused(
+        &run_with(&cluster, &bank, &reverse),
+        4,
+        "may do this only for payments of the gateway bank",
+    );
+    assert_refused(
+        &run_with(&cluster, &fast, &["order", "place", "--series", "CPN"]),
+        4,
+        "such as shopfast.buyer-1",
+    );
     sell(&cluster);
 
     let key = fs::read_to_string(&fast.file).unwrap().trim().to_owned();
     let admin = ca.folder("admin-ops");
     let as_admin = |flag: &str, value: &str| {
         let mut curl = Command::new("curl");
-        curl.args(["--silent", "--noproxy", "*", "--write-out", " %{http_code}", flag, value]).current_dir(&admin);
+        curl.args(["--silent", "--noproxy", "*", "--write-out", " %{http_code}", flag, value])
+            .current_dir(&admin);
         curl.args(["--cacert", "ca.crt", "--cert", "tls.crt", "--key", "tls.key"]);
-        let output = curl.arg(format!("https://{}/v1/accounts/cli/balance", cluster.client_address(1))).output().unwrap();
+        let output = curl
+            .arg(format!("https://{}/v1/accounts/cli/balance", cluster.client_address(1)))
+            .output()
+            .unwrap();
         String::from_utf8(output.stdout).unwrap()
     };
     assert!(as_admin("--header", "Authorization: Bearer of-a-proxy").ends_with(" 200"));
     assert!(as_admin("--header", &format!("Authorization: bearer  {key}")).ends_with(" 403"));
-    let forms = ["Authorization: KEY", "Authorization: Bearer \"KEY\"", "Authorization: Token KEY", "X-API-Key: KEY"];
-    for (flag, form) in forms.map(|form| ("--header", form)).into_iter().chain([("--user", "KEY:"), ("--user", "shop:KEY")]) {
+    let forms = [
+        "Authorization: KEY",
+        "Authorization: Bearer \"KEY\"",
+        "Authorization: Token KEY",
+        "X-API-Key: KEY",
+    ];
+    for (flag, form) in forms
+        .map(|form| ("--header", form))
+        .into_iter()
+        .chain([("--user", "KEY:"), ("--user", "shop:KEY")])
+    {
         let body = as_admin(flag, &form.replace("KEY", &key));
-        assert!(body.ends_with(" 401") && body.contains("authorization: Bearer stampede_") && !body.contains(&key), "{body}");
+        assert!(
+            body.ends_with(" 401")
+                && body.contains("authorization: Bearer stampede_")
+                && !body.contains(&key),
+            "{body}"
+        );
     }
 }
 
@@ -278,14 +414,24 @@ fn anonymous_denials_leave_room_in_the_log_for_a_revoked_key() {
     let (cluster, ca) = secure(1);
     let key = create(&cluster, "leaked.key", &["clerk", "desk"]);
     cluster.json(None, &["key", "revoke", &key.id]);
-    let services = stampede::transport::security::table::TABLE.iter().filter(|(service, _)| service.starts_with("stampede."));
-    let paths: Vec<_> =
-        services.flat_map(|(service, methods)| methods.iter().map(move |(method, _)| format!("/{service}/{method}"))).collect();
-    denials(&dialer(&ca.anonymous()), &cluster.admin_address(1), &paths.iter().map(String::as_str).collect::<Vec<_>>())
-        .unwrap();
+    let services = stampede::transport::security::table::TABLE
+        .iter()
+        .filter(|(service, _)| service.starts_with("stampede."));
+    let paths: Vec<_> = services
+        .flat_map(|(service, methods)| {
+            methods.iter().map(move |(method, _)| format!("/{service}/{method}"))
+        })
+        .collect();
+    denials(
+        &dialer(&ca.anonymous()),
+        &cluster.admin_address(1),
+        &paths.iter().map(String::as_str).collect::<Vec<_>>(),
+    )
+    .unwrap();
     assert_refused(&run_with(&cluster, &key, &["refund", "list"]), 4, "is revoked");
     until("both lines are logged", || {
         let log = cluster.log(1);
-        log.contains(&format!("the API key {} of clerk desk is revoked", key.id)) && log.contains("denials_not_logged")
+        log.contains(&format!("the API key {} of clerk desk is revoked", key.id))
+            && log.contains("denials_not_logged")
     });
 }

@@ -27,7 +27,9 @@ print(verified)
 ";
 
 fn buy(cluster: &Cluster, account: &str) -> String {
-    let order = cluster.json(None, &["order", "place", "--series", "CPN", "--account", account])["order_id"].clone();
+    let order = cluster.json(None, &["order", "place", "--series", "CPN", "--account", account])
+        ["order_id"]
+        .clone();
     cluster.json(None, &["order", "pay", order.as_str().unwrap(), "--gateway", "manual"]);
     order.as_str().unwrap().to_owned()
 }
@@ -45,7 +47,9 @@ fn feed(cluster: &Cluster, options: &[&str]) -> Vec<Value> {
 }
 
 fn ids_of(cluster: &Cluster, prefix: &str) -> BTreeSet<String> {
-    let own = feed(cluster, &[]).into_iter().filter(|event| event["account_id"].as_str().unwrap().starts_with(prefix));
+    let own = feed(cluster, &[])
+        .into_iter()
+        .filter(|event| event["account_id"].as_str().unwrap().starts_with(prefix));
     own.map(|event| event["id"].as_str().unwrap().to_owned()).collect()
 }
 
@@ -54,7 +58,13 @@ fn webhook(cluster: &Cluster, args: &[&str]) -> Value {
 }
 
 fn endpoint(cluster: &Cluster, portal: &str) -> Value {
-    webhook(cluster, &["list"]).as_array().unwrap().iter().find(|row| row["portal"] == portal).cloned().unwrap_or_default()
+    webhook(cluster, &["list"])
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|row| row["portal"] == portal)
+        .cloned()
+        .unwrap_or_default()
 }
 
 fn secret(cluster: &Cluster) -> String {
@@ -64,7 +74,8 @@ fn secret(cluster: &Cluster) -> String {
 fn verified(cluster: &Cluster, deliveries: &[Delivery], secret: &str) -> usize {
     let file = cluster.path("deliveries.json");
     fs::write(&file, json!(deliveries).to_string()).unwrap();
-    let output = Command::new("python3").args(["-c", VERIFY]).arg(file).arg(secret).output().unwrap();
+    let output =
+        Command::new("python3").args(["-c", VERIFY]).arg(file).arg(secret).output().unwrap();
     assert_ok(&output).as_u64().unwrap().try_into().unwrap()
 }
 
@@ -76,7 +87,11 @@ fn until_all_delivered(cluster: &Cluster, receiver: &Receiver, prefix: &str, fro
 
 #[test]
 fn portals_read_their_events_and_get_them_as_webhooks() {
-    if !Command::new("python3").args(["-c", "import standardwebhooks"]).output().is_ok_and(|it| it.status.success()) {
+    if !Command::new("python3")
+        .args(["-c", "import standardwebhooks"])
+        .output()
+        .is_ok_and(|it| it.status.success())
+    {
         return skip("standardwebhooks");
     }
     let (mut cluster, ca) = secure(3);
@@ -94,7 +109,10 @@ fn portals_read_their_events_and_get_them_as_webhooks() {
         let body = delivery.json();
         assert!(events.contains(&body["data"]) && body["type"] == body["data"]["type"], "{body}");
         let sent = humantime::parse_rfc3339(body["timestamp"].as_str().unwrap()).unwrap();
-        assert_eq!(json!(sent.duration_since(std::time::UNIX_EPOCH).unwrap().as_millis()), body["data"]["time_ms"]);
+        assert_eq!(
+            json!(sent.duration_since(std::time::UNIX_EPOCH).unwrap().as_millis()),
+            body["data"]["time_ms"]
+        );
     }
     assert_eq!(verified(&cluster, &live.deliveries(), &secret(&cluster)), live.deliveries().len());
     feed_shows_each_role_its_part(&cluster, &ca, &events);
@@ -104,7 +122,9 @@ fn portals_read_their_events_and_get_them_as_webhooks() {
     live.answer(|_| None);
     let before = live.deliveries().len();
     buy(&cluster, "shop.c");
-    until("both endpoints have a request", || live.deliveries().len() > before && !dead.deliveries().is_empty());
+    until("both endpoints have a request", || {
+        live.deliveries().len() > before && !dead.deliveries().is_empty()
+    });
     cluster.kill(cluster.until_leader());
     let before = live.deliveries().len();
     cluster.until_leader();
@@ -122,31 +142,63 @@ fn portals_read_their_events_and_get_them_as_webhooks() {
     webhook(&cluster, &["replay", "shop", "--from", "2024-09-02"]);
     until_all_delivered(&cluster, &live, "shop.", before);
     assert_eq!(webhook(&cluster, &["remove", "shop"])["state"], "removed");
-    assert_refused(&cluster.stampede(&["portal", "webhook", "secret", "shop"]), 7, "has no webhook endpoint");
+    assert_refused(
+        &cluster.stampede(&["portal", "webhook", "secret", "shop"]),
+        7,
+        "has no webhook endpoint",
+    );
 
     let export = cluster.path("audit.jsonl").display().to_string();
     assert_ok(&cluster.stampede(&["audit", "export", &export]));
     assert_ok(&cluster.stampede(&["audit", "verify", &export]));
-    let written =
-        cluster.nodes().into_iter().map(|node| cluster.log(node)).collect::<String>() + &fs::read_to_string(export).unwrap();
-    assert!(written.contains("ROTATE_ENDPOINT_SECRET") && secrets.iter().all(|secret| !written.contains(&secret[6..])));
+    let written = cluster.nodes().into_iter().map(|node| cluster.log(node)).collect::<String>()
+        + &fs::read_to_string(export).unwrap();
+    assert!(
+        written.contains("ROTATE_ENDPOINT_SECRET")
+            && secrets.iter().all(|secret| !written.contains(&secret[6..]))
+    );
 }
 
 fn only_an_admin_sets_an_endpoint(cluster: &Cluster, ca: &Ca, live: &Receiver, dead: &Receiver) {
     let ca_file = cluster.path("receiver.crt").display().to_string();
     fs::write(&ca_file, &live.ca_pem).unwrap();
-    let set = ["portal", "webhook", "set", "shop", &live.url, "--ca-file", &ca_file, "--allow-network", "127.0.0.1"];
+    let set = [
+        "portal",
+        "webhook",
+        "set",
+        "shop",
+        &live.url,
+        "--ca-file",
+        &ca_file,
+        "--allow-network",
+        "127.0.0.1",
+    ];
     let operator = ca.client("operator", "sre");
     assert_refused(&run_as(cluster, &operator, &set), 4, "may not call ChangeEndpoint");
     assert_refused(&cluster.stampede(&set[..7]), 2, "leads to the internal address 127.0.0.1");
     let with_key = cluster.path("with-key.pem").display().to_string();
-    fs::write(&with_key, live.ca_pem.clone() + &fs::read_to_string(format!("{operator}/tls.key")).unwrap()).unwrap();
-    assert_refused(&cluster.stampede(&[&set[..6], &[&with_key], &set[7..]].concat()), 2, "and no private key");
+    fs::write(
+        &with_key,
+        live.ca_pem.clone() + &fs::read_to_string(format!("{operator}/tls.key")).unwrap(),
+    )
+    .unwrap();
+    assert_refused(
+        &cluster.stampede(&[&set[..6], &[&with_key], &set[7..]].concat()),
+        2,
+        "and no private key",
+    );
     assert_eq!(webhook(cluster, &["list"]), json!([]));
 
     let created = cluster.json(None, &set);
-    assert_eq!(json!([created["state"], created["accounts"], created["ca"]]), json!(["active", "shop.*", "own"]));
-    assert_refused(&run_as(cluster, &operator, &["portal", "webhook", "secret", "shop"]), 4, "may not call GetEndpointSecret");
+    assert_eq!(
+        json!([created["state"], created["accounts"], created["ca"]]),
+        json!(["active", "shop.*", "own"])
+    );
+    assert_refused(
+        &run_as(cluster, &operator, &["portal", "webhook", "secret", "shop"]),
+        4,
+        "may not call GetEndpointSecret",
+    );
     webhook(cluster, &["set", "rival", &dead.url, "--allow-network", "127.0.0.0/8"]);
 
     let set = ["portal", "webhook", "set", "site", &dead.url, "--allow-network", "127.0.0.1"];
@@ -161,14 +213,26 @@ fn feed_shows_each_role_its_part(cluster: &Cluster, ca: &Ca, events: &[Value]) {
     let kinds: Vec<_> = events.iter().map(|event| &event["type"]).collect();
     assert_eq!(
         json!(kinds),
-        json!(["order.paid", "order.paid", "order.paid", "document.stamped", "order.voided", "refund.due"])
+        json!([
+            "order.paid",
+            "order.paid",
+            "order.paid",
+            "document.stamped",
+            "order.voided",
+            "refund.due"
+        ])
     );
     let shop = bearer(cluster, "portal", "shop");
     let clerk = bearer(cluster, "clerk", "desk");
     let drill = bearer(cluster, "drill", "weekly");
     until("all nodes know the keys", || cluster.same_digest());
     let get = |node, options: &[&str], query: &str| {
-        curl(ca, &format!("https://{}/v1/events?{query}", cluster.client_address(node)), options, None)
+        curl(
+            ca,
+            &format!("https://{}/v1/events?{query}", cluster.client_address(node)),
+            options,
+            None,
+        )
     };
     let mut paged = Vec::new();
     let mut cursor = String::new();
@@ -181,13 +245,30 @@ fn feed_shows_each_role_its_part(cluster: &Cluster, ca: &Ca, events: &[Value]) {
     assert_eq!(feed(cluster, &["--tls-dir", &ca.client("portal", "rival")]), events[..1]);
     assert_eq!(feed(cluster, &["--tls-dir", &ca.client("auditor", "bpk")]), events);
     assert_eq!(feed(cluster, &["--from", &events[3]["time_ms"].to_string()]), events[3..]);
-    let documents = [&events[3]["document"], &get(1, &["--header", &clerk], "").1["events"][3]["document"]];
-    assert_eq!(documents.map(|it| it["document_sha256"].clone()), [json!("5a1e".repeat(16)), json!("")]);
-    assert_eq!(get(1, &["--header", &drill, "--header", "stampede-drill: 7"], "").1["events"], json!([]));
-    assert_refused(&run_as(cluster, &ca.client("gateway", "bank"), &["portal", "events"]), 4, "may not call ListEvents");
+    let documents =
+        [&events[3]["document"], &get(1, &["--header", &clerk], "").1["events"][3]["document"]];
+    assert_eq!(
+        documents.map(|it| it["document_sha256"].clone()),
+        [json!("5a1e".repeat(16)), json!("")]
+    );
+    assert_eq!(
+        get(1, &["--header", &drill, "--header", "stampede-drill: 7"], "").1["events"],
+        json!([])
+    );
+    assert_refused(
+        &run_as(cluster, &ca.client("gateway", "bank"), &["portal", "events"]),
+        4,
+        "may not call ListEvents",
+    );
     assert_eq!(get(1, &[], "").0, 401);
     let damaged = format!("cursor=f{}", &cursor[1..]);
-    for query in [&damaged, "wait_ms=30001", "page_size=1001", "start=now&start_time_ms=1", "start_time_ms=9999999999999"] {
+    for query in [
+        &damaged,
+        "wait_ms=30001",
+        "page_size=1001",
+        "start=now&start_time_ms=1",
+        "start_time_ms=9999999999999",
+    ] {
         let (status, problem) = get(1, &["--header", &shop], query);
         assert_eq!(json!([status, problem["reason"]]), json!([400, "INVALID_FIELD"]), "{query}");
     }
@@ -197,24 +278,37 @@ fn feed_waits_for_an_event(cluster: &Cluster, ca: &Ca) {
     let leader = cluster.until_leader();
     let follower = cluster.nodes().into_iter().find(|node| *node != leader).unwrap();
     let revoked = cluster.path("revoked.key");
-    let key = cluster.json(None, &["key", "create", "portal", "shop", "--file", revoked.to_str().unwrap()]);
-    let [shop, revoked] = [cluster.path("shop.key"), revoked].map(|file| fs::read_to_string(file).unwrap());
+    let key = cluster
+        .json(None, &["key", "create", "portal", "shop", "--file", revoked.to_str().unwrap()]);
+    let [shop, revoked] =
+        [cluster.path("shop.key"), revoked].map(|file| fs::read_to_string(file).unwrap());
     until("all nodes know the key", || cluster.same_digest());
     let url = format!("https://{}/v1/events", cluster.client_address(follower));
     let get = |key: &str, query: &str| {
-        curl(ca, &format!("{url}?{query}"), &["--header", &format!("Authorization: Bearer {}", key.trim())], None)
+        curl(
+            ca,
+            &format!("{url}?{query}"),
+            &["--header", &format!("Authorization: Bearer {}", key.trim())],
+            None,
+        )
     };
     let started = || {
-        let page = stampede::testing::MetricsPage::parse(&cluster.http(follower, "/metrics").unwrap().1);
+        let page =
+            stampede::testing::MetricsPage::parse(&cluster.http(follower, "/metrics").unwrap().1);
         page.sum_with("grpc_server_started_total", &["grpc_method=\"ListEvents\""]).unwrap()
     };
 
     // While nothing happens, the leader records nothing.
     let last = feed(cluster, &[]).last().unwrap()["position"]["log_index"].as_u64();
-    until("the deliveries are recorded", || endpoint(cluster, "shop")["next_log_index"].as_u64() > last);
+    until("the deliveries are recorded", || {
+        endpoint(cluster, "shop")["next_log_index"].as_u64() > last
+    });
     let recorded = endpoint(cluster, "shop");
     let (_, idle) = get(&shop, "start=now&wait_ms=2500");
-    assert_eq!((&idle["events"], &idle["has_more"], endpoint(cluster, "shop")), (&json!([]), &json!(false), recorded));
+    assert_eq!(
+        (&idle["events"], &idle["has_more"], endpoint(cluster, "shop")),
+        (&json!([]), &json!(false), recorded)
+    );
 
     let query = format!("wait_ms=30000&cursor={}", idle["next_cursor"].as_str().unwrap());
     let before = started();
@@ -228,7 +322,11 @@ fn feed_waits_for_an_event(cluster: &Cluster, ca: &Ca) {
         let order = buy(cluster, "shop.d");
         let [(_, page), (status, _)] = waiting.map(|call| call.join().unwrap());
         assert_eq!(
-            json!([page["events"].as_array().unwrap().len(), page["events"][0]["order_id"], status]),
+            json!([
+                page["events"].as_array().unwrap().len(),
+                page["events"][0]["order_id"],
+                status
+            ]),
             json!([1, order, 401])
         );
     });
@@ -239,13 +337,27 @@ fn failing_event_is_listed_and_blocks_no_other(cluster: &Cluster, live: &Receive
     let bad = buy(cluster, "shop.bad");
     let good = buy(cluster, "shop.good");
     let last = feed(cluster, &[]).last().unwrap()["position"]["log_index"].as_u64();
-    until("the cursor has passed both", || endpoint(cluster, "shop")["next_log_index"].as_u64() > last);
-    assert!(live.deliveries().iter().any(|it| it.status == Some(200) && it.json()["data"]["order_id"] == good));
-    until("the next retry is minutes away", || webhook(cluster, &["failures", "shop"])[0]["retries"] == 1);
+    until("the cursor has passed both", || {
+        endpoint(cluster, "shop")["next_log_index"].as_u64() > last
+    });
+    assert!(
+        live.deliveries()
+            .iter()
+            .any(|it| it.status == Some(200) && it.json()["data"]["order_id"] == good)
+    );
+    until("the next retry is minutes away", || {
+        webhook(cluster, &["failures", "shop"])[0]["retries"] == 1
+    });
     let listed = webhook(cluster, &["failures", "shop"]);
-    assert_eq!(json!([listed[0]["order_id"], listed[0]["problem"], listed[1]]), json!([bad, "HTTP status 422", null]));
+    assert_eq!(
+        json!([listed[0]["order_id"], listed[0]["problem"], listed[1]]),
+        json!([bad, "HTTP status 422", null])
+    );
     let leader = cluster.until_leader();
-    assert_eq!(cluster.metric(leader, "stampede_portal_webhook_failures{portal=\"shop\"}"), Some(1));
+    assert_eq!(
+        cluster.metric(leader, "stampede_portal_webhook_failures{portal=\"shop\"}"),
+        Some(1)
+    );
     live.answer(|_| Some(200));
     webhook(cluster, &["replay", "shop", "--failures"]);
     until_all_delivered(cluster, live, "shop.", 0);
@@ -260,8 +372,15 @@ fn both_secrets_sign_during_a_rotation(cluster: &Cluster, live: &Receiver) -> Ve
         secrets.push(secret(cluster));
         let order = buy(cluster, "shop.e");
         until_all_delivered(cluster, live, "shop.", 0);
-        let delivery = live.deliveries().into_iter().find(|it| it.json()["data"]["order_id"] == order);
-        assert_eq!(secrets.iter().map(|secret| verified(cluster, delivery.as_slice(), secret)).collect::<Vec<_>>(), expected);
+        let delivery =
+            live.deliveries().into_iter().find(|it| it.json()["data"]["order_id"] == order);
+        assert_eq!(
+            secrets
+                .iter()
+                .map(|secret| verified(cluster, delivery.as_slice(), secret))
+                .collect::<Vec<_>>(),
+            expected
+        );
     }
     secrets
 }

@@ -4,8 +4,11 @@ use serde_json::Value;
 
 use super::{assert_ok, run_as, secure};
 
-const ORDERS: [&str; 3] =
-    ["0192f8c0-0000-7000-8000-000000000001", "0192f8c0-0000-7000-8000-000000000002", "0192f8c0-0000-7000-8000-000000000003"];
+const ORDERS: [&str; 3] = [
+    "0192f8c0-0000-7000-8000-000000000001",
+    "0192f8c0-0000-7000-8000-000000000002",
+    "0192f8c0-0000-7000-8000-000000000003",
+];
 
 #[test]
 fn large_rows_wait_for_the_second_clerk_and_the_others_go_on() {
@@ -13,16 +16,22 @@ fn large_rows_wait_for_the_second_clerk_and_the_others_go_on() {
     let [ani, budi] = ["ani", "budi"].map(|name| ca.client("clerk", name));
     cluster.json(None, &["settings", "set", "--second-clerk-above-idr", "50000"]);
     let file = cluster.path("file.csv").display().to_string();
-    let run = |clerk: &str, line: &str| run_as(&cluster, clerk, &line.split(' ').chain([file.as_str()]).collect::<Vec<_>>());
+    let run = |clerk: &str, line: &str| {
+        run_as(&cluster, clerk, &line.split(' ').chain([file.as_str()]).collect::<Vec<_>>())
+    };
     let recorded = || cluster.json(None, &["payment", "list"]).as_array().unwrap().len();
     let [large, small, claimed] = ORDERS;
 
-    let rows =
-        [(large, 90_000), (small, 9_000), (claimed, 9_000)].map(|(id, idr)| format!("\n{id},{idr},Settlement,2026-11-03"));
+    let rows = [(large, 90_000), (small, 9_000), (claimed, 9_000)]
+        .map(|(id, idr)| format!("\n{id},{idr},Settlement,2026-11-03"));
     std::fs::write(&file, format!("Order ID,Amount,Status,Date{}", rows.concat())).unwrap();
     let apply = "reconcile --gateway midtrans --apply --yes";
     let alone = run(&ani, apply);
-    assert!(alone.status.code() == Some(12) && String::from_utf8_lossy(&alone.stderr).contains("--approve"), "{alone:?}");
+    assert!(
+        alone.status.code() == Some(12)
+            && String::from_utf8_lossy(&alone.stderr).contains("--approve"),
+        "{alone:?}"
+    );
     assert_ok(&run(&budi, &format!("{apply} --approve")));
     assert_eq!(recorded(), 2);
     assert_ok(&run(&ani, apply));
@@ -31,15 +40,21 @@ fn large_rows_wait_for_the_second_clerk_and_the_others_go_on() {
     // Returns the exit code, and each row's outcome with the reason of a refusal.
     let settle = |clerk: &str, flag: &str| {
         let output = run(clerk, &format!("refund settle{flag} --file"));
-        let rows: Vec<Value> = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
+        let rows: Vec<Value> =
+            serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
         let reason = |row: &Value| {
-            ["APPROVAL_REQUIRED", "REFUND_CLAIMED"].into_iter().find(|it| row["message"].to_string().contains(it))
+            ["APPROVAL_REQUIRED", "REFUND_CLAIMED"]
+                .into_iter()
+                .find(|it| row["message"].to_string().contains(it))
         };
-        let results: Vec<_> = rows.iter().map(|row| reason(row).or(row["outcome"].as_str()).unwrap()).collect();
+        let results: Vec<_> =
+            rows.iter().map(|row| reason(row).or(row["outcome"].as_str()).unwrap()).collect();
         format!("{}: {}", output.status.code().unwrap(), results.join(" "))
     };
-    let write =
-        |rows: &[String]| std::fs::write(&file, format!("payment,amount,reference,status\n{}", rows.join("\n"))).unwrap();
+    let write = |rows: &[String]| {
+        std::fs::write(&file, format!("payment,amount,reference,status\n{}", rows.join("\n")))
+            .unwrap()
+    };
     let paid = |id, idr, reference| format!("midtrans/{id},{idr},{reference},success");
     assert_ok(&run_as(&cluster, &budi, &["refund", "claim", &format!("midtrans/{claimed}")]));
     write(&[paid(large, 90_000, "t-1"), paid(claimed, 9_000, "t-2"), paid(small, 9_000, "t-3")]);

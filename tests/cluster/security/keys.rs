@@ -19,16 +19,30 @@ fn revocation_reaches_every_node_and_open_streams_and_no_secret_is_kept() {
     let created = cluster.json(None, &["key", "create", "auditor", "books", "--file", &file]);
     let key = fs::read_to_string(&file).unwrap().trim().to_owned();
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
-    assert_refused(&cluster.stampede(&["key", "create", "auditor", "books", "--file", &file]), 5, "already exists");
+    assert_refused(
+        &cluster.stampede(&["key", "create", "auditor", "books", "--file", &file]),
+        5,
+        "already exists",
+    );
     until("all nodes know the key", || cluster.same_digest());
-    let credentials = [&["--tls-dir", &anonymous, "--api-key-file", &file][..], &["--tls-dir", &holder]];
+    let credentials =
+        [&["--tls-dir", &anonymous, "--api-key-file", &file][..], &["--tls-dir", &holder]];
     let follower = cluster.admin_address(cluster.until_leader() % 3 + 1);
-    let streams = credentials.map(|flags| cluster.spawn_command(&[&["events", "--admin", &follower], flags].concat()));
+    let streams = credentials
+        .map(|flags| cluster.spawn_command(&[&["events", "--admin", &follower], flags].concat()));
     until("both streams are open", || watches(&cluster) == 2);
 
     let wrong = cluster.path("wrong.key").display().to_string();
-    fs::write(&wrong, format!("{}{}", &key[..key.len() - 1], if key.ends_with('0') { '1' } else { '0' })).unwrap();
-    assert_refused(&run_as(&cluster, &anonymous, &["series", "list", "--api-key-file", &wrong]), 4, "the API key is unknown");
+    fs::write(
+        &wrong,
+        format!("{}{}", &key[..key.len() - 1], if key.ends_with('0') { '1' } else { '0' }),
+    )
+    .unwrap();
+    assert_refused(
+        &run_as(&cluster, &anonymous, &["series", "list", "--api-key-file", &wrong]),
+        4,
+        "the API key is unknown",
+    );
     assert_refused(&cluster.stampede(&["key", "revoke", "0000000000000000"]), 7, "KEY_UNKNOWN");
     cluster.json(None, &["key", "revoke", created["id"].as_str().unwrap()]);
     cluster.json(None, &["key", "revoke", "--certificate", &holder]);
@@ -46,22 +60,50 @@ fn revocation_reaches_every_node_and_open_streams_and_no_secret_is_kept() {
     cluster.start(1);
     cluster.until_started(1);
     until("all nodes know the revocations", || cluster.same_digest());
-    for (node, flags) in cluster.nodes().into_iter().flat_map(|node| credentials.map(|flags| (node, flags))) {
+    for (node, flags) in
+        cluster.nodes().into_iter().flat_map(|node| credentials.map(|flags| (node, flags)))
+    {
         assert_refused(&cluster.stampede_at(node, &[&["status"], flags].concat()), 4, "revoked");
     }
     let listed = cluster.json(None, &["key", "list"]);
-    assert_eq!(listed.as_array().unwrap().iter().filter(|row| row["revoked"] == true).count(), 2, "{listed}");
+    assert_eq!(
+        listed.as_array().unwrap().iter().filter(|row| row["revoked"] == true).count(),
+        2,
+        "{listed}"
+    );
 
     let bundle = cluster.path("bundle.tgz");
-    cluster.json(None, &["debug", "bundle", "--unredacted", "--metrics-apart", "100ms", "--file", bundle.to_str().unwrap()]);
+    cluster.json(
+        None,
+        &[
+            "debug",
+            "bundle",
+            "--unredacted",
+            "--metrics-apart",
+            "100ms",
+            "--file",
+            bundle.to_str().unwrap(),
+        ],
+    );
     let mut kept = Vec::new();
     flate2::read::GzDecoder::new(fs::File::open(bundle).unwrap()).read_to_end(&mut kept).unwrap();
     let history = serde_json::to_string(&audit(&cluster, &ca.folder("admin-ops"))).unwrap();
     assert!(history.contains("CREATE_KEY") && history.contains("REVOKE_CERTIFICATE"));
-    let pages = cluster.nodes().into_iter().map(|node| cluster.log(node) + &cluster.http(node, "/metrics").unwrap().1);
-    let kept = pages.collect::<String>() + &String::from_utf8_lossy(&kept) + &history + &listed.to_string();
+    let pages = cluster
+        .nodes()
+        .into_iter()
+        .map(|node| cluster.log(node) + &cluster.http(node, "/metrics").unwrap().1);
+    let kept = pages.collect::<String>()
+        + &String::from_utf8_lossy(&kept)
+        + &history
+        + &listed.to_string();
     let private_key = fs::read_to_string(cluster.path("tls/tls.key")).unwrap();
-    for secret in [&key[30..key.len() - 1], private_key.lines().nth(2).unwrap(), XENDIT_TOKEN, &"07".repeat(32)] {
+    for secret in [
+        &key[30..key.len() - 1],
+        private_key.lines().nth(2).unwrap(),
+        XENDIT_TOKEN,
+        &"07".repeat(32),
+    ] {
         assert!(!kept.contains(secret), "{secret}");
     }
 }
@@ -75,8 +117,19 @@ fn local_socket_gives_access_when_all_credentials_are_lost() {
     let file = cluster.path("rescue.key").display().to_string();
     assert_eq!(socket.metadata().unwrap().permissions().mode() & 0o777, 0o600);
     cluster.tls_dir = None;
-    cluster
-        .json(None, &["key", "create", "admin", "rescue", "--file", &file, "--admin", &format!("unix:{}", socket.display())]);
+    cluster.json(
+        None,
+        &[
+            "key",
+            "create",
+            "admin",
+            "rescue",
+            "--file",
+            &file,
+            "--admin",
+            &format!("unix:{}", socket.display()),
+        ],
+    );
     assert_ok(&run_as(&cluster, &ca.anonymous(), &["key", "list", "--api-key-file", &file]));
     let lines = audit(&cluster, &ca.client("auditor", "books"));
     assert!(lines.iter().any(|line| line["cluster"]["caller"]["credential"] == "local_socket"));
@@ -91,8 +144,16 @@ fn portal_key_can_own_the_accounts_from_before_roles() {
     let order = cluster.json(None, &["order", "list"])[0]["order_id"].as_str().unwrap().to_owned();
     for (name, accounts, code) in [("all", "", 0), ("some", "cl", 0), ("others", "web-", 7)] {
         let saved = cluster.path(name);
-        fs::write(&saved, cluster.stampede(&["key", "create", "portal", name, "--accounts", accounts]).stdout).unwrap();
-        let got = run_as(&cluster, &ca.anonymous(), &["order", "get", &order, "--api-key-file", saved.to_str().unwrap()]);
+        fs::write(
+            &saved,
+            cluster.stampede(&["key", "create", "portal", name, "--accounts", accounts]).stdout,
+        )
+        .unwrap();
+        let got = run_as(
+            &cluster,
+            &ca.anonymous(),
+            &["order", "get", &order, "--api-key-file", saved.to_str().unwrap()],
+        );
         assert_refused(&got, code, "");
     }
 }
@@ -103,19 +164,37 @@ fn grpcurl_connects_as_the_manual_says() {
         return skip("grpcurl");
     }
     let (cluster, ca) = secure(1);
-    cluster.json(None, &["key", "create", "portal", "shop", "--file", cluster.path("shop.key").to_str().unwrap()]);
+    cluster.json(
+        None,
+        &["key", "create", "portal", "shop", "--file", cluster.path("shop.key").to_str().unwrap()],
+    );
     let manual = repository_file("docs/operate/credentials.md");
-    let example = manual.split("```sh\n").find(|block| block.starts_with("grpcurl")).unwrap().split("```").next().unwrap();
+    let example = manual
+        .split("```sh\n")
+        .find(|block| block.starts_with("grpcurl"))
+        .unwrap()
+        .split("```")
+        .next()
+        .unwrap();
     let with_key = example.replace("node1.example:7700", &cluster.client_address(1));
     let header = r#"-H "authorization: Bearer $(cat shop.key)""#;
     let folder = ca.client("portal", "shop");
-    let run = |script: &str| Command::new("sh").args(["-c", script]).current_dir(cluster.path("")).output().unwrap();
+    let run = |script: &str| {
+        Command::new("sh").args(["-c", script]).current_dir(cluster.path("")).output().unwrap()
+    };
     let anonymous = run(&with_key.replace(header, ""));
     // The details are readable only if reflection describes them.
-    for said in ["needs a client certificate or an API key", r#""reason": "CREDENTIALS_INVALID""#, r#""effect": "none""#] {
+    for said in [
+        "needs a client certificate or an API key",
+        r#""reason": "CREDENTIALS_INVALID""#,
+        r#""effect": "none""#,
+    ] {
         assert_refused(&anonymous, 64 + 16, said);
     }
-    for script in [with_key.replace(header, &format!("-cert {folder}/tls.crt -key {folder}/tls.key")), with_key] {
+    for script in [
+        with_key.replace(header, &format!("-cert {folder}/tls.crt -key {folder}/tls.key")),
+        with_key,
+    ] {
         assert!(assert_ok(&run(&script)).to_string().contains("20000"));
     }
 }
@@ -133,9 +212,21 @@ fn node_that_missed_a_change_of_keys_checks_no_credentials() {
     cluster.until_started(1);
     let client = cluster.client_address(1);
     let anonymous = ca.anonymous();
-    let read = ["order", "get", "0191b1c2-7a00-7000-8000-000000000001", "--stale", "--server", &client, "--timeout", "3s"];
+    let read = [
+        "order",
+        "get",
+        "0191b1c2-7a00-7000-8000-000000000001",
+        "--stale",
+        "--server",
+        &client,
+        "--timeout",
+        "3s",
+    ];
     let as_both = |cluster: &_| {
-        [run_as(cluster, &stolen, &read), run_as(cluster, &anonymous, &[&read[..], &["--api-key-file", &file]].concat())]
+        [
+            run_as(cluster, &stolen, &read),
+            run_as(cluster, &anonymous, &[&read[..], &["--api-key-file", &file]].concat()),
+        ]
     };
     as_both(&cluster).iter().for_each(|output| assert_refused(output, 8, "has not caught up"));
     assert_eq!(cluster.statuses().len(), 1, "it can still be diagnosed");
@@ -151,10 +242,26 @@ fn renewed_certificate_leaves_its_predecessor_to_revoke() {
     let (cluster, ca) = secure(1);
     let folder = ca.client("clerk", "desk");
     let stolen = super::dialer(&folder);
-    let renewed = cluster.stampede(&["cert", "create-client", "clerk", "desk", "--overwrite", "--dir", &ca.anonymous()]);
+    let renewed = cluster.stampede(&[
+        "cert",
+        "create-client",
+        "clerk",
+        "desk",
+        "--overwrite",
+        "--dir",
+        &ca.anonymous(),
+    ]);
     let advice = String::from_utf8(renewed.stderr).unwrap();
-    cluster.json(None, &advice.split_once("run: stampede ").unwrap().1.split_whitespace().collect::<Vec<_>>());
-    let denied = super::denials(&stolen, &cluster.client_address(1), &["/stampede.v1.IssuanceService/RecordPayment"]).unwrap();
+    cluster.json(
+        None,
+        &advice.split_once("run: stampede ").unwrap().1.split_whitespace().collect::<Vec<_>>(),
+    );
+    let denied = super::denials(
+        &stolen,
+        &cluster.client_address(1),
+        &["/stampede.v1.IssuanceService/RecordPayment"],
+    )
+    .unwrap();
     assert!(denied[0].as_ref().unwrap().message().contains("revoked"));
     assert_ok(&run_as(&cluster, &folder, &["refund", "list"]));
 }

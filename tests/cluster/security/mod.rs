@@ -47,7 +47,12 @@ impl Ca {
     }
 
     fn cert(&self, args: &[&str]) {
-        let output = Command::new(env!("CARGO_BIN_EXE_stampede")).arg("cert").args(args).arg("--dir").arg(&self.0).output();
+        let output = Command::new(env!("CARGO_BIN_EXE_stampede"))
+            .arg("cert")
+            .args(args)
+            .arg("--dir")
+            .arg(&self.0)
+            .output();
         assert_ok(&output.unwrap());
     }
 
@@ -82,8 +87,10 @@ fn configured(nodes: usize) -> (Cluster, Ca) {
     let mut cluster = Cluster::new(nodes);
     let ca = Ca::new(cluster.path("certs"), "test");
     std::os::unix::fs::symlink(ca.node("localhost"), cluster.path("tls")).unwrap();
-    cluster.settings =
-        vec![format!("security.tls_dir={}", cluster.path("tls").display()), "security.metrics_tls=false".to_owned()];
+    cluster.settings = vec![
+        format!("security.tls_dir={}", cluster.path("tls").display()),
+        "security.metrics_tls=false".to_owned(),
+    ];
     cluster.tls_dir = Some(ca.client("admin", "ops").into());
     (cluster, ca)
 }
@@ -124,7 +131,8 @@ fn assert_refused(output: &Output, code: i32, cause: &str) {
 
 fn sell(cluster: &Cluster) {
     let placed = cluster.json(None, &["order", "place", "--series", "CPN"]);
-    cluster.json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
+    cluster
+        .json(None, &["order", "pay", placed["order_id"].as_str().unwrap(), "--gateway", "manual"]);
 }
 
 /// Waits until the leader has recorded so many keys of the members' certificates.
@@ -132,7 +140,8 @@ fn until_keys_recorded(cluster: &Cluster, count: usize) {
     let file = cluster.path("keys.jsonl").display().to_string();
     until("the members' keys are recorded", || {
         let is_exported = cluster.stampede(&["audit", "export", &file]).status.success();
-        is_exported && fs::read_to_string(&file).unwrap().matches("RECORD_NODE_KEY").count() >= count
+        is_exported
+            && fs::read_to_string(&file).unwrap().matches("RECORD_NODE_KEY").count() >= count
     });
 }
 
@@ -149,15 +158,21 @@ fn last_index(cluster: &Cluster) -> Value {
 
 /// Counts the event streams that the nodes have started to serve.
 fn watches(cluster: &Cluster) -> u64 {
-    let pages: String = cluster.nodes().into_iter().map(|node| cluster.http(node, "/metrics").unwrap().1).collect();
+    let pages: String =
+        cluster.nodes().into_iter().map(|node| cluster.http(node, "/metrics").unwrap().1).collect();
     let page = stampede::testing::MetricsPage::parse(&pages);
-    page.sum_with("grpc_server_started_total", &["grpc_method=\"WatchLedger\""]).unwrap_or(0.0).to_string().parse().unwrap()
+    page.sum_with("grpc_server_started_total", &["grpc_method=\"WatchLedger\""])
+        .unwrap_or(0.0)
+        .to_string()
+        .parse()
+        .unwrap()
 }
 
 fn dialer(folder: &str) -> Dialer {
     let folder = Path::new(folder);
     let pair = folder.join("tls.crt").exists().then(|| tls_dir::key_pair(folder).unwrap());
-    Dialer::of_client(&tls_dir::certificates(&folder.join("ca.crt")).unwrap(), pair.as_ref()).unwrap()
+    Dialer::of_client(&tls_dir::certificates(&folder.join("ca.crt")).unwrap(), pair.as_ref())
+        .unwrap()
 }
 
 /// Calls each path with a message that cannot be decoded, so that no call has an effect. Returns
@@ -167,22 +182,40 @@ fn denials(dialer: &Dialer, address: &str, paths: &[&str]) -> Result<Vec<Option<
 }
 
 /// Like [`denials`], for the ledger of a drill.
-fn denials_in(drill: Option<u64>, dialer: &Dialer, address: &str, paths: &[&str]) -> Result<Vec<Option<Status>>, String> {
+fn denials_in(
+    drill: Option<u64>,
+    dialer: &Dialer,
+    address: &str,
+    paths: &[&str],
+) -> Result<Vec<Option<Status>>, String> {
     let calls = async {
         let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
-        let channel = endpoint.connect_with_connector(Connector::Tcp(HttpConnector::new(), dialer.clone())).await;
+        let channel = endpoint
+            .connect_with_connector(Connector::Tcp(HttpConnector::new(), dialer.clone()))
+            .await;
         let mut channel = channel.map_err(|error| Fault::of_error(&error).to_string())?;
         let mut denials = Vec::new();
         for path in paths {
-            let body = tonic::body::Body::new(Full::new(bytes::Bytes::from_static(&[0, 0, 0, 0, 1, 0xff])));
-            let mut request = hyper::Request::post(*path).header("content-type", "application/grpc").body(body).unwrap();
+            let body = tonic::body::Body::new(Full::new(bytes::Bytes::from_static(&[
+                0, 0, 0, 0, 1, 0xff,
+            ])));
+            let mut request = hyper::Request::post(*path)
+                .header("content-type", "application/grpc")
+                .body(body)
+                .unwrap();
             request.headers_mut().extend(
-                drill.map(|id| ("stampede-drill".parse().unwrap(), id.into())).into_iter().collect::<hyper::HeaderMap>(),
+                drill
+                    .map(|id| ("stampede-drill".parse().unwrap(), id.into()))
+                    .into_iter()
+                    .collect::<hyper::HeaderMap>(),
             );
             std::future::poll_fn(|context| channel.poll_ready(context)).await.unwrap();
-            let response = channel.call(request).await.map_err(|error| Fault::of_error(&error).to_string())?;
+            let response =
+                channel.call(request).await.map_err(|error| Fault::of_error(&error).to_string())?;
             let status = Status::from_header_map(response.headers());
-            denials.push(status.filter(|status| matches!(status.code(), Code::Unauthenticated | Code::PermissionDenied)));
+            denials.push(status.filter(|status| {
+                matches!(status.code(), Code::Unauthenticated | Code::PermissionDenied)
+            }));
         }
         Ok(denials)
     };

@@ -28,7 +28,15 @@ fn secure_node_serves_portals() {
     fs::write(&large, " ".repeat(5_000_000)).unwrap();
     let body = format!("@{}", large.display());
     for _ in 0..5 {
-        let options = ["--http2", "-H", &shop, "-H", "Content-Type: application/json", "--data-binary", &body];
+        let options = [
+            "--http2",
+            "-H",
+            &shop,
+            "-H",
+            "Content-Type: application/json",
+            "--data-binary",
+            &body,
+        ];
         assert_eq!(curl(&ca, &url, &options, None).0, 413);
     }
 }
@@ -43,7 +51,19 @@ fn order(order_id: &str, account_id: &str) -> Value {
 
 fn personal_numbers_are_found_after_each_prefix(cluster: &Cluster, ca: &Ca, shop: &str) {
     let file = cluster.path("mart.key");
-    cluster.json(None, &["key", "create", "portal", "mart", "--accounts", "m24-", "--file", file.to_str().unwrap()]);
+    cluster.json(
+        None,
+        &[
+            "key",
+            "create",
+            "portal",
+            "mart",
+            "--accounts",
+            "m24-",
+            "--file",
+            file.to_str().unwrap(),
+        ],
+    );
     let mart = format!("Authorization: Bearer {}", fs::read_to_string(file).unwrap().trim());
     let rows = [
         (shop, "shop.9901010101900001", 400),
@@ -55,35 +75,73 @@ fn personal_numbers_are_found_after_each_prefix(cluster: &Cluster, ca: &Ca, shop
     ];
     for (number, (key, account, status)) in rows.into_iter().enumerate() {
         let order = order(&format!("0191b1c2-7a00-7000-8000-00000000010{number}"), account);
-        assert_eq!(curl(ca, &url(cluster, "/v1/orders"), &["-H", key], Some(&order)).0, status, "{account}");
+        assert_eq!(
+            curl(ca, &url(cluster, "/v1/orders"), &["-H", key], Some(&order)).0,
+            status,
+            "{account}"
+        );
     }
 }
 
 fn repeats_show_each_role_its_own_part(cluster: &Cluster, ca: &Ca, shop: &str) {
     let bank = bearer(cluster, "gateway", "bank");
-    let post = |key: &str, path: &str, body: &Value| curl(ca, &url(cluster, path), &["-H", key], Some(body)).1;
-    let payment = json!({ "gateway": "bank", "payment_id": "p-1", "order_id": ORDER, "amount_idr": 10_000 });
+    let post = |key: &str, path: &str, body: &Value| {
+        curl(ca, &url(cluster, path), &["-H", key], Some(body)).1
+    };
+    let payment =
+        json!({ "gateway": "bank", "payment_id": "p-1", "order_id": ORDER, "amount_idr": 10_000 });
     post(shop, "/v1/orders", &order(ORDER, "shop.buyer"));
     let first = post(&bank, "/v1/payments", &payment);
     post(shop, &format!("/v1/orders/{ORDER}/void"), &json!({}));
     let again = post(&bank, "/v1/payments", &payment);
-    let seen = json!([first["present"]["order"], again["present"]["order"], again["present"]["payment"]["refund"]["state"]]);
+    let seen = json!([
+        first["present"]["order"],
+        again["present"]["order"],
+        again["present"]["payment"]["refund"]["state"]
+    ]);
     assert_eq!(seen, json!([null, null, "due"]));
-    assert_eq!(post(shop, "/v1/orders", &order(ORDER, "shop.buyer"))["present"]["order"]["state"], "voided");
+    assert_eq!(
+        post(shop, "/v1/orders", &order(ORDER, "shop.buyer"))["present"]["order"]["state"],
+        "voided"
+    );
 
-    let place = ["order", "place", "--series", "CPN", "--account", "shop.buyer", "--order-id", ORDER];
-    assert!(String::from_utf8_lossy(&cluster.stampede(&place).stderr).contains("no longer awaiting payment"));
-    for command in [&place[..], &["order", "pay", ORDER, "--gateway", "bank", "--payment-id", "p-1"]] {
+    let place =
+        ["order", "place", "--series", "CPN", "--account", "shop.buyer", "--order-id", ORDER];
+    assert!(
+        String::from_utf8_lossy(&cluster.stampede(&place).stderr)
+            .contains("no longer awaiting payment")
+    );
+    for command in
+        [&place[..], &["order", "pay", ORDER, "--gateway", "bank", "--payment-id", "p-1"]]
+    {
         let printed = cluster.json(None, command);
-        assert_eq!(json!([printed["order_state"], printed["refund_state"]]), json!(["voided", "due"]), "{printed}");
+        assert_eq!(
+            json!([printed["order_state"], printed["refund_state"]]),
+            json!(["voided", "due"]),
+            "{printed}"
+        );
     }
 }
 
 /// Returns the status line and the headers, in lower case.
 fn head(ca: &Ca, url: &str, options: &[&str]) -> String {
     let mut command = Command::new("curl");
-    command.args(["-sS", "--noproxy", "*", "--max-time", "60", "--cacert", &ca.folder("ca.crt"), "-o", "/dev/null", "-D", "-"]);
-    String::from_utf8(command.arg(url).args(options).output().unwrap().stdout).unwrap().to_lowercase()
+    command.args([
+        "-sS",
+        "--noproxy",
+        "*",
+        "--max-time",
+        "60",
+        "--cacert",
+        &ca.folder("ca.crt"),
+        "-o",
+        "/dev/null",
+        "-D",
+        "-",
+    ]);
+    String::from_utf8(command.arg(url).args(options).output().unwrap().stdout)
+        .unwrap()
+        .to_lowercase()
 }
 
 /// Returns the log line of the first request id in `text`.
@@ -95,14 +153,23 @@ fn line_of(cluster: &Cluster, text: &str) -> Value {
 
 fn log_knows_each_request(cluster: &Cluster, ca: &Ca, shop: &str) {
     let body = order("0191b1c2-7a00-7000-8000-000000000200", "shop.buyer").to_string();
-    let write = ["-H", "Content-Type: application/json", "-H", "X-Request-Id: checkout-7", "-d", &body];
-    let placed = line_of(cluster, &head(ca, &url(cluster, "/v1/orders"), &[&write[..], &["-H", shop]].concat()));
-    assert!(placed["log_index"].as_u64().unwrap() > 0 && placed["caller_request_id"] == "checkout-7", "{placed}");
+    let write =
+        ["-H", "Content-Type: application/json", "-H", "X-Request-Id: checkout-7", "-d", &body];
+    let placed = line_of(
+        cluster,
+        &head(ca, &url(cluster, "/v1/orders"), &[&write[..], &["-H", shop]].concat()),
+    );
+    assert!(
+        placed["log_index"].as_u64().unwrap() > 0 && placed["caller_request_id"] == "checkout-7",
+        "{placed}"
+    );
     let denied = line_of(cluster, &head(ca, &url(cluster, "/v1/orders"), &write));
     let read = line_of(cluster, &head(ca, &url(cluster, "/v1/stock"), &["-H", shop]));
-    let in_cli = |args: &[&str]| line_of(cluster, &String::from_utf8_lossy(&cluster.stampede(args).stderr));
+    let in_cli =
+        |args: &[&str]| line_of(cluster, &String::from_utf8_lossy(&cluster.stampede(args).stderr));
     let refused = in_cli(&["order", "cancel", ORDER]);
-    let at_admin = in_cli(&["refund", "settle", "bank/none", "--amount-idr", "1", "--reference", "t-1"]);
+    let at_admin =
+        in_cli(&["refund", "settle", "bank/none", "--amount-idr", "1", "--reference", "t-1"]);
     let found = [placed, denied, read, refused, at_admin]
         .map(|line| format!("{} {}", line["method"], line["outcome"]).replace('"', ""));
     let expected = [
@@ -119,8 +186,20 @@ fn plaintext_gets_no_challenge_and_tls_gets_hsts(cluster: &Cluster, ca: &Ca) {
     let url = url(cluster, "/v1/stock");
     let named = ["--http1.1", "-H", "Host: meterai.example"];
     let plain = head(ca, &url.replace("https:", "http:"), &named);
-    assert!(plain.starts_with("http/1.1 403") && !plain.contains("www-authenticate") && !plain.contains("strict-"), "{plain}");
+    assert!(
+        plain.starts_with("http/1.1 403")
+            && !plain.contains("www-authenticate")
+            && !plain.contains("strict-"),
+        "{plain}"
+    );
     let secure = head(ca, &url, &named);
-    assert!(secure.contains("www-authenticate: bearer") && secure.contains("strict-transport-security: max-age="), "{secure}");
-    assert!(!head(ca, &url, &[]).contains("strict-"), "it would cover every server on this machine");
+    assert!(
+        secure.contains("www-authenticate: bearer")
+            && secure.contains("strict-transport-security: max-age="),
+        "{secure}"
+    );
+    assert!(
+        !head(ca, &url, &[]).contains("strict-"),
+        "it would cover every server on this machine"
+    );
 }

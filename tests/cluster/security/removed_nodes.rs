@@ -41,20 +41,39 @@ fn renew(cluster: &Cluster, ca: &Ca, node: u64) -> String {
 
 /// Whether the node's peer port refuses the certificate in `folder`, for calls of every kind.
 fn is_refused(cluster: &Cluster, node: u64, folder: &str) -> bool {
-    let paths = ["Identify", "Admit", "Vote"].map(|method| format!("/stampede.raft.v1.PeerService/{method}"));
-    let denied = denials(&dialer(folder), &cluster.peer_address(node), &paths.each_ref().map(String::as_str));
-    denied.is_ok_and(|all| all.iter().all(|denial| denial.as_ref().is_some_and(|status| status.message().contains(REFUSED))))
+    let paths = ["Identify", "Admit", "Vote"]
+        .map(|method| format!("/stampede.raft.v1.PeerService/{method}"));
+    let denied = denials(
+        &dialer(folder),
+        &cluster.peer_address(node),
+        &paths.each_ref().map(String::as_str),
+    );
+    denied.is_ok_and(|all| {
+        all.iter()
+            .all(|denial| denial.as_ref().is_some_and(|status| status.message().contains(REFUSED)))
+    })
 }
 
 /// Opens an idle stream of entries to node 1 in the name of node 2.
-async fn append_as_node_2(cluster: &Cluster, folder: &str) -> Result<Streaming<AppendResponse>, Status> {
+async fn append_as_node_2(
+    cluster: &Cluster,
+    folder: &str,
+) -> Result<Streaming<AppendResponse>, Status> {
     let endpoint = Endpoint::from_shared(format!("http://{}", cluster.peer_address(1))).unwrap();
-    let endpoint = endpoint.http2_keep_alive_interval(Duration::from_millis(200)).keep_alive_timeout(2 * WAIT_TIMEOUT);
-    let channel = endpoint.connect_with_connector(Connector::Tcp(HttpConnector::new(), dialer(folder))).await.unwrap();
+    let endpoint = endpoint
+        .http2_keep_alive_interval(Duration::from_millis(200))
+        .keep_alive_timeout(2 * WAIT_TIMEOUT);
+    let channel = endpoint
+        .connect_with_connector(Connector::Tcp(HttpConnector::new(), dialer(folder)))
+        .await
+        .unwrap();
     let cluster_id = DataDir::identity_at(&cluster.data_dir(1)).unwrap().unwrap().cluster_id;
     let mut request = Request::new(stream::pending::<AppendRequest>());
-    for (key, value) in [("stampede-cluster-id", cluster_id.as_str()), ("stampede-node-id", "2"), ("stampede-to-node-id", "1")]
-    {
+    for (key, value) in [
+        ("stampede-cluster-id", cluster_id.as_str()),
+        ("stampede-node-id", "2"),
+        ("stampede-to-node-id", "1"),
+    ] {
         request.metadata_mut().insert(key, value.parse().unwrap());
     }
     Ok(PeerServiceClient::new(channel).append(request).await?.into_inner())
@@ -85,8 +104,14 @@ fn removed_nodes_certificates_are_refused_unless_a_member_uses_them() {
         until("the certificate is refused", || is_refused(&cluster, node, folder));
     }
     assert!(!is_refused(&cluster, 1, &ca.folder("n2")));
-    runtime.block_on(async { tokio::time::timeout(WAIT_TIMEOUT, open.message()).await }).expect("the stream ends").unwrap_err();
-    assert_eq!(runtime.block_on(append_as_node_2(&cluster, &current)).unwrap_err().code(), Code::Unauthenticated);
+    runtime
+        .block_on(async { tokio::time::timeout(WAIT_TIMEOUT, open.message()).await })
+        .expect("the stream ends")
+        .unwrap_err();
+    assert_eq!(
+        runtime.block_on(append_as_node_2(&cluster, &current)).unwrap_err().code(),
+        Code::Unauthenticated
+    );
     start(&mut cluster, &ca, 3, None);
     assert_eq!(cluster.wait(3).code(), Some(24), "it still learns of its removal");
 
@@ -106,20 +131,40 @@ fn removed_nodes_certificates_are_refused_unless_a_member_uses_them() {
     // After a lost disk, node 5 replaces it with the same certificate.
     cluster.kill(3);
     cluster.wipe_disk(3);
-    let replace = cluster.spawn_command(&["member", "replace", "4", "--with", &cluster.peer_address(3), "--confirm", "test"]);
+    let replace = cluster.spawn_command(&[
+        "member",
+        "replace",
+        "4",
+        "--with",
+        &cluster.peer_address(3),
+        "--confirm",
+        "test",
+    ]);
     start(&mut cluster, &ca, 3, Some(&replace.token()));
     let (code, said) = replace.wait();
-    assert!(code == Some(0) && said.contains("still opens the peer port, because it is also that of node 5"), "{said}");
+    assert!(
+        code == Some(0)
+            && said.contains("still opens the peer port, because it is also that of node 5"),
+        "{said}"
+    );
     assert_eq!(remove(&cluster, "4"), "shared");
     let shared = renew(&cluster, &ca, 3);
-    until("no member uses it any more", || remove(&cluster, "4") == "refused" && is_refused(&cluster, 1, &shared));
+    until("no member uses it any more", || {
+        remove(&cluster, "4") == "refused" && is_refused(&cluster, 1, &shared)
+    });
 
     // An admin revokes a member's certificate, once the member has another.
-    assert_refused(&cluster.stampede(&["key", "revoke", "--certificate", &ca.folder("n2/tls.crt")]), 2, "is in use by node 2");
+    assert_refused(
+        &cluster.stampede(&["key", "revoke", "--certificate", &ca.folder("n2/tls.crt")]),
+        2,
+        "is in use by node 2",
+    );
     let stolen = renew(&cluster, &ca, 2);
     until("node 2 has loaded it", || cluster.log(2).contains("certificates reloaded"));
     cluster.json(None, &["key", "revoke", "--certificate", &stolen]);
-    until("the certificate is refused", || is_refused(&cluster, 2, &stolen) && is_refused(&cluster, 1, &stolen));
+    until("the certificate is refused", || {
+        is_refused(&cluster, 2, &stolen) && is_refused(&cluster, 1, &stolen)
+    });
     for file in ["tls.crt", "tls.key"] {
         fs::copy(Path::new(&stolen).join(file), Path::new(&ca.folder("n1")).join(file)).unwrap();
     }

@@ -14,7 +14,16 @@ pub(super) const ORDER: &str = "0191b1c2-7a00-7000-8000-000000000001";
 /// Returns the status and the JSON of a GET, or of a POST if there is a body.
 pub(super) fn curl(ca: &Ca, url: &str, options: &[&str], body: Option<&Value>) -> (u16, Value) {
     let mut command = Command::new("curl");
-    command.args(["--silent", "--show-error", "--noproxy", "*", "--max-time", "60", "--write-out", "%{http_code}"]);
+    command.args([
+        "--silent",
+        "--show-error",
+        "--noproxy",
+        "*",
+        "--max-time",
+        "60",
+        "--write-out",
+        "%{http_code}",
+    ]);
     command.args(["--cacert", &ca.folder("ca.crt"), url]).args(options);
     if let Some(body) = body {
         command.args(["--header", "Content-Type: application/json", "--data", &body.to_string()]);
@@ -39,7 +48,9 @@ fn rest_has_the_roles_of_grpc() {
     }
     let (cluster, ca) = secure(1);
     let url = |path: &str| format!("https://{}{path}", cluster.client_address(1));
-    let refusal = |(status, problem): (u16, Value)| (status, problem["reason"].as_str().unwrap_or_default().to_owned());
+    let refusal = |(status, problem): (u16, Value)| {
+        (status, problem["reason"].as_str().unwrap_or_default().to_owned())
+    };
     let shop = bearer(&cluster, "portal", "shop");
     let rival = bearer(&cluster, "portal", "rival");
     let drill = bearer(&cluster, "drill", "weekly");
@@ -47,18 +58,29 @@ fn rest_has_the_roles_of_grpc() {
     let rival = ["--header", &rival];
     let bank = ca.client("gateway", "bank");
     let order = json!({ "order_id": ORDER, "account_id": "shop.buyer", "series_code": "CPN", "quantity": 1 });
-    let payment = json!({ "gateway": "bank", "payment_id": "p-1", "order_id": ORDER, "amount_idr": 10_000 });
+    let payment =
+        json!({ "gateway": "bank", "payment_id": "p-1", "order_id": ORDER, "amount_idr": 10_000 });
 
     let place = |options: &[&str]| curl(&ca, &url("/v1/orders"), options, Some(&order));
     assert_eq!(refusal(place(&[])), (401, "CREDENTIALS_INVALID".into()));
     assert_eq!(refusal(place(&rival)), (403, "NOT_PERMITTED".into()));
     assert_eq!(refusal(place(&["--header", &drill])), (403, "NOT_PERMITTED".into()));
-    assert_eq!(refusal(place(&["--header", &drill, "--header", "stampede-drill: 7"])), (404, "SERIES_UNKNOWN".into()));
-    assert_eq!(refusal(curl(&ca, &url("/v1/orders"), &[], Some(&json!("credentials come first")))).0, 401);
+    assert_eq!(
+        refusal(place(&["--header", &drill, "--header", "stampede-drill: 7"])),
+        (404, "SERIES_UNKNOWN".into())
+    );
+    assert_eq!(
+        refusal(curl(&ca, &url("/v1/orders"), &[], Some(&json!("credentials come first")))).0,
+        401
+    );
     assert_eq!(place(&shop).0, 200);
-    assert_eq!(refusal(curl(&ca, &url("/v1/payments"), &shop, Some(&payment))), (403, "NOT_PERMITTED".into()));
+    assert_eq!(
+        refusal(curl(&ca, &url("/v1/payments"), &shop, Some(&payment))),
+        (403, "NOT_PERMITTED".into())
+    );
     for version in ["--http1.1", "--http2"] {
-        let certificate = [version, "--cert", &format!("{bank}/tls.crt"), "--key", &format!("{bank}/tls.key")];
+        let certificate =
+            [version, "--cert", &format!("{bank}/tls.crt"), "--key", &format!("{bank}/tls.key")];
         let (status, paid) = curl(&ca, &url("/v1/payments"), &certificate, Some(&payment));
         assert_eq!(
             json!([status, paid["outcome"], paid["serials"]["codes"]]),
@@ -75,10 +97,20 @@ fn rest_has_the_roles_of_grpc() {
     }
     for options in [&[][..], &shop] {
         let (status, checked) = curl(&ca, &url(&format!("/verify/api/{code}")), options, None);
-        assert_eq!(json!([status, checked["status"], checked["order_id"]]), json!([200, "issued", ""]));
+        assert_eq!(
+            json!([status, checked["status"], checked["order_id"]]),
+            json!([200, "issued", ""])
+        );
     }
-    for path in [format!("/verify/api/{code}"), format!("/v1/orders/{ORDER}"), "/v1/openapi.json".to_owned()] {
-        assert_eq!(refusal(curl(&ca, &url(&path).replace("https:", "http:"), &[], None)), (403, "TLS_REQUIRED".into()));
+    for path in [
+        format!("/verify/api/{code}"),
+        format!("/v1/orders/{ORDER}"),
+        "/v1/openapi.json".to_owned(),
+    ] {
+        assert_eq!(
+            refusal(curl(&ca, &url(&path).replace("https:", "http:"), &[], None)),
+            (403, "TLS_REQUIRED".into())
+        );
     }
 }
 
@@ -87,7 +119,9 @@ fn restore_in_place(cluster: &mut Cluster, target: &str) {
     cluster.kill(1);
     cluster.wipe_disk(1);
     let mut restore = Command::new(env!("CARGO_BIN_EXE_stampede"));
-    restore.args(["backup", "restore", target, "--hold"]).args(cluster.command(1).get_args().skip(1));
+    restore
+        .args(["backup", "restore", target, "--hold"])
+        .args(cluster.command(1).get_args().skip(1));
     assert_ok(&restore.output().unwrap());
     cluster.start(1);
     cluster.until_started(1);
@@ -109,9 +143,19 @@ fn portal_redeems_only_its_own_genuine_receipts_and_each_step_has_its_role() {
         curl(&ca, &format!("https://{address}/v1/{path}"), &["--header", key], Some(&body))
     };
     cluster.json(None, &["backup", "create", &target]);
-    post(&shop, "orders", json!({ "order_id": ORDER, "account_id": "shop.buyer", "series_code": "CPN", "quantity": 1 }));
-    let sale = cluster.json(None, &["order", "pay", ORDER, "--gateway", "manual"])["recovery_receipt"].clone();
-    let (_, stamped) = post(&shop, &format!("orders/{ORDER}/stamps"), json!({ "document_sha256": "ab".repeat(32) }));
+    post(
+        &shop,
+        "orders",
+        json!({ "order_id": ORDER, "account_id": "shop.buyer", "series_code": "CPN", "quantity": 1 }),
+    );
+    let sale =
+        cluster.json(None, &["order", "pay", ORDER, "--gateway", "manual"])["recovery_receipt"]
+            .clone();
+    let (_, stamped) = post(
+        &shop,
+        &format!("orders/{ORDER}/stamps"),
+        json!({ "document_sha256": "ab".repeat(32) }),
+    );
     let receipt = stamped["recovery_receipt"].as_str().unwrap();
     restore_in_place(&mut cluster, &target);
 
@@ -119,20 +163,44 @@ fn portal_redeems_only_its_own_genuine_receipts_and_each_step_has_its_role() {
         let (status, problem) = post(key, "receipts", body);
         (status, problem["reason"].as_str().unwrap_or_default().to_owned())
     };
-    let altered = format!("{}{}{}", &receipt[..20], if &receipt[20..21] == "A" { "B" } else { "A" }, &receipt[21..]);
+    let altered = format!(
+        "{}{}{}",
+        &receipt[..20],
+        if &receipt[20..21] == "A" { "B" } else { "A" },
+        &receipt[21..]
+    );
     for text in [&altered, &receipt[..receipt.len() - 4], ""] {
-        assert_eq!(refusal(&shop, json!({ "recovery_receipt": text })), (400, "INVALID_FIELD".into()), "{text}");
+        assert_eq!(
+            refusal(&shop, json!({ "recovery_receipt": text })),
+            (400, "INVALID_FIELD".into()),
+            "{text}"
+        );
     }
-    assert_eq!(refusal(&rival, json!({ "recovery_receipt": receipt })), (403, "NOT_PERMITTED".into()));
-    assert_eq!(refusal(&rival, json!({ "recovery_receipt": sale, "account_id": "shop.buyer" })), (403, "NOT_PERMITTED".into()));
+    assert_eq!(
+        refusal(&rival, json!({ "recovery_receipt": receipt })),
+        (403, "NOT_PERMITTED".into())
+    );
+    assert_eq!(
+        refusal(&rival, json!({ "recovery_receipt": sale, "account_id": "shop.buyer" })),
+        (403, "NOT_PERMITTED".into())
+    );
     assert_refused(&cluster.stampede(&["order", "get", ORDER]), 7, "ORDER_UNKNOWN");
     let (status, redeemed) = post(&shop, "receipts", json!({ "recovery_receipt": receipt }));
-    assert_eq!(json!([status, redeemed["code"], redeemed["receipt"]["replayed"]]), json!([200, stamped["code"], false]));
+    assert_eq!(
+        json!([status, redeemed["code"], redeemed["receipt"]["replayed"]]),
+        json!([200, stamped["code"], false])
+    );
     assert_eq!(refusal(&rival, json!({ "recovery_receipt": sale })), (404, "ORDER_UNKNOWN".into()));
-    cluster.json(None, &["stamp", "verify", stamped["code"].as_str().unwrap(), "--sha256", &"ab".repeat(32)]);
+    cluster.json(
+        None,
+        &["stamp", "verify", stamped["code"].as_str().unwrap(), "--sha256", &"ab".repeat(32)],
+    );
 
-    let [operator, clerk, auditor] = ["operator", "clerk", "auditor"].map(|role| ca.client(role, "any"));
-    for (allowed, denied, command) in [(&operator, &clerk, &["resume"][..]), (&clerk, &operator, &["finish", "--no-payouts"])] {
+    let [operator, clerk, auditor] =
+        ["operator", "clerk", "auditor"].map(|role| ca.client(role, "any"));
+    for (allowed, denied, command) in
+        [(&operator, &clerk, &["resume"][..]), (&clerk, &operator, &["finish", "--no-payouts"])]
+    {
         let command = [&["recover"], command].concat();
         assert_refused(&run_as(&cluster, denied, &command), 4, "NOT_PERMITTED");
         assert_ok(&run_as(&cluster, allowed, &command));

@@ -14,13 +14,18 @@ use stampede::transport::security::table::TABLE;
 use tonic::transport::Endpoint;
 use tonic::{Code, Status};
 
-use super::{assert_ok, assert_refused, denials_in, dialer, last_index, repository_file, run_as, secure};
+use super::{
+    assert_ok, assert_refused, denials_in, dialer, last_index, repository_file, run_as, secure,
+};
 use crate::harness::{Cluster, XENDIT_TOKEN};
 
 /// Returns the request path of every method in the `.proto` files below `path`.
 fn methods(path: &Path) -> BTreeSet<String> {
     if path.is_dir() {
-        return fs::read_dir(path).unwrap().flat_map(|entry| methods(&entry.unwrap().path())).collect();
+        return fs::read_dir(path)
+            .unwrap()
+            .flat_map(|entry| methods(&entry.unwrap().path()))
+            .collect();
     }
     let text = fs::read_to_string(path).unwrap();
     let mut package = "";
@@ -44,7 +49,9 @@ fn all_methods() -> BTreeSet<String> {
 #[test]
 fn table_lists_every_method_and_no_other() {
     let ours = TABLE.iter().filter(|(service, _)| service.starts_with("stampede."));
-    let listed = ours.flat_map(|(service, methods)| methods.iter().map(move |(method, _)| format!("/{service}/{method}")));
+    let listed = ours.flat_map(|(service, methods)| {
+        methods.iter().map(move |(method, _)| format!("/{service}/{method}"))
+    });
     assert_eq!(listed.collect::<BTreeSet<_>>(), all_methods());
 }
 
@@ -53,10 +60,17 @@ fn each_role_may_call_exactly_the_methods_that_the_manual_lists() {
     let (cluster, ca) = secure(1);
     let mut methods = all_methods();
     let manual = repository_file("docs/operate/security.md");
-    assert!(methods.remove("/stampede.v1.StampService/CheckStamp"), "it needs no role: see `rest.rs`");
+    assert!(
+        methods.remove("/stampede.v1.StampService/CheckStamp"),
+        "it needs no role: see `rest.rs`"
+    );
     let before = super::settled_index(&cluster);
     let of = |packages: &[&str]| {
-        methods.iter().map(String::as_str).filter(|path| packages.iter().any(|it| path.starts_with(it))).collect()
+        methods
+            .iter()
+            .map(String::as_str)
+            .filter(|path| packages.iter().any(|it| path.starts_with(it)))
+            .collect()
     };
     let client: Vec<_> = of(&["/stampede.v1."]);
     let admin: Vec<_> = of(&["/stampede.admin.", "/stampede.drill."]);
@@ -67,33 +81,64 @@ fn each_role_may_call_exactly_the_methods_that_the_manual_lists() {
         let denials = denials_in(drill, &dialer(folder), address, paths).unwrap();
         denials.into_iter().map(|denial| denial.map(|status| status.code())).collect()
     };
-    let codes = |folder: &str, address: &str, paths: &[&str]| codes_in(None, folder, address, paths);
+    let codes =
+        |folder: &str, address: &str, paths: &[&str]| codes_in(None, folder, address, paths);
     let lists = |role: Role, path: &str| {
-        let row = manual.lines().find(|line| line.starts_with(&format!("| `{}` |", role.name()))).unwrap();
+        let row = manual
+            .lines()
+            .find(|line| line.starts_with(&format!("| `{}` |", role.name())))
+            .unwrap();
         let column = if path.starts_with("/stampede.v1.") { 2 } else { 3 };
-        role == Role::Admin || row.split('|').nth(column).unwrap().contains(&format!("`{}`", path.rsplit('/').next().unwrap()))
+        role == Role::Admin
+            || row
+                .split('|')
+                .nth(column)
+                .unwrap()
+                .contains(&format!("`{}`", path.rsplit('/').next().unwrap()))
     };
     for role in Role::ALL.into_iter().chain([Role::Sealer]) {
         let folder = ca.client(role.name(), "any");
         for (address, paths) in &ports {
             for (path, code) in paths.iter().zip(codes(&folder, address, paths)) {
                 let is_allowed = role != Role::Drill && lists(role, path);
-                assert_eq!(code, (!is_allowed).then_some(Code::PermissionDenied), "{role:?} {path}");
+                assert_eq!(
+                    code,
+                    (!is_allowed).then_some(Code::PermissionDenied),
+                    "{role:?} {path}"
+                );
             }
             for (path, code) in paths.iter().zip(codes_in(Some(7), &folder, address, paths)) {
-                let is_allowed = matches!(role, Role::Drill | Role::Admin) && lists(Role::Drill, path);
-                assert_eq!(code, (!is_allowed).then_some(Code::PermissionDenied), "{role:?} {path} in a drill");
+                let is_allowed =
+                    matches!(role, Role::Drill | Role::Admin) && lists(Role::Drill, path);
+                assert_eq!(
+                    code,
+                    (!is_allowed).then_some(Code::PermissionDenied),
+                    "{role:?} {path} in a drill"
+                );
             }
-            assert_eq!(codes(&folder, address, &["/stampede.v1.IssuanceService/Unlisted"]), [Some(Code::PermissionDenied)]);
+            assert_eq!(
+                codes(&folder, address, &["/stampede.v1.IssuanceService/Unlisted"]),
+                [Some(Code::PermissionDenied)]
+            );
         }
-        assert_eq!(codes(&folder, &cluster.peer_address(1), &peer), vec![Some(Code::Unauthenticated); peer.len()], "{role:?}");
+        assert_eq!(
+            codes(&folder, &cluster.peer_address(1), &peer),
+            vec![Some(Code::Unauthenticated); peer.len()],
+            "{role:?}"
+        );
     }
     for without_role in [ca.anonymous(), ca.folder("localhost")] {
         for (address, paths) in &ports {
-            assert_eq!(codes(&without_role, address, paths), vec![Some(Code::Unauthenticated); paths.len()]);
+            assert_eq!(
+                codes(&without_role, address, paths),
+                vec![Some(Code::Unauthenticated); paths.len()]
+            );
         }
     }
-    assert!(!codes(&ca.folder("localhost"), &cluster.peer_address(1), &peer).contains(&Some(Code::Unauthenticated)));
+    assert!(
+        !codes(&ca.folder("localhost"), &cluster.peer_address(1), &peer)
+            .contains(&Some(Code::Unauthenticated))
+    );
     assert_eq!(last_index(&cluster), before);
 }
 
@@ -101,7 +146,9 @@ fn each_role_may_call_exactly_the_methods_that_the_manual_lists() {
 fn callers_keep_to_their_own_records_at_a_follower_and_the_audit_names_them() {
     let (cluster, ca) = secure(3);
     let follower = cluster.client_address(cluster.until_leader() % 3 + 1);
-    let run = |folder: &str, args: &[&str]| run_as(&cluster, folder, &[args, &["--server", &follower]].concat());
+    let run = |folder: &str, args: &[&str]| {
+        run_as(&cluster, folder, &[args, &["--server", &follower]].concat())
+    };
     let [shop, rival, bank, verifier, clerk, auditor] = [
         ("portal", "shop"),
         ("portal", "rival"),
@@ -111,13 +158,28 @@ fn callers_keep_to_their_own_records_at_a_follower_and_the_audit_names_them() {
         ("auditor", "books"),
     ]
     .map(|(role, name)| ca.client(role, name));
-    let place = |folder, account| run(folder, &["order", "place", "--series", "CPN", "--quantity", "2", "--account", account]);
+    let place = |folder, account| {
+        run(folder, &["order", "place", "--series", "CPN", "--quantity", "2", "--account", account])
+    };
     assert_refused(&place(&rival, "shop.buyer"), 4, "accounts that start with rival.");
     let placed = assert_ok(&place(&shop, "shop.buyer"));
     let order = placed["order_id"].as_str().unwrap();
 
     let pay = |folder, gateway| {
-        run(folder, &["order", "pay", order, "--gateway", gateway, "--payment-id", "p-1", "--amount-idr", "20000"])
+        run(
+            folder,
+            &[
+                "order",
+                "pay",
+                order,
+                "--gateway",
+                gateway,
+                "--payment-id",
+                "p-1",
+                "--amount-idr",
+                "20000",
+            ],
+        )
     };
     assert_refused(&pay(&shop, "bank"), 4, "portal shop may not call RecordPayment");
     assert_refused(&pay(&bank, "xendit"), 4, "only record payments of the gateway bank");
@@ -137,32 +199,60 @@ fn callers_keep_to_their_own_records_at_a_follower_and_the_audit_names_them() {
     assert_refused(&run(&rival, &["payment", "get", "bank", "p-1"]), 7, "PAYMENT_UNKNOWN");
     for outsider in [&verifier, &rival] {
         let verified = assert_ok(&run(outsider, &["stamp", "verify", code])).to_string();
-        assert!(verified.contains("stamped") && !verified.contains(order) && !verified.contains("shop"), "{verified}");
+        assert!(
+            verified.contains("stamped") && !verified.contains(order) && !verified.contains("shop"),
+            "{verified}"
+        );
     }
     assert_ok(&run(&clerk, &["refund", "list"]));
     assert_refused(&run(&clerk, &["member", "add"]), 4, "clerk desk may not call");
-    for command in
-        ["status", "health --wait", "drain 1", "check hash", "debug bundle", "log-level show", "leader transfer", "init"]
-    {
-        assert_refused(&run(&verifier, &command.split(' ').collect::<Vec<_>>()), 4, "verifier kiosk may not call");
+    for command in [
+        "status",
+        "health --wait",
+        "drain 1",
+        "check hash",
+        "debug bundle",
+        "log-level show",
+        "leader transfer",
+        "init",
+    ] {
+        assert_refused(
+            &run(&verifier, &command.split(' ').collect::<Vec<_>>()),
+            4,
+            "verifier kiosk may not call",
+        );
     }
 
-    let [by_hand, by_notice] =
-        [(); 2].map(|()| assert_ok(&place(&shop, "shop.other"))["order_id"].as_str().unwrap().to_owned());
+    let [by_hand, by_notice] = [(); 2]
+        .map(|()| assert_ok(&place(&shop, "shop.other"))["order_id"].as_str().unwrap().to_owned());
     assert_ok(&run(&clerk, &["order", "pay", &by_hand, "--gateway", "manual"]));
-    let body = json!({"id": "inv-1", "external_id": by_notice, "status": "PAID", "amount": 20_000}).to_string();
-    let notice = json!({"gateway": "xendit", "headers": {"x-callback-token": XENDIT_TOKEN}, "body": body});
+    let body = json!({"id": "inv-1", "external_id": by_notice, "status": "PAID", "amount": 20_000})
+        .to_string();
+    let notice =
+        json!({"gateway": "xendit", "headers": {"x-callback-token": XENDIT_TOKEN}, "body": body});
     fs::write(cluster.path("notice"), notice.to_string()).unwrap();
-    let replay = ["webhook", "replay", cluster.path("notice").to_str().unwrap(), "--webhook", &cluster.webhook_address(1)]
-        .map(str::to_owned);
+    let replay = [
+        "webhook",
+        "replay",
+        cluster.path("notice").to_str().unwrap(),
+        "--webhook",
+        &cluster.webhook_address(1),
+    ]
+    .map(str::to_owned);
     assert_ok(&run(&ca.anonymous(), &replay.each_ref().map(String::as_str)));
     cluster.token();
 
     let lines = audit(&cluster, &auditor);
-    let commands = lines.iter().flat_map(|line| line["commands"].as_array().unwrap().iter().chain(line.get("cluster")));
+    let commands = lines
+        .iter()
+        .flat_map(|line| line["commands"].as_array().unwrap().iter().chain(line.get("cluster")));
     let summarise = |command: &Value| {
-        let words =
-            [&command["command"], &command["caller"]["role"], &command["caller"]["name"], &command["caller"]["credential"]];
+        let words = [
+            &command["command"],
+            &command["caller"]["role"],
+            &command["caller"]["name"],
+            &command["caller"]["credential"],
+        ];
         words.map(|word| word.as_str().unwrap_or("-")).join(" ")
     };
     let summaries: BTreeSet<_> = commands.map(summarise).collect();
@@ -183,10 +273,17 @@ fn callers_keep_to_their_own_records_at_a_follower_and_the_audit_names_them() {
 #[test]
 fn portal_uses_only_its_own_accounts_and_every_node_gives_the_same_answers() {
     let (cluster, ca) = secure(3);
-    let [shop, rival, clerk, auditor] = [("portal", "shop"), ("portal", "rival"), ("clerk", "desk"), ("auditor", "books")]
-        .map(|(role, name)| ca.client(role, name));
+    let [shop, rival, clerk, auditor] =
+        [("portal", "shop"), ("portal", "rival"), ("clerk", "desk"), ("auditor", "books")]
+            .map(|(role, name)| ca.client(role, name));
     let run_at = |node, folder: &str, line: &str| {
-        run_as(&cluster, folder, &format!("{line} --server {}", cluster.client_address(node)).split(' ').collect::<Vec<_>>())
+        run_as(
+            &cluster,
+            folder,
+            &format!("{line} --server {}", cluster.client_address(node))
+                .split(' ')
+                .collect::<Vec<_>>(),
+        )
     };
     let orders = [(); 3].map(|()| {
         let placed = assert_ok(&run_at(1, &shop, "order place --series CPN --account shop.ani"));
@@ -200,21 +297,41 @@ fn portal_uses_only_its_own_accounts_and_every_node_gives_the_same_answers() {
         let run_at = &run_at;
         let shop = &shop;
         let stamp = &stamp;
-        [1, 2, 3].map(|node| scope.spawn(move || assert_ok(&run_at(node, shop, stamp)))).map(|call| call.join().unwrap())
+        [1, 2, 3]
+            .map(|node| scope.spawn(move || assert_ok(&run_at(node, shop, stamp))))
+            .map(|call| call.join().unwrap())
     });
-    assert!(stamped.iter().all(|it| it["order_id"] == orders[0] && it["code"] == stamped[0]["code"]), "{stamped:?}");
+    assert!(
+        stamped.iter().all(|it| it["order_id"] == orders[0] && it["code"] == stamped[0]["code"]),
+        "{stamped:?}"
+    );
     assert_eq!(stamped.iter().filter(|it| it["replayed"] == false).count(), 1);
-    assert_refused(&run_at(2, &rival, &stamp), 4, "may stamp only from accounts that start with rival.");
+    assert_refused(
+        &run_at(2, &rival, &stamp),
+        4,
+        "may stamp only from accounts that start with rival.",
+    );
     assert_refused(&run_at(2, &clerk, &stamp), 4, "clerk desk may not call StampFromAccount");
-    assert_refused(&run_at(2, &rival, "stamp balance shop.ani"), 4, "may read only accounts that start with rival.");
+    assert_refused(
+        &run_at(2, &rival, "stamp balance shop.ani"),
+        4,
+        "may read only accounts that start with rival.",
+    );
     for (node, reader) in [(1, &shop), (2, &clerk), (3, &auditor)] {
         let expected = json!({"account_id": "shop.ani", "unused": 2, "by_series": [{"series": "CPN", "unused": 2}]});
         assert_eq!(assert_ok(&run_at(node, reader, "stamp balance shop.ani")), expected);
     }
 
-    let mut request = ListAccountOrdersRequest { account_id: "shop.ani".into(), page_size: 1, ..Default::default() };
+    let mut request = ListAccountOrdersRequest {
+        account_id: "shop.ani".into(),
+        page_size: 1,
+        ..Default::default()
+    };
     for (node, order) in (1..).zip(orders.iter().rev()) {
-        assert_eq!(list_at(&cluster, node, &rival, &request).unwrap_err().code(), Code::PermissionDenied);
+        assert_eq!(
+            list_at(&cluster, node, &rival, &request).unwrap_err().code(),
+            Code::PermissionDenied
+        );
         let page = list_at(&cluster, node, &shop, &request).unwrap();
         assert_eq!(page.orders.iter().map(|order| &order.order_id).collect::<Vec<_>>(), [order]);
         request.page_token = page.next_page_token;
@@ -224,7 +341,8 @@ fn portal_uses_only_its_own_accounts_and_every_node_gives_the_same_answers() {
     let lines = audit(&cluster, &auditor);
     let mut commands = lines.iter().flat_map(|line| line["commands"].as_array().unwrap());
     let logged = commands.find(|command| command["command"] == "STAMP_FROM_ACCOUNT").unwrap();
-    let fields = [&logged["caller"]["name"], &logged["account_id"], &logged["order_id"]].map(|it| it.as_str().unwrap());
+    let fields = [&logged["caller"]["name"], &logged["account_id"], &logged["order_id"]]
+        .map(|it| it.as_str().unwrap());
     assert_eq!(fields, ["shop", "shop.ani", &orders[0]]);
     assert_ok(&run_as(&cluster, &auditor, &["check", "hash"]));
 }
@@ -236,9 +354,16 @@ fn list_at(
     request: &ListAccountOrdersRequest,
 ) -> Result<ListAccountOrdersResponse, Status> {
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
-        let endpoint = Endpoint::from_shared(format!("http://{}", cluster.client_address(node))).unwrap();
-        let channel = endpoint.connect_with_connector(Connector::Tcp(HttpConnector::new(), dialer(folder))).await.unwrap();
-        Ok(IssuanceServiceClient::new(channel).list_account_orders(request.clone()).await?.into_inner())
+        let endpoint =
+            Endpoint::from_shared(format!("http://{}", cluster.client_address(node))).unwrap();
+        let channel = endpoint
+            .connect_with_connector(Connector::Tcp(HttpConnector::new(), dialer(folder)))
+            .await
+            .unwrap();
+        Ok(IssuanceServiceClient::new(channel)
+            .list_account_orders(request.clone())
+            .await?
+            .into_inner())
     })
 }
 
@@ -247,5 +372,9 @@ pub(super) fn audit(cluster: &Cluster, folder: &str) -> Vec<Value> {
     let file = cluster.path("audit.jsonl").display().to_string();
     assert_ok(&run_as(cluster, folder, &["audit", "export", &file]));
     assert_ok(&run_as(cluster, folder, &["audit", "verify", &file]));
-    fs::read_to_string(file).unwrap().lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    fs::read_to_string(file)
+        .unwrap()
+        .lines()
+        .map(|line| serde_json::from_str(line).unwrap())
+        .collect()
 }

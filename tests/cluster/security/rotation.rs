@@ -3,7 +3,10 @@
 use std::fs;
 use std::path::Path;
 
-use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa, KeyPair, SanType};
+use rcgen::{
+    BasicConstraints, CertificateParams, CertifiedIssuer, DnType, ExtendedKeyUsagePurpose, IsCa,
+    KeyPair, SanType,
+};
 
 use super::{Ca, assert_ok, assert_refused, configured, run_as, secure, sell, start, watches};
 use crate::harness::{Cluster, until};
@@ -11,7 +14,9 @@ use crate::harness::{Cluster, until};
 const FAILING: &str = "stampede_reload_failing{files=\"node_certificates\"}";
 
 fn expiry(cluster: &Cluster) -> f64 {
-    cluster.metric_as(1, "stampede_certificate_expiry_timestamp_seconds{certificate=\"node\"}").unwrap()
+    cluster
+        .metric_as(1, "stampede_certificate_expiry_timestamp_seconds{certificate=\"node\"}")
+        .unwrap()
 }
 
 /// Points the nodes' link at another folder in one step, as Kubernetes does.
@@ -32,7 +37,11 @@ fn bad_files_are_refused_and_good_ones_are_loaded_without_a_restart() {
     for (name, text, cause) in [
         ("tls.crt", read(&renewed, "tls.crt"), "tls.key is not the key of tls.crt"),
         ("tls.crt", read(&own, "tls.crt")[..300].to_owned(), "tls.crt is incomplete"),
-        ("tls.key", read(&own, "tls.key")[..100].to_owned(), "no complete, unencrypted private key"),
+        (
+            "tls.key",
+            read(&own, "tls.key")[..100].to_owned(),
+            "no complete, unencrypted private key",
+        ),
         ("ca.crt", String::new(), "contains no certificate"),
         ("ca.crt", read(&other_ca.anonymous(), "ca.crt"), "was not issued by a CA in ca.crt"),
     ] {
@@ -43,9 +52,10 @@ fn bad_files_are_refused_and_good_ones_are_loaded_without_a_restart() {
         fs::write(Path::new(&own).join(name), good).unwrap();
         until("the files are good again", || cluster.metric(1, FAILING) == Some(0));
     }
-    for (folder, cause) in
-        [(other_ca.node("localhost"), "is of cluster other, not test"), (ca.folder("admin-ops"), "is not a node's")]
-    {
+    for (folder, cause) in [
+        (other_ca.node("localhost"), "is of cluster other, not test"),
+        (ca.folder("admin-ops"), "is not a node's"),
+    ] {
         swap(&cluster, &folder);
         until(cause, || cluster.log(1).contains(cause));
     }
@@ -92,7 +102,11 @@ fn running_cluster_moves_to_tls_node_by_node() {
             assert_ok(&cluster.stampede(&["health", "--wait", "--timeout", "60s"]));
         }
         if mode == "prefer" {
-            assert_refused(&cluster.stampede(&["key", "create", "admin", "intruder"]), 4, "needs a client certificate");
+            assert_refused(
+                &cluster.stampede(&["key", "create", "admin", "intruder"]),
+                4,
+                "needs a client certificate",
+            );
             cluster.tls_dir.clone_from(&admin);
             let unprotected = || {
                 cluster
@@ -128,12 +142,21 @@ fn certificates_of_another_ca_work_however_they_were_saved() {
     let issue = |path: &str, save: fn(String) -> String| {
         let mut params = CertificateParams::new(["127.0.0.1".to_owned()]).unwrap();
         let key = KeyPair::generate_for(&rcgen::PKCS_ED25519).unwrap();
-        params.subject_alt_names.push(SanType::URI(format!("spiffe://stamps.example/{path}").try_into().unwrap()));
-        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
-        let chain = format!("Bag Attributes\n{}{}", params.signed_by(&key, &middle).unwrap().pem(), middle.pem());
+        params
+            .subject_alt_names
+            .push(SanType::URI(format!("spiffe://stamps.example/{path}").try_into().unwrap()));
+        params.extended_key_usages =
+            vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
+        let chain = format!(
+            "Bag Attributes\n{}{}",
+            params.signed_by(&key, &middle).unwrap().pem(),
+            middle.pem()
+        );
         let folder = cluster.path(&path.replace('/', "-"));
         fs::create_dir(&folder).unwrap();
-        for (name, text) in [("ca.crt", root.pem()), ("tls.crt", chain), ("tls.key", key.serialize_pem())] {
+        for (name, text) in
+            [("ca.crt", root.pem()), ("tls.crt", chain), ("tls.key", key.serialize_pem())]
+        {
             fs::write(folder.join(name), save(text)).unwrap();
         }
         assert_ok(&cluster.stampede(&["cert", "inspect", folder.to_str().unwrap()]));

@@ -17,8 +17,9 @@ fn sealer_needs_level_two_and_each_role_sees_only_its_part_of_a_stamp() {
     cluster.start_in(1, &[("STAMPEDE_LEVEL_CAP", "1".as_ref())]);
     cluster.until_started(1);
     cluster.form();
-    let [shop, rival, clerk, auditor] = [("portal", "shop"), ("portal", "rival"), ("clerk", "desk"), ("auditor", "books")]
-        .map(|(role, name)| bearer(&cluster, role, name));
+    let [shop, rival, clerk, auditor] =
+        [("portal", "shop"), ("portal", "rival"), ("clerk", "desk"), ("auditor", "books")]
+            .map(|(role, name)| bearer(&cluster, role, name));
     let address = cluster.client_address(1);
     let certificate = ca.client("sealer", "pem");
     let call = |options: &[&str], path: &str, body: Option<&Value>| {
@@ -27,31 +28,60 @@ fn sealer_needs_level_two_and_each_role_sees_only_its_part_of_a_stamp() {
     };
     let get = |key: &str, path: &str| call(&["--header", key], path, None);
     let post = |key: &str, path: &str, body: &Value| call(&["--header", key], path, Some(body));
-    cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", "2", "--order-id", ORDER, "--account", "shop.ani"]);
+    cluster.json(
+        None,
+        &[
+            "order",
+            "place",
+            "--series",
+            "CPN",
+            "--quantity",
+            "2",
+            "--order-id",
+            ORDER,
+            "--account",
+            "shop.ani",
+        ],
+    );
     cluster.json(None, &["order", "pay", ORDER, "--gateway", "manual"]);
     let stamps = "accounts/shop.ani/stamps";
     let document = "ab".repeat(32);
     let file = "cd".repeat(32);
-    let code = post(&shop, stamps, &json!({ "document_sha256": document }))["code"].as_str().unwrap().to_owned();
+    let code = post(&shop, stamps, &json!({ "document_sha256": document }))["code"]
+        .as_str()
+        .unwrap()
+        .to_owned();
     let seals = format!("stamps/{code}/seals");
     let seal = json!({ "document_sha256": document, "sealed_sha256": file });
     let named = json!({ "document_sha256": document, "document_ref": "INV/17" });
-    let as_pem = ["--cert", &format!("{certificate}/tls.crt"), "--key", &format!("{certificate}/tls.key")];
+    let as_pem =
+        ["--cert", &format!("{certificate}/tls.crt"), "--key", &format!("{certificate}/tls.key")];
 
     assert_eq!(get(&shop, stamps)["stamps"][0]["code"], code);
-    for refusal in [post(&shop, stamps, &named), get(&shop, "sealing"), call(&as_pem, &seals, Some(&seal))] {
+    for refusal in
+        [post(&shop, stamps, &named), get(&shop, "sealing"), call(&as_pem, &seals, Some(&seal))]
+    {
         assert_eq!(refusal, "LEVEL_TOO_LOW");
     }
-    for command in [&["key", "create", "sealer", "early"][..], &["key", "revoke", "--certificate", &certificate]] {
+    for command in [
+        &["key", "create", "sealer", "early"][..],
+        &["key", "revoke", "--certificate", &certificate],
+    ] {
         assert_refused(&cluster.stampede(command), 5, "LEVEL_TOO_LOW");
     }
-    for command in
-        [&["key", "create", "clerk", "a", "--valid-for", "1h"][..], &["key", "revoke", "--role", "clerk", "--name", "a"]]
-    {
+    for command in [
+        &["key", "create", "clerk", "a", "--valid-for", "1h"][..],
+        &["key", "revoke", "--role", "clerk", "--name", "a"],
+    ] {
         assert_refused(&cluster.stampede(command), 5, "LEVEL_TOO_LOW");
     }
-    let history = serde_json::to_string(&super::roles::audit(&cluster, &ca.folder("admin-ops"))).unwrap();
-    assert!(["credential_id", "RECORD_KEY_USE", "RECORD_REQUEST"].iter().all(|of_level_two| !history.contains(of_level_two)));
+    let history =
+        serde_json::to_string(&super::roles::audit(&cluster, &ca.folder("admin-ops"))).unwrap();
+    assert!(
+        ["credential_id", "RECORD_KEY_USE", "RECORD_REQUEST"]
+            .iter()
+            .all(|of_level_two| !history.contains(of_level_two))
+    );
     assert_eq!(cluster.json(None, &["key", "list"]).as_array().unwrap().len(), 4);
 
     cluster.kill(1);
@@ -62,9 +92,12 @@ fn sealer_needs_level_two_and_each_role_sees_only_its_part_of_a_stamp() {
     let sealer = bearer(&cluster, "sealer", "east");
     assert_eq!(get(&shop, "sealing"), json!({ "may_stamp": true, "may_record_seals": false }));
     assert_eq!(get(&sealer, "sealing"), json!({ "may_stamp": false, "may_record_seals": true }));
-    for refusal in
-        [post(&shop, &seals, &seal), post(&sealer, stamps, &named), post(&rival, stamps, &named), get(&rival, stamps)]
-    {
+    for refusal in [
+        post(&shop, &seals, &seal),
+        post(&sealer, stamps, &named),
+        post(&rival, stamps, &named),
+        get(&rival, stamps),
+    ] {
         assert_eq!(refusal, "NOT_PERMITTED");
     }
     assert_eq!(post(&rival, &format!("orders/{ORDER}/stamps"), &named), "ORDER_UNKNOWN");
@@ -78,7 +111,10 @@ fn sealer_needs_level_two_and_each_role_sees_only_its_part_of_a_stamp() {
     ] {
         let listed = get(reader, stamps);
         let [new, old] = [&listed["stamps"][0], &listed["stamps"][1]];
-        assert_eq!(json!([new["code"], new["document_sha256"], new["document_ref"], old["sealed_sha256"]]), expected);
+        assert_eq!(
+            json!([new["code"], new["document_sha256"], new["document_ref"], old["sealed_sha256"]]),
+            expected
+        );
     }
     cluster.json(None, &["check", "invariants"]);
 }

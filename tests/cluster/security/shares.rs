@@ -21,9 +21,15 @@ use crate::harness::until;
 async fn withhold_order(mut channel: Channel, key: String) {
     loop {
         let begun = hyper::body::Frame::data(bytes::Bytes::from_static(&[0, 0, 0, 0, 1]));
-        let body = http_body_util::StreamBody::new(stream::iter([Ok::<_, Status>(begun)]).chain(stream::pending()));
-        let request = hyper::Request::post("/stampede.v1.IssuanceService/PlaceOrder").header("authorization", &key);
-        let request = request.header("content-type", "application/grpc").body(tonic::body::Body::new(body)).unwrap();
+        let body = http_body_util::StreamBody::new(
+            stream::iter([Ok::<_, Status>(begun)]).chain(stream::pending()),
+        );
+        let request = hyper::Request::post("/stampede.v1.IssuanceService/PlaceOrder")
+            .header("authorization", &key);
+        let request = request
+            .header("content-type", "application/grpc")
+            .body(tonic::body::Body::new(body))
+            .unwrap();
         std::future::poll_fn(|context| channel.poll_ready(context)).await.unwrap();
         let _timed_out = channel.call(request).await;
     }
@@ -37,18 +43,31 @@ fn with_key<T>(key: &str, message: T) -> Request<T> {
 
 fn order(account: &str, number: u32, quantity: u32) -> v1::PlaceOrderRequest {
     let order_id = format!("0192f0c1-2345-7abc-8def-{number:012}");
-    v1::PlaceOrderRequest { order_id, account_id: account.into(), series_code: "CPN".into(), quantity }
+    v1::PlaceOrderRequest {
+        order_id,
+        account_id: account.into(),
+        series_code: "CPN".into(),
+        quantity,
+    }
 }
 
 #[test]
 fn keys_of_one_name_have_one_share_and_one_label() {
     let (cluster, ca) = secure(1);
-    let [noisy, second_key, modest] = [("noisy", "1.key"), ("noisy", "2.key"), ("modest", "3.key")].map(|(name, file)| {
-        cluster.json(None, &["key", "create", "portal", name, "--file", cluster.path(file).to_str().unwrap()]);
-        format!("Bearer {}", fs::read_to_string(cluster.path(file)).unwrap().trim())
-    });
-    cluster.json(None, &["portal", "quota", "set", "modest", "--portal-limit", "5", "--account-limit", "3"]);
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+    let [noisy, second_key, modest] = [("noisy", "1.key"), ("noisy", "2.key"), ("modest", "3.key")]
+        .map(|(name, file)| {
+            cluster.json(
+                None,
+                &["key", "create", "portal", name, "--file", cluster.path(file).to_str().unwrap()],
+            );
+            format!("Bearer {}", fs::read_to_string(cluster.path(file)).unwrap().trim())
+        });
+    cluster.json(
+        None,
+        &["portal", "quota", "set", "modest", "--portal-limit", "5", "--account-limit", "3"],
+    );
+    let runtime =
+        tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
     let endpoint = Endpoint::from_shared(format!("http://{}", cluster.client_address(1))).unwrap();
     let connect = || {
         let connector = Connector::Tcp(HttpConnector::new(), dialer(&ca.anonymous()));
@@ -64,12 +83,21 @@ fn keys_of_one_name_have_one_share_and_one_label() {
         assert_eq!(refused.code(), Code::ResourceExhausted, "{refused:?}");
         Some(refused.get_details_error_info().unwrap().reason)
     };
-    until("the second key is shed too", || place(&second_key, order("noisy.a", 1, 1)).as_deref() == Some("OVERLOADED"));
+    until("the second key is shed too", || {
+        place(&second_key, order("noisy.a", 1, 1)).as_deref() == Some("OVERLOADED")
+    });
     assert_eq!(place(&modest, order("modest.a", 2, 3)), None);
     assert_eq!(place(&modest, order("modest.a", 3, 1)).as_deref(), Some("ACCOUNT_QUOTA_EXCEEDED"));
     let command = |order| v1::Command { command: Some(v1::command::Command::PlaceOrder(order)) };
-    let commands = [order("modest.b", 4, 1), order("modest.c", 5, 2), order("modest.d", 6, 2)].map(command).into();
-    runtime.block_on(client.submit_batch(with_key(&modest, v1::SubmitBatchRequest { batch_id: 1, commands }))).unwrap();
+    let commands = [order("modest.b", 4, 1), order("modest.c", 5, 2), order("modest.d", 6, 2)]
+        .map(command)
+        .into();
+    runtime
+        .block_on(
+            client
+                .submit_batch(with_key(&modest, v1::SubmitBatchRequest { batch_id: 1, commands })),
+        )
+        .unwrap();
 
     let page = MetricsPage::parse(&cluster.http(1, "/metrics").unwrap().1);
     for (series, expected) in [

@@ -61,7 +61,9 @@ impl OwnDisk {
     /// Allocates space until `mib` MiB are free.
     pub(crate) fn fill_until_free(&self, mib: u64) {
         let stat = statvfs(&self.at).unwrap();
-        let taken = (stat.f_bavail * stat.f_frsize).checked_sub(mib << 20).expect("there is more than that");
+        let taken = (stat.f_bavail * stat.f_frsize)
+            .checked_sub(mib << 20)
+            .expect("there is more than that");
         let filler = File::create(self.filler()).unwrap();
         fallocate(&filler, FallocateFlags::empty(), 0, taken).unwrap();
     }

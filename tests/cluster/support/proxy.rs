@@ -21,7 +21,11 @@ pub(crate) struct Proxy {
 
 impl Proxy {
     pub(crate) fn start(target: String, round_trip: Duration) -> Self {
-        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+        let runtime = tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(1)
+            .enable_all()
+            .build()
+            .unwrap();
         let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let target = Arc::new(Mutex::new(target));
@@ -30,10 +34,11 @@ impl Proxy {
             while let Ok((caller, _)) = listener.accept().await {
                 let target = current.lock().clone();
                 let Ok(node) = TcpStream::connect(target).await else { continue };
-                let [(from_caller, to_caller), (from_node, to_node)] = [caller, node].map(|stream| {
-                    stream.set_nodelay(true).unwrap();
-                    stream.into_split()
-                });
+                let [(from_caller, to_caller), (from_node, to_node)] =
+                    [caller, node].map(|stream| {
+                        stream.set_nodelay(true).unwrap();
+                        stream.into_split()
+                    });
                 forward(from_caller, to_node, round_trip / 2);
                 forward(from_node, to_caller, round_trip / 2);
             }

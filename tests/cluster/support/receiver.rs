@@ -53,8 +53,12 @@ impl Receiver {
     pub(crate) fn https(answer: Answer) -> Self {
         let made = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
         let key = PrivateKeyDer::try_from(made.signing_key.serialize_der()).unwrap();
-        #[expect(deprecated, reason = "ring has no post-quantum key exchange, which a mock does not need")]
-        let builder = ServerConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
+        #[expect(
+            deprecated,
+            reason = "ring has no post-quantum key exchange, which a mock does not need"
+        )]
+        let builder =
+            ServerConfig::builder_with_provider(rustls::crypto::ring::default_provider().into());
         let builder = builder.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
         let tls = builder.with_single_cert(vec![made.cert.der().clone()], key).unwrap();
         Self::start("https://localhost", made.cert.pem(), Some(Arc::new(tls)), answer)
@@ -63,15 +67,23 @@ impl Receiver {
     fn start(host: &str, ca_pem: String, tls: Option<Arc<ServerConfig>>, answer: Answer) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
-        let shared = Shared::new((Mutex::new(State { answer, deliveries: Vec::new(), is_closed: false }), Condvar::new()));
+        let shared = Shared::new((
+            Mutex::new(State { answer, deliveries: Vec::new(), is_closed: false }),
+            Condvar::new(),
+        ));
         let of_threads = shared.clone();
         thread::spawn(move || {
-            for stream in listener.incoming().flatten().take_while(|_| !of_threads.0.lock().is_closed) {
+            for stream in
+                listener.incoming().flatten().take_while(|_| !of_threads.0.lock().is_closed)
+            {
                 let shared = of_threads.clone();
                 let tls = tls.clone();
                 // An error means that the node has closed the connection.
                 thread::spawn(move || match tls {
-                    Some(tls) => serve(StreamOwned::new(ServerConnection::new(tls).unwrap(), stream), &shared),
+                    Some(tls) => serve(
+                        StreamOwned::new(ServerConnection::new(tls).unwrap(), stream),
+                        &shared,
+                    ),
                     None => serve(stream, &shared),
                 });
             }
@@ -91,7 +103,11 @@ impl Receiver {
 
     /// The ids of the deliveries with this status, from the `from`th delivery on.
     pub(crate) fn ids(&self, status: u16, from: usize) -> BTreeSet<String> {
-        let answered = self.deliveries().into_iter().skip(from).filter(|delivery| delivery.status == Some(status));
+        let answered = self
+            .deliveries()
+            .into_iter()
+            .skip(from)
+            .filter(|delivery| delivery.status == Some(status));
         answered.map(|delivery| delivery.headers["webhook-id"].clone()).collect()
     }
 }
@@ -108,14 +124,25 @@ impl Drop for Receiver {
 fn serve(stream: impl Read + Write, (state, changed): &(Mutex<State>, Condvar)) -> io::Result<()> {
     let mut stream = BufReader::new(stream);
     loop {
-        let head = stream.by_ref().lines().take_while(|line| !line.as_ref().is_ok_and(String::is_empty));
+        let head =
+            stream.by_ref().lines().take_while(|line| !line.as_ref().is_ok_and(String::is_empty));
         let head = head.collect::<io::Result<Vec<_>>>()?;
-        let Some(path) = head.first().and_then(|line| line.strip_prefix("POST ")?.split(' ').next()) else { return Ok(()) };
+        let Some(path) =
+            head.first().and_then(|line| line.strip_prefix("POST ")?.split(' ').next())
+        else {
+            return Ok(());
+        };
         let fields = head.iter().filter_map(|line| line.split_once(": "));
-        let headers: BTreeMap<_, _> = fields.map(|(name, value)| (name.to_ascii_lowercase(), value.to_owned())).collect();
+        let headers: BTreeMap<_, _> =
+            fields.map(|(name, value)| (name.to_ascii_lowercase(), value.to_owned())).collect();
         let mut body = vec![0; headers["content-length"].parse().unwrap()];
         stream.read_exact(&mut body)?;
-        let delivery = Delivery { path: path.to_owned(), headers, body: String::from_utf8(body).unwrap(), status: None };
+        let delivery = Delivery {
+            path: path.to_owned(),
+            headers,
+            body: String::from_utf8(body).unwrap(),
+            status: None,
+        };
         let json = delivery.json();
         let mut state = state.lock();
         let nth = state.deliveries.len();
@@ -124,7 +151,10 @@ fn serve(stream: impl Read + Write, (state, changed): &(Mutex<State>, Condvar)) 
         let status = (state.answer)(&json).unwrap();
         state.deliveries[nth].status = Some(status);
         drop(state);
-        write!(stream.get_mut(), "HTTP/1.1 {status} Test\r\nLocation: /elsewhere\r\nContent-Length: 2\r\n\r\nok")?;
+        write!(
+            stream.get_mut(),
+            "HTTP/1.1 {status} Test\r\nLocation: /elsewhere\r\nContent-Length: 2\r\n\r\nok"
+        )?;
         stream.get_mut().flush()?;
     }
 }

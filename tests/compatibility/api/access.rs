@@ -9,7 +9,11 @@ use crate::support::contract::{self, Facts};
 
 /// A method may be opened to more callers, so each caller is a fact of its own.
 fn callers(allowed: Allowed) -> Vec<&'static str> {
-    let roles = Role::ALL.into_iter().chain([Role::Sealer]).filter(|role| allowed.includes(*role)).map(Role::name);
+    let roles = Role::ALL
+        .into_iter()
+        .chain([Role::Sealer])
+        .filter(|role| allowed.includes(*role))
+        .map(Role::name);
     let others: &[_] = match allowed {
         Allowed::Anyone => &["without credentials", "without TLS"],
         Allowed::Public => &["without credentials"],
@@ -24,7 +28,9 @@ fn every_released_caller_keeps_its_methods() {
     let mut today = Facts::new();
     for (service, methods) in TABLE {
         for (method, allowed) in *methods {
-            today.extend(callers(*allowed).into_iter().map(|caller| format!("{service}/{method}: {caller}")));
+            today.extend(
+                callers(*allowed).into_iter().map(|caller| format!("{service}/{method}: {caller}")),
+            );
         }
     }
     contract::check("api/roles.txt", &today);
@@ -32,6 +38,8 @@ fn every_released_caller_keeps_its_methods() {
 
 #[test]
 fn released_error_reasons_keep_their_code_and_effect() {
-    let describe = |reason: &Reason| format!("{}: {:?}, effect {}", reason.name(), reason.code(), reason.effect().name());
+    let describe = |reason: &Reason| {
+        format!("{}: {:?}, effect {}", reason.name(), reason.code(), reason.effect().name())
+    };
     contract::check("api/errors.txt", &Reason::ALL.iter().map(describe).collect());
 }

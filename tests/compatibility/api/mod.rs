@@ -33,21 +33,33 @@ impl Response {
 }
 
 /// Sends one HTTP/1.1 request, with one header of the caller's.
-pub(crate) fn request(address: &str, method: &str, path: &str, header: &str, body: impl AsRef<[u8]>) -> Response {
+pub(crate) fn request(
+    address: &str,
+    method: &str,
+    path: &str,
+    header: &str,
+    body: impl AsRef<[u8]>,
+) -> Response {
     let body = body.as_ref();
     let mut stream = TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-    let headers = format!("Host: node\r\nConnection: close\r\n{header}\r\nContent-Length: {}", body.len());
+    let headers =
+        format!("Host: node\r\nConnection: close\r\n{header}\r\nContent-Length: {}", body.len());
     let head = format!("{method} {path} HTTP/1.1\r\n{headers}\r\n\r\n");
     stream.write_all(&[head.as_bytes(), body].concat()).unwrap();
     let mut response = Vec::new();
     stream.read_to_end(&mut response).unwrap();
     let response = String::from_utf8_lossy(&response);
     let (head, body) = response.split_once("\r\n\r\n").unwrap();
-    let content_type = head.lines().find_map(|line| line.strip_prefix("content-type: ")?.split(';').next());
+    let content_type =
+        head.lines().find_map(|line| line.strip_prefix("content-type: ")?.split(';').next());
     Response {
         status: head.split(' ').nth(1).unwrap().parse().unwrap(),
-        header_names: head.lines().filter_map(|line| line.split_once(": ")).map(|(name, _)| name.to_owned()).collect(),
+        header_names: head
+            .lines()
+            .filter_map(|line| line.split_once(": "))
+            .map(|(name, _)| name.to_owned())
+            .collect(),
         text: body.to_owned(),
         content_type: content_type.unwrap_or_default().to_owned(),
         json: serde_json::from_str(body).unwrap_or_default(),

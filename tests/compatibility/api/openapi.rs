@@ -45,10 +45,16 @@ impl Document {
                 // Only requests refuse unknown fields. The members of `properties` are field names.
                 let is_request = value["additionalProperties"] == false;
                 let are_fields = path.ends_with(" properties");
-                for (key, member) in members.iter().filter(|(key, _)| are_fields || !IGNORED.contains(&key.as_str())) {
+                for (key, member) in
+                    members.iter().filter(|(key, _)| are_fields || !IGNORED.contains(&key.as_str()))
+                {
                     match member {
                         Value::Array(fields) if key == "required" && is_request => {
-                            self.required.extend(fields.iter().map(|field| format!("{}: {field}", path.trim_start())));
+                            self.required.extend(
+                                fields
+                                    .iter()
+                                    .map(|field| format!("{}: {field}", path.trim_start())),
+                            );
                         }
                         _ => self.add(&format!("{path} {key}"), member),
                     }
@@ -57,7 +63,12 @@ impl Document {
             // The order of an array does not matter. A parameter is known by its name.
             Value::Array(items) => {
                 for item in items {
-                    self.add(&item["name"].as_str().map_or(path.to_owned(), |name| format!("{path} {name}")), item);
+                    self.add(
+                        &item["name"]
+                            .as_str()
+                            .map_or(path.to_owned(), |name| format!("{path} {name}")),
+                        item,
+                    );
                 }
             }
             _ => drop(self.declared.insert(format!("{} = {value}", path.trim_start()))),
@@ -81,7 +92,8 @@ fn released_operations_and_schemas_are_still_described() {
     check("root-openapi", &cluster.client_address(1), "/openapi.json");
     let sealer = Sealer::plain(&cluster);
     // A sealer takes no JSON, so its requests have no required fields.
-    let response = request(&sealer.address, "GET", "/v1/openapi.json", "Accept: application/json", "");
+    let response =
+        request(&sealer.address, "GET", "/v1/openapi.json", "Accept: application/json", "");
     contract::check("api/sealer-openapi.txt", &Document::of(&response.json).declared);
 }
 
@@ -90,9 +102,15 @@ fn check(name: &str, address: &str, path: &str) {
     let required = format!("api/{name}-required.txt");
     let response = request(address, "GET", path, "Accept: application/json", "");
     let today = Document::of(&response.json);
-    let released = Document { declared: contract::released(&declared), required: contract::released(&required) };
+    let released = Document {
+        declared: contract::released(&declared),
+        required: contract::released(&required),
+    };
     let newly_required = today.newly_required(&released);
-    assert!(newly_required.is_empty(), "\nNewly required by a released request: {newly_required:#?}\n{ADVICE}\n");
+    assert!(
+        newly_required.is_empty(),
+        "\nNewly required by a released request: {newly_required:#?}\n{ADVICE}\n"
+    );
     contract::check(&declared, &today.declared);
     contract::record(&required, &today.required);
 }
@@ -100,17 +118,29 @@ fn check(name: &str, address: &str, path: &str) {
 #[test]
 fn only_a_lost_field_or_a_new_requirement_is_a_break() {
     let schema = |required: &[&str], properties: Value| {
-        Document::of(&json!({"Order": {"additionalProperties": false, "required": required, "properties": properties}}))
+        Document::of(
+            &json!({"Order": {"additionalProperties": false, "required": required, "properties": properties}}),
+        )
     };
     let text = json!({"type": "string", "description": "Old."});
     let number = json!({"type": "integer"});
     let released = schema(&["id"], json!({"id": text, "title": text}));
     for (today, is_compatible) in [
-        (schema(&[], json!({"id": {"type": "string", "description": "New."}, "title": text, "new": number})), true),
+        (
+            schema(
+                &[],
+                json!({"id": {"type": "string", "description": "New."}, "title": text, "new": number}),
+            ),
+            true,
+        ),
         (schema(&["id"], json!({"id": text})), false),
         (schema(&["id"], json!({"id": number, "title": text})), false),
         (schema(&["id", "title"], json!({"id": text, "title": text})), false),
     ] {
-        assert_eq!(released.declared.is_subset(&today.declared) && today.newly_required(&released).is_empty(), is_compatible);
+        assert_eq!(
+            released.declared.is_subset(&today.declared)
+                && today.newly_required(&released).is_empty(),
+            is_compatible
+        );
     }
 }

@@ -9,7 +9,10 @@ use crate::support::contract::{self, Facts};
 
 /// Compiles every proto file under `root` and lists what their descriptors declare.
 fn declarations(root: &Path) -> Facts {
-    let pool = DescriptorPool::from_file_descriptor_set(protox::compile(proto_files(root), [root]).unwrap()).unwrap();
+    let pool = DescriptorPool::from_file_descriptor_set(
+        protox::compile(proto_files(root), [root]).unwrap(),
+    )
+    .unwrap();
     let mut facts = Facts::new();
     for file in pool.files() {
         facts.insert(format!("{} package in {}", file.package_name(), file.name()));
@@ -25,7 +28,11 @@ fn declarations(root: &Path) -> Facts {
     for enumeration in pool.all_enums() {
         let name = enumeration.full_name();
         facts.insert(format!("{name} enum"));
-        facts.extend(enumeration.values().map(|value| format!("{name}.{} = {}", value.name(), value.number())));
+        facts.extend(
+            enumeration
+                .values()
+                .map(|value| format!("{name}.{} = {}", value.name(), value.number())),
+        );
     }
     facts
 }
@@ -65,7 +72,10 @@ fn describe_field(field: &FieldDescriptor) -> String {
 
 #[test]
 fn released_declarations_are_unchanged() {
-    contract::check("api/proto.txt", &declarations(&Path::new(env!("CARGO_MANIFEST_DIR")).join("proto")));
+    contract::check(
+        "api/proto.txt",
+        &declarations(&Path::new(env!("CARGO_MANIFEST_DIR")).join("proto")),
+    );
 }
 
 #[test]

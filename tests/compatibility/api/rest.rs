@@ -1,4 +1,5 @@
-//! REST routes and web pages of the client and admin ports: status codes, content types and JSON keys.
+//! REST routes and web pages of the client and admin ports: status codes, content types and JSON
+//! keys.
 
 use serde_json::{Value, json};
 
@@ -29,11 +30,17 @@ impl Caller {
     }
 
     fn send(&mut self, method: &str, route: &str, body: &str) -> Value {
-        let path = self.values.iter().fold(route.to_owned(), |path, (name, value)| path.replace(&format!("{{{name}}}"), value));
-        let response = request(&self.address, method, &path, "Content-Type: application/json", body);
+        let path = self.values.iter().fold(route.to_owned(), |path, (name, value)| {
+            path.replace(&format!("{{{name}}}"), value)
+        });
+        let response =
+            request(&self.address, method, &path, "Content-Type: application/json", body);
         self.routes.insert(format!("{method} {route}: {}", response.summary()));
         if !response.json.is_null() {
-            self.keys.extend(json::keys(&format!("{method} {route} {}", response.status), &response.json));
+            self.keys.extend(json::keys(
+                &format!("{method} {route} {}", response.status),
+                &response.json,
+            ));
         }
         response.json
     }
@@ -41,25 +48,36 @@ impl Caller {
 
 fn call_client_port(caller: &mut Caller) {
     let [stamped, voided, cancelled, unknown] = [1, 2, 3, 4].map(|number| order_id(1, number));
-    let place =
-        |order: &str, quantity| json!({"order_id": order, "account_id": "buyer", "series_code": "CPN", "quantity": quantity});
+    let place = |order: &str, quantity| json!({"order_id": order, "account_id": "buyer", "series_code": "CPN", "quantity": quantity});
     let pay = |order: &str, id: &str| json!({"gateway": "bank", "payment_id": id, "order_id": order, "amount_idr": 20_000});
     for order in [&stamped, &cancelled] {
         caller.post("/v1/orders", &place(order, 2));
     }
     caller.post("/v1/orders", &place(&stamped, 3));
     caller.post("/v1/orders", &place(&unknown, 0));
-    let code =
-        caller.post("/v1/payments", &pay(&stamped, "applied"))["serials"]["codes"][0].as_str().unwrap_or("none").to_owned();
+    let code = caller.post("/v1/payments", &pay(&stamped, "applied"))["serials"]["codes"][0]
+        .as_str()
+        .unwrap_or("none")
+        .to_owned();
     caller.post("/v1/payments", &pay(&stamped, "twice"));
-    let commands = [json!({"place_order": place(&voided, 2)}), json!({"record_payment": pay(&voided, "voided")})];
+    let commands = [
+        json!({"place_order": place(&voided, 2)}),
+        json!({"record_payment": pay(&voided, "voided")}),
+    ];
     caller.post("/v1/batches", &json!({"commands": commands}));
-    caller.values =
-        vec![("stamped", stamped), ("voided", voided), ("cancelled", cancelled), ("unknown", unknown), ("code", code)];
+    caller.values = vec![
+        ("stamped", stamped),
+        ("voided", voided),
+        ("cancelled", cancelled),
+        ("unknown", unknown),
+        ("code", code),
+    ];
 
     caller.post("/v1/orders/{stamped}/stamps", &json!({"document_sha256": "ab".repeat(32)}));
     caller.post("/v1/accounts/buyer/stamps", &json!({"document_sha256": "cd".repeat(32)}));
-    for route in ["/v1/orders/{cancelled}/cancel", "/v1/orders/{stamped}/cancel", "/v1/orders/{voided}/void"] {
+    for route in
+        ["/v1/orders/{cancelled}/cancel", "/v1/orders/{stamped}/cancel", "/v1/orders/{voided}/void"]
+    {
         caller.post(route, &json!({}));
     }
     for route in [
@@ -83,17 +101,30 @@ fn call_client_port(caller: &mut Caller) {
 
 fn call_level_two_routes(caller: &mut Caller) {
     let order = order_id(1, 5);
-    caller.post("/v1/orders", &json!({"order_id": order, "account_id": "shop.ani", "series_code": "CPN", "quantity": 1}));
-    let payment = json!({"gateway": "bank", "payment_id": "sealed", "order_id": order, "amount_idr": 10_000});
+    caller.post(
+        "/v1/orders",
+        &json!({"order_id": order, "account_id": "shop.ani", "series_code": "CPN", "quantity": 1}),
+    );
+    let payment =
+        json!({"gateway": "bank", "payment_id": "sealed", "order_id": order, "amount_idr": 10_000});
     caller.post("/v1/payments", &payment);
     let document = "1a".repeat(32);
-    let stamping = caller.post("/v1/accounts/shop.ani/stamps", &json!({"document_sha256": document, "document_ref": "letter"}));
+    let stamping = caller.post(
+        "/v1/accounts/shop.ani/stamps",
+        &json!({"document_sha256": document, "document_ref": "letter"}),
+    );
     let listed = caller.get("/v1/accounts/shop.ani/stamps?document_ref=letter");
     let seal = "1b".repeat(32);
     caller.values.push(("sealed", listed["stamps"][0]["code"].as_str().unwrap().to_owned()));
     caller.values.push(("seal", seal.clone()));
-    caller.post("/v1/stamps/{sealed}/seals", &json!({"document_sha256": document, "sealed_sha256": seal}));
-    caller.post("/v1/receipts", &json!({"recovery_receipt": stamping["recovery_receipt"], "account_id": "shop.ani"}));
+    caller.post(
+        "/v1/stamps/{sealed}/seals",
+        &json!({"document_sha256": document, "sealed_sha256": seal}),
+    );
+    caller.post(
+        "/v1/receipts",
+        &json!({"recovery_receipt": stamping["recovery_receipt"], "account_id": "shop.ani"}),
+    );
     for route in [
         "/docs",
         "/v1/accounts/shop.ani/stamps",
@@ -109,7 +140,8 @@ fn call_level_two_routes(caller: &mut Caller) {
 }
 
 fn request_payout_link(caller: &mut Caller, cluster: &Cluster, gateways: &Gateways) {
-    let policy = "settings set --automatic-refunds xendit --payout-links true --daily-refund-cap-idr 900000 --yes";
+    let policy = "settings set --automatic-refunds xendit --payout-links true \
+                  --daily-refund-cap-idr 900000 --yes";
     cluster.json(None, &policy.split(' ').collect::<Vec<_>>());
     let order = order_id(1, 5);
     let mut charge = refunds::charge("BCA_VIRTUAL_ACCOUNT");
@@ -117,7 +149,8 @@ fn request_payout_link(caller: &mut Caller, cluster: &Cluster, gateways: &Gatewa
     gateways.books().charges.insert("py-1".to_owned(), charge);
     caller.post("/v1/payments", &json!({"gateway": "xendit", "payment_id": "py-1", "order_id": order, "amount_idr": 10_000}));
     until("the refund needs a link", || {
-        cluster.json(None, &["payment", "get", "xendit/py-1"])["refund_state"] == "needs_destination"
+        cluster.json(None, &["payment", "get", "xendit/py-1"])["refund_state"]
+            == "needs_destination"
     });
     caller.post("/v1/payments/xendit/py-1/payout-link", &json!({"email": "ani@buyer.example"}));
     caller.get("/v1/payments/xendit/py-1");
@@ -127,7 +160,10 @@ fn request_payout_link(caller: &mut Caller, cluster: &Cluster, gateways: &Gatewa
 fn released_routes_respond_as_before() {
     let gateways = Gateways::start();
     let cluster = one_node_with(|cluster| refunds::configure(cluster, &gateways));
-    cluster.json(None, &["portal", "quota", "set", "shop", "--portal-limit", "500", "--account-limit", "50"]);
+    cluster.json(
+        None,
+        &["portal", "quota", "set", "shop", "--portal-limit", "500", "--account-limit", "50"],
+    );
     let mut caller = Caller { address: cluster.client_address(1), ..Caller::default() };
     call_client_port(&mut caller);
     call_level_two_routes(&mut caller);
@@ -151,8 +187,10 @@ fn released_routes_respond_as_before() {
         caller.get(route);
     }
     drop(cluster);
-    // The console leaves out a measurement until it has one, so only its top-level keys are certain.
-    let has_measurements = |key: &str| key.contains("/console/api/cluster") || key.contains("/console/api/nodes");
+    // The console leaves out a measurement until it has one, so only its top-level keys are
+    // certain.
+    let has_measurements =
+        |key: &str| key.contains("/console/api/cluster") || key.contains("/console/api/nodes");
     caller.keys.retain(|key| !has_measurements(key) || key.matches('.').count() <= 1);
     contract::check("api/rest-routes.txt", &caller.routes);
     json::check_keys("api/rest-keys.txt", &caller.keys);

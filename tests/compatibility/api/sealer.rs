@@ -24,7 +24,8 @@ fn released_routes_respond_as_before() {
         ("/v1/accounts/{account}/documents?document_ref=c", LETTER),
     ] {
         let path = route.replace("{account}", ACCOUNT).replace("{order}", &order);
-        let response = request(&sealer.address, "POST", &path, "Content-Type: application/pdf", body);
+        let response =
+            request(&sealer.address, "POST", &path, "Content-Type: application/pdf", body);
         routes.insert(format!("POST {route}: {}", response.summary()));
         let own_headers = response.header_names.iter().filter(|name| name.starts_with("stampede-"));
         routes.extend(own_headers.map(|name| format!("POST {route}: header {name}")));

@@ -12,7 +12,11 @@ fn a_released_export_verifies_with_the_same_totals() {
     for fixture in fixture::all() {
         let export = fixture.folder.path().join("audit.jsonl");
         let released = &fixture.answers.audit;
-        let line = format!("audit verify {} --known-head {}", export.display(), released["audit_head"].as_str().unwrap());
+        let line = format!(
+            "audit verify {} --known-head {}",
+            export.display(),
+            released["audit_head"].as_str().unwrap()
+        );
         assert_same_values(&line, released, &client.run(&line));
     }
 }

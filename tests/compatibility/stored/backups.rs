@@ -42,17 +42,27 @@ fn each_released_backup_and_its_archive_restore_every_record() {
         let target = fixture.folder.path().join(BACKUPS);
         for id in answers.verified_backups.keys() {
             let mut client = fixture.configure(1);
-            let restored = client.run(&format!("backup restore {} {id} {}", target.display(), client.node_arguments(1)));
+            let restored = client.run(&format!(
+                "backup restore {} {id} {}",
+                target.display(),
+                client.node_arguments(1)
+            ));
             assert_eq!(restored["kept_audit_head"], answers.audit["audit_head"]);
             client.cluster.start(1);
             client.cluster.until_started(1);
             client.run("init --wait");
-            assert_eq!(client.run("upgrade status")["level"], FeatureLevel::LATEST.0, "a restore raises the level");
+            assert_eq!(
+                client.run("upgrade status")["level"],
+                FeatureLevel::LATEST.0,
+                "a restore raises the level"
+            );
             until("the node serves", || client.cluster.is_serving(1));
             // Refunds are held until then.
             client.run("recover finish --no-payouts");
 
-            let is_read = |line: &str| line.split(' ').nth(1).is_none_or(|verb| ["get", "list", "balance"].contains(&verb));
+            let is_read = |line: &str| {
+                line.split(' ').nth(1).is_none_or(|verb| ["get", "list", "balance"].contains(&verb))
+            };
             for (line, released) in answers.by_command.iter().filter(|(line, _)| is_read(line)) {
                 assert_same_values(line, &kept_by_restore(released), &client.run(line));
             }

@@ -19,19 +19,24 @@ fn a_released_cluster_starts_whole_and_carries_on() {
         let mut client = restore(&fixture);
         let members = member_list(&client.cluster, answers);
 
-        // One node alone has no leader, so it cannot expire the unpaid order, however old that is by now.
-        // Nor can it check credentials.
+        // One node alone has no leader, so it cannot expire the unpaid order, however old that is
+        // by now. Nor can it check credentials.
         let settings = client.cluster.settings.clone();
         let admin = client.cluster.tls_dir.take();
         client.cluster.settings.retain(|setting| !setting.starts_with("security."));
         start(&mut client.cluster, 1, &members);
-        let line = format!("order get {} --stale", answers.unpaid_order["order_id"].as_str().unwrap());
+        let line =
+            format!("order get {} --stale", answers.unpaid_order["order_id"].as_str().unwrap());
         assert_same_values(&line, &answers.unpaid_order, &client.run(&line));
         client.cluster.kill(1);
 
         client.cluster.settings = settings;
         client.cluster.tls_dir = admin;
-        client.cluster.nodes().into_iter().for_each(|node| start(&mut client.cluster, node, &members));
+        client
+            .cluster
+            .nodes()
+            .into_iter()
+            .for_each(|node| start(&mut client.cluster, node, &members));
         client.run("health --wait");
         check_records(&mut client, answers);
         if fixture.has_level_one() {
@@ -48,18 +53,26 @@ fn a_released_cluster_starts_whole_and_carries_on() {
 fn restore(fixture: &Fixture) -> Client {
     let client = fixture.configure(3);
     for node in client.cluster.nodes() {
-        fs::rename(fixture.folder.path().join(format!("data-{node}")), client.cluster.data_dir(node)).unwrap();
+        fs::rename(
+            fixture.folder.path().join(format!("data-{node}")),
+            client.cluster.data_dir(node),
+        )
+        .unwrap();
     }
     client
 }
 
-/// The stored membership names fixed ports, which others may hold. `dial` sends each call to the node's free port instead.
+/// The stored membership names fixed ports, which others may hold. `dial` sends each call to the
+/// node's free port instead.
 fn member_list(cluster: &Cluster, answers: &Answers) -> String {
     let entry = |member: &Value| {
         let id = member["node"].as_u64().unwrap();
         let client = &member["client"];
         let peer = &member["peer"];
-        format!("{{ id = {id}, client = {client}, peer = {peer}, dial = \"{}\" }}", cluster.peer_address(id))
+        format!(
+            "{{ id = {id}, client = {client}, peer = {peer}, dial = \"{}\" }}",
+            cluster.peer_address(id)
+        )
     };
     format!("[{}]", answers.members.iter().map(entry).collect::<Vec<_>>().join(", "))
 }
@@ -67,7 +80,10 @@ fn member_list(cluster: &Cluster, answers: &Answers) -> String {
 fn start(cluster: &mut Cluster, node: u64, members: &str) {
     cluster.start_with(node, &[&format!("cluster.members={members}")]);
     until(&format!("node {node} has started"), || {
-        assert!(cluster.is_running(node), "node {node} does not start on a released data directory; its log follows");
+        assert!(
+            cluster.is_running(node),
+            "node {node} does not start on a released data directory; its log follows"
+        );
         cluster.http(node, "/startupz").is_some_and(|(code, _)| code == 200)
     });
 }
@@ -78,18 +94,35 @@ fn check_records(client: &mut Client, answers: &Answers) {
         assert_same_values(line, released, &client.run(line));
     }
     let series = client.run("series list");
-    assert_same_values("series list", &json!(answers.series), &json!(series.as_array().unwrap()[..answers.series.len()]));
+    assert_same_values(
+        "series list",
+        &json!(answers.series),
+        &json!(series.as_array().unwrap()[..answers.series.len()]),
+    );
 }
 
 fn check_serial_numbers_continue(client: &mut Client, answers: &Answers) {
     // The series has void stamps at its end, which must not be issued again either.
     let series = answers.series.iter().find(|series| series["series"] == "AA2").unwrap();
-    let next_number = ["first_number", "issued", "voided"].iter().map(|key| series[key].as_u64().unwrap()).sum::<u64>();
-    let placed = client.run(&format!("order place --series {}", series["series"].as_str().unwrap()));
-    assert_same_values("a new order", &json!({"state": "issued", "first_number": next_number}), &pay(client, &placed));
+    let next_number = ["first_number", "issued", "voided"]
+        .iter()
+        .map(|key| series[key].as_u64().unwrap())
+        .sum::<u64>();
+    let placed =
+        client.run(&format!("order place --series {}", series["series"].as_str().unwrap()));
+    assert_same_values(
+        "a new order",
+        &json!({"state": "issued", "first_number": next_number}),
+        &pay(client, &placed),
+    );
 
-    // A late payment gets its stamps while there is stock, so it does not matter whether the order has expired.
-    assert_same_values("the unpaid order", &json!({"state": "issued", "first_number": 0}), &pay(client, &answers.unpaid_order));
+    // A late payment gets its stamps while there is stock, so it does not matter whether the order
+    // has expired.
+    assert_same_values(
+        "the unpaid order",
+        &json!({"state": "issued", "first_number": 0}),
+        &pay(client, &answers.unpaid_order),
+    );
 }
 
 fn pay(client: &mut Client, order: &Value) -> Value {
@@ -98,14 +131,17 @@ fn pay(client: &mut Client, order: &Value) -> Value {
     client.run(&format!("order get {id}"))
 }
 
-/// The log is purged up to the snapshot, so a new node must install the released snapshot and apply the released log.
+/// The log is purged up to the snapshot, so a new node must install the released snapshot and apply
+/// the released log.
 fn check_new_node_catches_up(client: &mut Client, members: &str) {
     // A joining node calls the addresses in its token without regard to `dial`.
     let mut token = token::parse(&client.cluster.token()).unwrap();
-    token.peer_addresses = client.cluster.nodes().into_iter().map(|node| client.cluster.peer_address(node)).collect();
+    token.peer_addresses =
+        client.cluster.nodes().into_iter().map(|node| client.cluster.peer_address(node)).collect();
     let token = token::encode(&token);
     let node = client.cluster.add();
-    let environment = [("STAMPEDE_JOIN", OsStr::new(&token)), ("STAMPEDE_CLUSTER__MEMBERS", OsStr::new(members))];
+    let environment =
+        [("STAMPEDE_JOIN", OsStr::new(&token)), ("STAMPEDE_CLUSTER__MEMBERS", OsStr::new(members))];
     client.cluster.start_in(node, &environment);
     until("the new node has the same digest as the others", || client.cluster.same_digest());
 }
@@ -116,12 +152,21 @@ fn check_released_records_are_indexed(client: &mut Client, fixture: &Fixture) {
     let orders = client.run("order list --account buyer --state issued");
     let ids = orders.as_array().unwrap().iter().map(|order| order["order_id"].as_str().unwrap());
     let orders: Vec<_> = ids.map(|id| client.run(&format!("order get {id}"))).collect();
-    let unused: u64 = orders.iter().map(|order| order["quantity"].as_u64().unwrap() - order["stamped"].as_u64().unwrap()).sum();
+    let unused: u64 = orders
+        .iter()
+        .map(|order| order["quantity"].as_u64().unwrap() - order["stamped"].as_u64().unwrap())
+        .sum();
     assert!(unused > 2, "the release left unused stamps in several orders");
-    let nodes: Vec<_> = client.cluster.nodes().into_iter().map(|node| client.cluster.client_address(node)).collect();
+    let nodes: Vec<_> = client
+        .cluster
+        .nodes()
+        .into_iter()
+        .map(|node| client.cluster.client_address(node))
+        .collect();
     for node in &nodes {
         assert_eq!(client.run(&format!("stamp balance buyer --server {node}"))["unused"], unused);
-        let payments = ["wrong-amount", "applied", "already-paid"].map(|id| json!({"payment": format!("manual/{id}-1")}));
+        let payments = ["wrong-amount", "applied", "already-paid"]
+            .map(|id| json!({"payment": format!("manual/{id}-1")}));
         assert_same_values(
             "its payments",
             &json!({"payments": payments}),
@@ -129,7 +174,9 @@ fn check_released_records_are_indexed(client: &mut Client, fixture: &Fixture) {
         );
     }
 
-    let stamp = |document: u64| format!("stamp apply --account buyer --sha256 {}", format!("{document:02x}").repeat(32));
+    let stamp = |document: u64| {
+        format!("stamp apply --account buyer --sha256 {}", format!("{document:02x}").repeat(32))
+    };
     if !fixture.has_level_one() {
         let refused = client.cluster.stampede(&stamp(1).split(' ').collect::<Vec<_>>());
         assert!(String::from_utf8_lossy(&refused.stderr).contains("LEVEL_TOO_LOW"), "{refused:?}");

@@ -31,7 +31,8 @@ pub(crate) const BACKUPS: &str = "backups";
 /// Stands for the cluster's folder in the stored context.
 const FOLDER: &str = "FOLDER";
 
-/// The members' stored addresses are on a loopback address that no other test uses, because a restored node still probes them.
+/// The members' stored addresses are on a loopback address that no other test uses, because a
+/// restored node still probes them.
 const STORED_HOST: &str = "127.44.0.1";
 
 /// Keys whose values depend on the date, the current leader or the guard's own calls.
@@ -52,7 +53,8 @@ pub(crate) struct Answers {
     pub(crate) by_command: BTreeMap<String, Value>,
     /// Output of `series list`, without the series of the unpaid order.
     pub(crate) series: Vec<Value>,
-    /// Output of `order get` for the one order that awaits payment. It expires once the fixture is a day old.
+    /// Output of `order get` for the one order that awaits payment. It expires once the fixture is
+    /// a day old.
     pub(crate) unpaid_order: Value,
     /// Output of `audit verify`.
     pub(crate) audit: Value,
@@ -82,10 +84,15 @@ impl Fixture {
         cluster.write_key(SERIAL_KEY_BYTE);
         if self.has_level_one() {
             for name in secure::FILES {
-                std::os::unix::fs::symlink(self.folder.path().join(name), cluster.path(name)).unwrap();
+                std::os::unix::fs::symlink(self.folder.path().join(name), cluster.path(name))
+                    .unwrap();
             }
             let contexts = fs::read_to_string(self.folder.path().join(secure::CONTEXTS)).unwrap();
-            fs::write(cluster.path(secure::CONTEXTS), contexts.replace(FOLDER, &folder_of(&cluster))).unwrap();
+            fs::write(
+                cluster.path(secure::CONTEXTS),
+                contexts.replace(FOLDER, &folder_of(&cluster)),
+            )
+            .unwrap();
             secure::configure(&mut cluster);
         }
         Client::new(cluster)
@@ -99,7 +106,8 @@ fn folder_of(cluster: &Cluster) -> String {
 /// The fixture of every release.
 pub(crate) fn all() -> Vec<Fixture> {
     let read = |folder: TempDir| {
-        let answers = serde_json::from_slice(&fs::read(folder.path().join("answers.json")).unwrap()).unwrap();
+        let answers =
+            serde_json::from_slice(&fs::read(folder.path().join("answers.json")).unwrap()).unwrap();
         Fixture { folder, answers }
     };
     archive::unpack_all("cluster", write).into_iter().map(read).collect()
@@ -107,16 +115,25 @@ pub(crate) fn all() -> Vec<Fixture> {
 
 fn write(folder: &Path) {
     let target = folder.join(BACKUPS).display().to_string();
-    let member = |id| format!("{{id={id},client='{STORED_HOST}:2770{id}',peer='{STORED_HOST}:2771{id}'}}");
+    let member =
+        |id| format!("{{id={id},client='{STORED_HOST}:2770{id}',peer='{STORED_HOST}:2771{id}'}}");
     let members = format!("cluster.members=[{}]", [1, 2, 3].map(member).join(","));
     let mut start = |client: &mut Client, node| {
         let peer = format!("listen.peer={STORED_HOST}:2771{node}");
         let target = format!("backup.target={target}");
-        let settings = [&members, &peer, &target, "backup.archive_interval=1s", "raft.entries_kept_after_snapshot=0"];
+        let settings = [
+            &members,
+            &peer,
+            &target,
+            "backup.archive_interval=1s",
+            "raft.entries_kept_after_snapshot=0",
+        ];
         client.cluster.start_with(node, &settings);
     };
     let (mut client, mut retries) = secure::restore(&mut start, &[&members]);
-    until("the leader has taken a backup", || client.cluster.stampede(&["backup", "verify", &target]).status.success());
+    until("the leader has taken a backup", || {
+        client.cluster.stampede(&["backup", "verify", &target]).status.success()
+    });
     for round in [2, 3] {
         if round == 3 {
             client.run("member add");
@@ -131,12 +148,14 @@ fn write(folder: &Path) {
     client.run("leader transfer");
 
     let answers = collect_answers(&mut client, retries, folder);
-    fs::write(folder.join("answers.json"), serde_json::to_string_pretty(&answers).unwrap()).unwrap();
+    fs::write(folder.join("answers.json"), serde_json::to_string_pretty(&answers).unwrap())
+        .unwrap();
 
     let mut cluster = client.cluster;
     until("the nodes have applied everything", || {
         let statuses = cluster.statuses();
-        statuses.len() == 3 && statuses.iter().all(|status| status["applied"] == answers.audit["last_index"])
+        statuses.len() == 3
+            && statuses.iter().all(|status| status["applied"] == answers.audit["last_index"])
     });
     // Two nodes crash and one stops cleanly, so that both ways to leave a directory are covered.
     cluster.kill(2);
@@ -151,7 +170,8 @@ fn write(folder: &Path) {
         fs::rename(cluster.path(name), folder.join(name)).unwrap();
     }
     let contexts = fs::read_to_string(cluster.path(secure::CONTEXTS)).unwrap();
-    fs::write(folder.join(secure::CONTEXTS), contexts.replace(&folder_of(&cluster), FOLDER)).unwrap();
+    fs::write(folder.join(secure::CONTEXTS), contexts.replace(&folder_of(&cluster), FOLDER))
+        .unwrap();
 }
 
 fn snapshot_and_purge(cluster: &Cluster) {
@@ -170,14 +190,19 @@ fn collect_answers(client: &mut Client, retries: Vec<String>, folder: &Path) -> 
     let unpaid = client.run("order place --series ZZZ --account late-buyer");
     let unpaid_order = client.run(&format!("order get {}", unpaid["order_id"].as_str().unwrap()));
 
-    let mut lines = [workload::reads(client, "buyer"), workload::reads(client, level_one::ACCOUNT)].concat();
+    let mut lines =
+        [workload::reads(client, "buyer"), workload::reads(client, level_one::ACCOUNT)].concat();
     lines.push("key list".to_owned());
-    lines.push(format!("events --limit {}", 3 * EVENTS_PER_ROUND + 2 * level_one::EVENTS_PER_ROUND));
+    lines
+        .push(format!("events --limit {}", 3 * EVENTS_PER_ROUND + 2 * level_one::EVENTS_PER_ROUND));
     lines.extend(retries);
-    let by_command = lines.into_iter().map(|line| (line.clone(), lasting(client.run(&line)))).collect();
+    let by_command =
+        lines.into_iter().map(|line| (line.clone(), lasting(client.run(&line)))).collect();
     let members = client.run("member list").as_array().unwrap().clone();
-    let members =
-        members.iter().map(|row| json!({"node": row["node"], "peer": row["peer"], "client": row["client"]})).collect();
+    let members = members
+        .iter()
+        .map(|row| json!({"node": row["node"], "peer": row["peer"], "client": row["client"]}))
+        .collect();
 
     let export = folder.join("audit.jsonl");
     let target = folder.join(BACKUPS).display().to_string();
@@ -187,10 +212,13 @@ fn collect_answers(client: &mut Client, retries: Vec<String>, folder: &Path) -> 
     // The first verification of a backup marks it, which changes what both commands print.
     client.run(&format!("backup verify {target}"));
     let mut list = || client.run(&format!("backup list {target}")).as_array().unwrap().clone();
-    until("the archive is complete", || list().iter().all(|backup| backup["archived_through"] == audit["last_index"]));
+    until("the archive is complete", || {
+        list().iter().all(|backup| backup["archived_through"] == audit["last_index"])
+    });
     let backups = list();
     let ids = backups.iter().map(|backup| backup["id"].as_str().unwrap().to_owned());
-    let verified_backups = ids.map(|id| (id.clone(), client.run(&format!("backup verify {target} {id}")))).collect();
+    let verified_backups =
+        ids.map(|id| (id.clone(), client.run(&format!("backup verify {target} {id}")))).collect();
     let level = client.run("upgrade status")["level"].as_u64();
     Answers { members, by_command, series, unpaid_order, audit, backups, verified_backups, level }
 }
@@ -219,7 +247,9 @@ pub(super) fn remove_transient_files(folder: &Path) {
     for entry in fs::read_dir(folder).unwrap().map(Result::unwrap) {
         if entry.path().is_dir() {
             remove_transient_files(&entry.path());
-        } else if entry.file_name().to_string_lossy().starts_with("LOG") || entry.file_name() == "admin.sock" {
+        } else if entry.file_name().to_string_lossy().starts_with("LOG")
+            || entry.file_name() == "admin.sock"
+        {
             fs::remove_file(entry.path()).unwrap();
         }
     }

@@ -1,4 +1,5 @@
-//! Files that a release stored: data directories, audit exports, backups, certificates and contexts.
+//! Files that a release stored: data directories, audit exports, backups, certificates and
+//! contexts.
 
 mod audit_export;
 mod backups;

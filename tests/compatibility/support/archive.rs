@@ -13,7 +13,8 @@ use super::contract;
 
 /// Unpacks this fixture of every release, each into a temporary folder.
 ///
-/// When recording a version that has no such fixture yet, first calls `write` to fill an empty folder, and archives that.
+/// When recording a version that has no such fixture yet, first calls `write` to fill an empty
+/// folder, and archives that.
 pub(crate) fn unpack_all(name: &str, write: impl FnOnce(&Path)) -> Vec<TempDir> {
     let fixtures = contract::folder().join("fixtures");
     if let Some(version) = contract::recorded_release() {
@@ -23,12 +24,18 @@ pub(crate) fn unpack_all(name: &str, write: impl FnOnce(&Path)) -> Vec<TempDir> 
     for entry in fs::read_dir(&fixtures).unwrap().map(Result::unwrap) {
         if entry.file_name().to_string_lossy().starts_with(&format!("{name}-")) {
             let folder = tempfile::tempdir().unwrap();
-            tar::Archive::new(GzDecoder::new(File::open(entry.path()).unwrap())).unpack(&folder).unwrap();
+            tar::Archive::new(GzDecoder::new(File::open(entry.path()).unwrap()))
+                .unpack(&folder)
+                .unwrap();
             println!("unpacked {} into {}", entry.path().display(), folder.path().display());
             unpacked.push(folder);
         }
     }
-    assert!(!unpacked.is_empty(), "{} has no {name} fixture: restore it from git", fixtures.display());
+    assert!(
+        !unpacked.is_empty(),
+        "{} has no {name} fixture: restore it from git",
+        fixtures.display()
+    );
     unpacked
 }
 

@@ -1,4 +1,5 @@
-//! The commands and arguments of a clap program, read from its help without reading any description.
+//! The commands and arguments of a clap program, read from its help without reading any
+//! description.
 //!
 //! ```text
 //! order list:                              the command exists
@@ -8,8 +9,8 @@
 //! order get: #1 VALUE                      the first positional argument
 //! ```
 //!
-//! The help may hide a command, a flag or an alias that still works. So a released fact that the help no longer shows is put
-//! to the parser itself, followed by `--help` so that nothing runs.
+//! The help may hide a command, a flag or an alias that still works. So a released fact that the
+//! help no longer shows is put to the parser itself, followed by `--help` so that nothing runs.
 
 use std::process::{Command, Output, Stdio};
 
@@ -18,7 +19,8 @@ use super::contract::{self, ADVICE, Facts};
 const ACCEPTED: &str = "commands.txt";
 const REQUIRED: &str = "required-arguments.txt";
 
-/// Fails if a released command line no longer parses. `hidden` names the commands that no help lists.
+/// Fails if a released command line no longer parses. `hidden` names the commands that no help
+/// lists.
 pub(crate) fn check(program: &str, hidden: &[&str]) {
     let released = contract::released(ACCEPTED);
     let released_commands: Facts = released.iter().map(|fact| split(fact).0.to_owned()).collect();
@@ -43,25 +45,41 @@ pub(crate) fn check(program: &str, hidden: &[&str]) {
         let hidden = hidden_globals(program, &command, &shown, &globals);
         accepted.extend([String::new()].into_iter().chain(shown).chain(hidden).map(fact));
         required.extend(required_arguments(&help).into_iter().map(fact));
-        pending.extend(subcommands(&help).map(|name| format!("{command} {name}").trim_start().to_owned()));
+        pending.extend(
+            subcommands(&help).map(|name| format!("{command} {name}").trim_start().to_owned()),
+        );
     }
 
     let was_required = contract::released(REQUIRED);
-    let is_new =
-        |fact: &&String| released_commands.contains(split(fact).0) && !was_required.iter().any(|old| implies(old, fact));
+    let is_new = |fact: &&String| {
+        released_commands.contains(split(fact).0)
+            && !was_required.iter().any(|old| implies(old, fact))
+    };
     let newly_required: Vec<&String> = required.iter().filter(is_new).collect();
-    assert!(newly_required.is_empty(), "\nNewly required by a released command: {newly_required:#?}\n{ADVICE}\n");
+    assert!(
+        newly_required.is_empty(),
+        "\nNewly required by a released command: {newly_required:#?}\n{ADVICE}\n"
+    );
 
-    contract::check_with(ACCEPTED, &accepted, |fact| accepted.contains(fact) || parser_accepts(program, fact));
+    contract::check_with(ACCEPTED, &accepted, |fact| {
+        accepted.contains(fact) || parser_accepts(program, fact)
+    });
     contract::record(REQUIRED, &required);
 }
 
 /// The facts about those options of the program that a command accepts without showing them.
-fn hidden_globals(program: &str, command: &str, shown: &[String], globals: &[String]) -> Vec<String> {
+fn hidden_globals(
+    program: &str,
+    command: &str,
+    shown: &[String],
+    globals: &[String],
+) -> Vec<String> {
     let flag_of = |fact: &str| fact.split([' ', '=']).next().unwrap().to_owned();
     let flags = globals.iter().filter(|fact| fact.ends_with(" VALUE") && !shown.contains(fact));
-    let accepted: Vec<String> =
-        flags.filter(|fact| parser_accepts(program, &format!("{command}: {fact}"))).map(|fact| flag_of(fact)).collect();
+    let accepted: Vec<String> = flags
+        .filter(|fact| parser_accepts(program, &format!("{command}: {fact}")))
+        .map(|fact| flag_of(fact))
+        .collect();
     globals.iter().filter(|fact| accepted.contains(&flag_of(fact))).cloned().collect()
 }
 
@@ -70,11 +88,13 @@ fn split(fact: &str) -> (&str, &str) {
     (command, argument.trim())
 }
 
-/// Whether a caller who met the `old` requirement meets the `new` one. Each lists alternatives: `--file|--sha256`.
+/// Whether a caller who met the `old` requirement meets the `new` one. Each lists alternatives:
+/// `--file|--sha256`.
 fn implies(old: &str, new: &str) -> bool {
     let (old_command, old) = split(old);
     let (new_command, new) = split(new);
-    old_command == new_command && old.split('|').all(|given| new.split('|').any(|allowed| allowed == given))
+    old_command == new_command
+        && old.split('|').all(|given| new.split('|').any(|allowed| allowed == given))
 }
 
 fn ask_for_help(program: &str, command: &str, arguments: &[&str]) -> Output {
@@ -90,7 +110,8 @@ fn parser_accepts(program: &str, fact: &str) -> bool {
         [flag, "VALUE"] if flag.starts_with('-') => {
             // clap says "invalid value" only about a flag that it knows and that takes one.
             let output = ask_for_help(program, command, &[&format!("{flag}=1")]);
-            output.status.success() || String::from_utf8_lossy(&output.stderr).contains("invalid value")
+            output.status.success()
+                || String::from_utf8_lossy(&output.stderr).contains("invalid value")
         }
         [flag] if flag.starts_with('-') => ask_for_help(program, command, &[flag]).status.success(),
         _ => false,
@@ -104,8 +125,9 @@ fn indent(line: &str) -> usize {
 /// The rows that start with a name, under any heading but that of the examples.
 fn subcommands(help: &str) -> impl Iterator<Item = &str> {
     let lists = help.split("\n\n").skip_while(|block| !block.starts_with("Usage:"));
-    let lists =
-        lists.filter(|block| block.lines().next().is_some_and(|heading| heading.ends_with(':') && heading != "Examples:"));
+    let lists = lists.filter(|block| {
+        block.lines().next().is_some_and(|heading| heading.ends_with(':') && heading != "Examples:")
+    });
     let rows = lists.flat_map(str::lines).filter(|line| indent(line) == 2);
     let names = rows.filter_map(|line| line.split_whitespace().next());
     names.filter(|name| name.starts_with(|c: char| c.is_ascii_lowercase()) && *name != "help")
@@ -118,13 +140,19 @@ fn arguments(help: &str) -> Vec<String> {
     let mut names: Vec<String> = Vec::new();
     let mut positionals = 0;
     let mut is_in_value_list = false;
-    for line in help.lines().skip_while(|line| !line.starts_with("Usage:")).take_while(|line| *line != "Examples:") {
+    for line in help
+        .lines()
+        .skip_while(|line| !line.starts_with("Usage:"))
+        .take_while(|line| *line != "Examples:")
+    {
         let text = line.trim();
         let is_flag = matches!(indent(line), 2 | 6) && text.starts_with('-');
         let is_positional = indent(line) == 2 && text.starts_with(['<', '[']);
         let words = text.split("  ").next().unwrap().split([' ', ',']);
         if is_flag {
-            let flags = words.clone().filter(|word| word.starts_with('-') && !["-h", "--help"].contains(word));
+            let flags = words
+                .clone()
+                .filter(|word| word.starts_with('-') && !["-h", "--help"].contains(word));
             names = flags.map(|flag| flag.trim_end_matches('.').to_owned()).collect();
             let value = words.clone().find(|word| word.starts_with(['<', '[']));
             if value.is_some() {
@@ -141,14 +169,21 @@ fn arguments(help: &str) -> Vec<String> {
             }
         }
 
-        let mut values: Vec<&str> = note(text, "possible values").map_or(Vec::new(), |list| list.split(", ").collect());
+        let mut values: Vec<&str> =
+            note(text, "possible values").map_or(Vec::new(), |list| list.split(", ").collect());
         match text.strip_prefix("- ") {
             Some(item) if is_in_value_list => values.extend(item.split(':').next()),
-            _ => is_in_value_list = text == "Possible values:" || (is_in_value_list && !text.is_empty()),
+            _ => {
+                is_in_value_list =
+                    text == "Possible values:" || (is_in_value_list && !text.is_empty())
+            }
         }
         if let Some(name) = names.last() {
             facts.extend(values.iter().map(|value| format!("{name}={value}")));
-            facts.extend(note(text, "env").map(|variable| format!("{name} env {}", variable.split('=').next().unwrap())));
+            facts.extend(
+                note(text, "env")
+                    .map(|variable| format!("{name} env {}", variable.split('=').next().unwrap())),
+            );
         }
     }
     facts
@@ -187,7 +222,8 @@ fn required_arguments(help: &str) -> Vec<String> {
 fn usage_words(usage: &str) -> impl Iterator<Item = &str> {
     let mut depth = 0;
     usage.split(move |character| {
-        depth += i32::from(matches!(character, '<' | '[')) - i32::from(matches!(character, '>' | ']'));
+        depth +=
+            i32::from(matches!(character, '<' | '[')) - i32::from(matches!(character, '>' | ']'));
         character == ' ' && depth == 0
     })
 }
@@ -227,8 +263,15 @@ Output:
       --yes
           - skips the prompt
 ";
-    let expected =
-        ["#1 VALUE", "--output VALUE", "--output env FORMAT", "--output=json", "--output=table", "--yes", "-o VALUE"];
+    let expected = [
+        "#1 VALUE",
+        "--output VALUE",
+        "--output env FORMAT",
+        "--output=json",
+        "--output=table",
+        "--yes",
+        "-o VALUE",
+    ];
     for help in [compact, spacious] {
         assert_eq!(Facts::from_iter(arguments(help)), Facts::from(expected.map(str::to_owned)));
         assert_eq!(required_arguments(help), ["--to", "--file|--hash", "#1"]);

@@ -7,10 +7,12 @@ use std::path::{Path, PathBuf};
 pub(crate) type Facts = BTreeSet<String>;
 
 /// Closes every failure message of the guard.
-pub(crate) const ADVICE: &str = "Users of a release depend on this. Restore it, and add any replacement beside it; do not \
-                                 edit the recording. See docs/reference/compatibility.md.";
+pub(crate) const ADVICE: &str = "Users of a release depend on this. Restore it, and add any \
+                                 replacement beside it; do not edit the recording. See \
+                                 docs/reference/compatibility.md.";
 
-/// The release that this run records. The variable has no `STAMPEDE_` prefix because nodes reject unknown ones.
+/// The release that this run records. The variable has no `STAMPEDE_` prefix because nodes reject
+/// unknown ones.
 pub(crate) fn recorded_release() -> Option<String> {
     let version = std::env::var("RECORD_RELEASE").ok()?;
     let is_version = version.split('.').map(|part| part.parse::<u32>().is_ok()).eq([true; 3]);
@@ -33,7 +35,11 @@ fn path(file: &str) -> PathBuf {
 
 pub(crate) fn released(file: &str) -> Facts {
     let text = fs::read_to_string(path(file)).unwrap_or_default();
-    assert!(!text.is_empty() || is_recording(), "{} is missing or empty: restore it from git", path(file).display());
+    assert!(
+        !text.is_empty() || is_recording(),
+        "{} is missing or empty: restore it from git",
+        path(file).display()
+    );
     text.lines().map(str::to_owned).collect()
 }
 
@@ -45,11 +51,17 @@ pub(crate) fn check(file: &str, today: &Facts) {
 /// Fails if a released fact no longer holds. When recording, then adds today's facts to the file.
 pub(crate) fn check_with(file: &str, today: &Facts, holds: impl Fn(&str) -> bool) {
     let broken: Vec<String> = released(file).into_iter().filter(|fact| !holds(fact)).collect();
-    assert!(broken.is_empty(), "\nGone or changed, from {}:\n  {}\n{ADVICE}\n", path(file).display(), broken.join("\n  "));
+    assert!(
+        broken.is_empty(),
+        "\nGone or changed, from {}:\n  {}\n{ADVICE}\n",
+        path(file).display(),
+        broken.join("\n  ")
+    );
     record(file, today);
 }
 
-/// When recording, adds today's facts to the file. It never removes one, so earlier releases stay guarded.
+/// When recording, adds today's facts to the file. It never removes one, so earlier releases stay
+/// guarded.
 pub(crate) fn record(file: &str, today: &Facts) {
     if is_recording() {
         let text: String = released(file).union(today).map(|fact| format!("{fact}\n")).collect();

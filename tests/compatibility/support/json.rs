@@ -1,4 +1,5 @@
-//! Compares JSON with what a release printed: by keys and types, or by values. New keys are always allowed.
+//! Compares JSON with what a release printed: by keys and types, or by values. New keys are always
+//! allowed.
 
 use serde_json::Value;
 
@@ -23,7 +24,9 @@ fn add_keys(path: &str, value: &Value, facts: &mut Facts) {
             "array"
         }
         Value::Object(members) => {
-            members.iter().for_each(|(key, member)| add_keys(&format!("{path}.{key}"), member, facts));
+            members
+                .iter()
+                .for_each(|(key, member)| add_keys(&format!("{path}.{key}"), member, facts));
             "object"
         }
     };
@@ -40,7 +43,9 @@ fn has_key(today: &Facts, released: &str) -> bool {
     let (path, kind) = released.rsplit_once(' ').unwrap();
     let has = |kind: &str| today.contains(&format!("{path} {kind}"));
     match kind {
-        "null" => ["null", "boolean", "number", "integer", "string", "array", "object"].into_iter().any(has),
+        "null" => ["null", "boolean", "number", "integer", "string", "array", "object"]
+            .into_iter()
+            .any(has),
         "number" => has("number") || has("integer") || has("null"),
         _ => has(kind) || has("null"),
     }
@@ -49,17 +54,26 @@ fn has_key(today: &Facts, released: &str) -> bool {
 /// Fails unless `today` has every value of `released`. Arrays must keep their length and order.
 pub(crate) fn assert_same_values(source: &str, released: &Value, today: &Value) {
     let changes = changes("", released, Some(today));
-    assert!(changes.is_empty(), "\n`{source}` differs from the release:\n  {}\n{ADVICE}\n", changes.join("\n  "));
+    assert!(
+        changes.is_empty(),
+        "\n`{source}` differs from the release:\n  {}\n{ADVICE}\n",
+        changes.join("\n  ")
+    );
 }
 
 fn changes(path: &str, released: &Value, today: Option<&Value>) -> Vec<String> {
     match (released, today) {
-        (Value::Object(old), Some(Value::Object(new))) => {
-            old.iter().flat_map(|(key, old)| changes(&format!("{path}.{key}"), old, new.get(key))).collect()
-        }
+        (Value::Object(old), Some(Value::Object(new))) => old
+            .iter()
+            .flat_map(|(key, old)| changes(&format!("{path}.{key}"), old, new.get(key)))
+            .collect(),
         (Value::Array(old), Some(Value::Array(new))) if old.len() == new.len() => {
             let pairs = old.iter().zip(new).enumerate();
-            pairs.flat_map(|(index, (old, new))| changes(&format!("{path}[{index}]"), old, Some(new))).collect()
+            pairs
+                .flat_map(|(index, (old, new))| {
+                    changes(&format!("{path}[{index}]"), old, Some(new))
+                })
+                .collect()
         }
         (old, Some(new)) if old == new => Vec::new(),
         (old, Some(new)) => vec![format!("{path} was {old}, is {new}")],
@@ -80,7 +94,11 @@ fn only_a_removed_or_changed_key_is_a_break() {
         (json!({"rows": []}), false),
     ] {
         let today_keys = keys("list", &today);
-        assert_eq!(keys("list", &released).iter().all(|fact| has_key(&today_keys, fact)), is_compatible, "{today}");
+        assert_eq!(
+            keys("list", &released).iter().all(|fact| has_key(&today_keys, fact)),
+            is_compatible,
+            "{today}"
+        );
         assert_eq!(changes("", &released, Some(&today)).is_empty(), is_compatible, "{today}");
     }
 }

@@ -1,4 +1,5 @@
-//! Code shared by the release guards of both crates. It uses neither crate, so the drill tool's guard can include it.
+//! Code shared by the release guards of both crates. It uses neither crate, so the drill tool's
+//! guard can include it.
 
 pub(crate) mod archive;
 pub(crate) mod command_line;

@@ -14,19 +14,25 @@ use super::contract;
 const FILE: &str = "public-names.txt";
 const KINDS: [&str; 8] = ["const", "enum", "fn", "mod", "static", "struct", "trait", "type"];
 
-/// Returns the kind and name of each `pub` declaration, also inside macros. Re-exports declare nothing.
+/// Returns the kind and name of each `pub` declaration, also inside macros. Re-exports declare
+/// nothing.
 fn declarations(tokens: TokenStream) -> Vec<String> {
     let tokens: Vec<_> = tokens.into_iter().collect();
     let mut found = Vec::new();
     for (index, token) in tokens.iter().enumerate() {
         match token {
-            TokenTree::Group(group) if group.delimiter() != Delimiter::Bracket => found.extend(declarations(group.stream())),
+            TokenTree::Group(group) if group.delimiter() != Delimiter::Bracket => {
+                found.extend(declarations(group.stream()))
+            }
             TokenTree::Ident(word) if word == "pub" => {
-                let words = tokens[index + 1..].iter().take_while(|token| matches!(token, TokenTree::Ident(_)));
+                let words = tokens[index + 1..]
+                    .iter()
+                    .take_while(|token| matches!(token, TokenTree::Ident(_)));
                 let words: Vec<String> = words.map(ToString::to_string).collect();
                 match &words[..] {
                     [] => {}
-                    [first, ..] if first == "use" || KINDS.contains(&words[words.len() - 1].as_str()) => {}
+                    [first, ..]
+                        if first == "use" || KINDS.contains(&words[words.len() - 1].as_str()) => {}
                     [field] => found.push(format!("field {field}")),
                     [.., kind, name] => found.push(format!("{kind} {name}")),
                 }
@@ -46,7 +52,11 @@ fn files_below(path: PathBuf) -> Vec<PathBuf> {
 fn is_for_tests(source: &Path, module: &[&str]) -> bool {
     let read = |file: PathBuf| fs::read_to_string(file).unwrap_or_default();
     let is_private = |depth: usize| {
-        let parent = source.join(module[..depth].join("/")).join(if depth == 0 { "lib.rs" } else { "mod.rs" });
+        let parent = source.join(module[..depth].join("/")).join(if depth == 0 {
+            "lib.rs"
+        } else {
+            "mod.rs"
+        });
         !read(parent).contains(&format!("pub mod {};", module[depth]))
     };
     let export = format!("pub use crate::{}::", module.join("::"));
@@ -73,26 +83,42 @@ fn public_names(source: &Path) -> BTreeMap<String, Vec<String>> {
 #[test]
 fn nothing_new_is_public() {
     let today = public_names(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));
-    contract::record(FILE, &today.iter().map(|(name, files)| format!("{name}: {}", files.len())).collect());
+    contract::record(
+        FILE,
+        &today.iter().map(|(name, files)| format!("{name}: {}", files.len())).collect(),
+    );
     let released = contract::released(FILE);
     let changelog = include_str!("../../../CHANGELOG.md");
     let is_new = |(name, files): &(&String, &Vec<String>)| {
-        let counts = released.iter().filter_map(|line| line.strip_prefix(*name)?.strip_prefix(": ")?.parse().ok());
+        let counts = released
+            .iter()
+            .filter_map(|line| line.strip_prefix(*name)?.strip_prefix(": ")?.parse().ok());
         // The ledger may need a new field on a released type. The changelog then names it.
-        let is_announced = name.strip_prefix("field ").is_some_and(|field| changelog.contains(&format!("::{field}`")));
+        let is_announced = name
+            .strip_prefix("field ")
+            .is_some_and(|field| changelog.contains(&format!("::{field}`")));
         files.len() > counts.max().unwrap_or(0) && !is_announced && *name != "mod testing"
     };
-    let new: Vec<_> = today.iter().filter(is_new).map(|(name, files)| format!("{name}, in one of {files:?}")).collect();
+    let new: Vec<_> = today
+        .iter()
+        .filter(is_new)
+        .map(|(name, files)| format!("{name}, in one of {files:?}"))
+        .collect();
     assert!(
         new.is_empty(),
-        "\nNewly public:\n  {}\nMake it `pub(crate)`, or export it only from `testing`. See docs/reference/compatibility.md.\n",
+        "\nNewly public:\n  {}\nMake it `pub(crate)`, or export it only from `testing`. See \
+         docs/reference/compatibility.md.\n",
         new.join("\n  ")
     );
 }
 
 #[test]
 fn every_kind_of_declaration_is_found() {
-    let source = "pub struct A { pub a: u8, pub(crate) b: u8 } impl A { pub const fn c() {} pub(super) fn d() {} } \
-                  pub use x::Y; table! { pub e: 1; } pub const F: u8 = 0; pub async fn g() {} // pub fn h";
-    assert_eq!(declarations(source.parse().unwrap()), ["struct A", "field a", "fn c", "field e", "const F", "fn g"]);
+    let source = "pub struct A { pub a: u8, pub(crate) b: u8 } impl A { pub const fn c() {} \
+                  pub(super) fn d() {} } pub use x::Y; table! { pub e: 1; } pub const F: u8 = 0; \
+                  pub async fn g() {} // pub fn h";
+    assert_eq!(
+        declarations(source.parse().unwrap()),
+        ["struct A", "field a", "fn c", "field e", "const F", "fn g"]
+    );
 }

@@ -1,4 +1,5 @@
-//! Macros for `released/rust_paths.rs`. Each compiles only while the names that it is given are public.
+//! Macros for `released/rust_paths.rs`. Each compiles only while the names that it is given are
+//! public.
 
 /// Items of a module, or variants of an enum.
 macro_rules! paths {
@@ -17,7 +18,8 @@ macro_rules! fields {
     };
 }
 
-/// Associated functions and constants of a type, whose generic parameters come first in square brackets.
+/// Associated functions and constants of a type, whose generic parameters come first in square
+/// brackets.
 macro_rules! methods {
     ([$($generics:tt)*] $parent:ty => $($name:ident)*) => {
         const _: () = {

@@ -1,5 +1,5 @@
-//! The ledger records of feature level 1: fees, payment aliases, reversals, corrections, voids for the
-//! seller's fault, stamping from an account, and drill ledgers.
+//! The ledger records of feature level 1: fees, payment aliases, reversals, corrections, voids for
+//! the seller's fault, stamping from an account, and drill ledgers.
 
 use stampede::proto::admin::admin_service_client::AdminServiceClient;
 use stampede::proto::admin::{ListOrdersRequest, OpenSeriesRequest};
@@ -20,15 +20,25 @@ pub(crate) fn trade(client: &mut Client, round: u8) -> Vec<String> {
     let series = format!("CC{round}");
     client.run(&client.open_series(&series, 0, "--capacity 100"));
     for order in [&corrected, &faulty, &aliased] {
-        client.run(&format!("order place --order-id {order} --series {series} --quantity 2 --account {ACCOUNT}"));
+        client.run(&format!(
+            "order place --order-id {order} --series {series} --quantity 2 --account {ACCOUNT}"
+        ));
     }
-    let pay = |order: &str, id: &str, rest: &str| format!("order pay {order} --gateway bank --payment-id {id}-{round} {rest}");
+    let pay = |order: &str, id: &str, rest: &str| {
+        format!("order pay {order} --gateway bank --payment-id {id}-{round} {rest}")
+    };
 
     client.run(&pay(&corrected, "mistyped", "--amount-idr 2000"));
-    client.run(&format!("refund settle bank/mistyped-{round} --amount-idr 2000 --reference wrong-{round}"));
+    client.run(&format!(
+        "refund settle bank/mistyped-{round} --amount-idr 2000 --reference wrong-{round}"
+    ));
     let wrong = client.run(&format!("payment get bank/mistyped-{round}"));
-    let correct =
-        |key| format!("payment correct bank/mistyped-{round} --reason typo --entry {} --yes", wrong[key].as_str().unwrap());
+    let correct = |key| {
+        format!(
+            "payment correct bank/mistyped-{round} --reason typo --entry {} --yes",
+            wrong[key].as_str().unwrap()
+        )
+    };
 
     let gateway = "bank".to_owned();
     let payment_id = format!("aliased-{round}");
@@ -53,10 +63,15 @@ pub(crate) fn trade(client: &mut Client, round: u8) -> Vec<String> {
         correct("entry"),
         pay(&corrected, "mistyped", "--amount-idr 20141 --fee-idr 141"),
         format!("stamp apply --account {ACCOUNT} --sha256 {}", format!("{round:02x}").repeat(32)),
-        format!("payment reverse bank/mistyped-{round} --kind chargeback --reference dispute-{round} --amount-idr 15000 --yes"),
+        format!(
+            "payment reverse bank/mistyped-{round} --kind chargeback --reference dispute-{round} \
+             --amount-idr 15000 --yes"
+        ),
         pay(&faulty, "faulty", "--amount-idr 20141 --fee-idr 141"),
         format!("order void {faulty} --seller-fault --yes"),
-        format!("payment reverse bank/faulty-{round} --kind refund --reference refund-{round} --yes"),
+        format!(
+            "payment reverse bank/faulty-{round} --kind refund --reference refund-{round} --yes"
+        ),
         format!("payment get bank/alias-{round}"),
     ];
     for line in &repeatable {
@@ -90,13 +105,24 @@ fn trade_in_drill(cluster: &Cluster, round: u8) {
     secure::call(cluster, &cluster.client_address(1), async |channel| {
         let mut client = IssuanceServiceClient::new(channel);
         for order_id in [1, 2].map(|number| order_id(round, number)) {
-            let order = PlaceOrderRequest { order_id, account_id: "tester".into(), series_code: "AAA".into(), quantity: 1 };
+            let order = PlaceOrderRequest {
+                order_id,
+                account_id: "tester".into(),
+                series_code: "AAA".into(),
+                quantity: 1,
+            };
             client.place_order(request(Some(round), order)).await?;
         }
         let gateway = "bank".into();
         let payment_id = "paid".into();
         let order_id = order_id(round, 1);
-        let payment = RecordPaymentRequest { gateway, payment_id, order_id, amount_idr: 10_000, ..Default::default() };
+        let payment = RecordPaymentRequest {
+            gateway,
+            payment_id,
+            order_id,
+            amount_idr: 10_000,
+            ..Default::default()
+        };
         client.record_payment(request(Some(round), payment)).await
     });
 }
@@ -105,9 +131,17 @@ fn trade_in_drill(cluster: &Cluster, round: u8) {
 pub(crate) fn check_drill_ledgers(cluster: &Cluster, rounds: &[u8]) {
     for &round in rounds {
         let listed = secure::call(cluster, &cluster.admin_address(1), async |channel| {
-            AdminServiceClient::new(channel).list_orders(request(Some(round), ListOrdersRequest::default())).await
+            AdminServiceClient::new(channel)
+                .list_orders(request(Some(round), ListOrdersRequest::default()))
+                .await
         });
-        let orders = listed.orders.iter().map(|order| (order.order_id.clone(), order.state() == OrderState::Issued));
-        assert_eq!(orders.collect::<Vec<_>>(), [(order_id(round, 1), true), (order_id(round, 2), false)]);
+        let orders = listed
+            .orders
+            .iter()
+            .map(|order| (order.order_id.clone(), order.state() == OrderState::Issued));
+        assert_eq!(
+            orders.collect::<Vec<_>>(),
+            [(order_id(round, 1), true), (order_id(round, 2), false)]
+        );
     }
 }

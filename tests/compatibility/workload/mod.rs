@@ -1,4 +1,5 @@
-//! Commands that create every kind of record and log entry. `json_output` and the fixture both run them.
+//! Commands that create every kind of record and log entry. `json_output` and the fixture both run
+//! them.
 
 pub(crate) mod level_one;
 pub(crate) mod level_two;
@@ -32,17 +33,29 @@ impl Client {
 
     /// Copies a folder inside the cluster's.
     pub(crate) fn copy(&self, from: &str, to: &str) {
-        assert!(Command::new("cp").args(["-R", &self.file(from), &self.file(to)]).status().unwrap().success());
+        assert!(
+            Command::new("cp")
+                .args(["-R", &self.file(from), &self.file(to)])
+                .status()
+                .unwrap()
+                .success()
+        );
     }
 
     /// Returns the arguments that configure a node, for the commands that work on its files.
     pub(crate) fn node_arguments(&self, node: u64) -> String {
         let command = self.cluster.command(node);
-        command.get_args().skip(1).map(|argument| argument.to_str().unwrap()).collect::<Vec<_>>().join(" ")
+        command
+            .get_args()
+            .skip(1)
+            .map(|argument| argument.to_str().unwrap())
+            .collect::<Vec<_>>()
+            .join(" ")
     }
 
     pub(crate) fn open_series(&self, code: &str, first_number: u64, terms: &str) -> String {
-        let floor = if self.is_restored { format!(" --floor {first_number}") } else { String::new() };
+        let floor =
+            if self.is_restored { format!(" --floor {first_number}") } else { String::new() };
         format!("series open {code} --first-number {first_number} {terms}{floor}")
     }
 
@@ -60,18 +73,30 @@ impl Client {
         let mut command = self.cluster.client();
         command.current_dir(self.cluster.path(""));
         command.env("STAMPEDE_CONTEXTS_FILE", self.cluster.path(secure::CONTEXTS));
-        let output = command.args(&words).args(["-o", "json", "--timeout", "60s"]).output().unwrap();
+        let output =
+            command.args(&words).args(["-o", "json", "--timeout", "60s"]).output().unwrap();
         let error = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(exit_code), "exit code of `stampede {line}`: {error}\n{ADVICE}");
+        assert_eq!(
+            output.status.code(),
+            Some(exit_code),
+            "exit code of `stampede {line}`: {error}\n{ADVICE}"
+        );
 
-        let is_name = |word: &&&str| !word.starts_with('-') && word.chars().all(|c| c.is_ascii_lowercase() || c == '-');
+        let is_name = |word: &&&str| {
+            !word.starts_with('-') && word.chars().all(|c| c.is_ascii_lowercase() || c == '-')
+        };
         let depth = if words[0] == "portal" { 3 } else { 2 };
-        let command = words.iter().take(depth).take_while(is_name).copied().collect::<Vec<_>>().join(" ");
-        let documents = Deserializer::from_slice(&output.stdout).into_iter().collect::<Result<Vec<Value>, _>>();
-        let mut documents = documents.unwrap_or_else(|error| panic!("`stampede {line}` printed no JSON: {error}\n{ADVICE}"));
+        let command =
+            words.iter().take(depth).take_while(is_name).copied().collect::<Vec<_>>().join(" ");
+        let documents =
+            Deserializer::from_slice(&output.stdout).into_iter().collect::<Result<Vec<Value>, _>>();
+        let mut documents = documents
+            .unwrap_or_else(|error| panic!("`stampede {line}` printed no JSON: {error}\n{ADVICE}"));
         for document in &documents {
             // Each kind of event has its own keys.
-            let source = document["event"].as_str().map_or(command.clone(), |event| format!("{command} {event}"));
+            let source = document["event"]
+                .as_str()
+                .map_or(command.clone(), |event| format!("{command} {event}"));
             self.keys.extend(json::keys(&source, document));
         }
         if documents.len() == 1 { documents.remove(0) } else { Value::Array(documents) }
@@ -103,10 +128,15 @@ pub(crate) fn trade(client: &mut Client, round: u8) -> Vec<String> {
     let series = format!("AA{round}");
     let scarce = format!("BB{round}");
     let place = |order: &str, series: &str, quantity: u8| {
-        format!("order place --order-id {order} --series {series} --quantity {quantity} --account buyer")
+        format!(
+            "order place --order-id {order} --series {series} --quantity {quantity} --account \
+             buyer"
+        )
     };
     let pay = |order: &str, id: &str, amount: u32| {
-        format!("order pay {order} --gateway manual --payment-id {id}-{round} --amount-idr {amount}")
+        format!(
+            "order pay {order} --gateway manual --payment-id {id}-{round} --amount-idr {amount}"
+        )
     };
 
     let repeatable = vec![
@@ -117,7 +147,10 @@ pub(crate) fn trade(client: &mut Client, round: u8) -> Vec<String> {
         pay(&stamped, "applied", 30_000),
         pay(&stamped, "already-paid", 30_000),
         format!("stamp apply {stamped} --sha256 {}", "ab".repeat(32)),
-        format!("refund settle manual/already-paid-{round} --amount-idr 30000 --reference transfer-{round}"),
+        format!(
+            "refund settle manual/already-paid-{round} --amount-idr 30000 --reference \
+             transfer-{round}"
+        ),
         place(&cancelled, &series, 1),
         format!("order cancel {cancelled}"),
         pay(&cancelled, "order-cancelled", 10_000),
@@ -137,7 +170,9 @@ pub(crate) fn trade(client: &mut Client, round: u8) -> Vec<String> {
 
     client.run(&client.open_series(&scarce, 0, "--capacity 1 --payment-window 1s"));
     client.run(&place(&expired, &scarce, 1));
-    until("the unpaid order expires", || client.run(&format!("order get {expired}"))["state"] == "expired");
+    until("the unpaid order expires", || {
+        client.run(&format!("order get {expired}"))["state"] == "expired"
+    });
     client.run(&place(&last_in_stock, &scarce, 1));
     client.run(&pay(&last_in_stock, "last-in-stock", 10_000));
     client.run(&pay(&expired, "no-stock", 10_000));
@@ -154,7 +189,11 @@ pub(crate) fn change_members(client: &mut Client) {
     client.run("member replace 4 --with 5 --confirm test");
     client.run("member remove 5 --confirm test");
     for node in [4, 5] {
-        assert_eq!(client.cluster.wait(node).code(), Some(24), "exit code of a removed node\n{ADVICE}");
+        assert_eq!(
+            client.cluster.wait(node).code(),
+            Some(24),
+            "exit code of a removed node\n{ADVICE}"
+        );
     }
 }
 
@@ -169,15 +208,24 @@ fn join(client: &mut Client) {
 pub(crate) fn reads(client: &mut Client, account: &str) -> Vec<String> {
     let orders = format!("order list --account {account}");
     let balance = format!("stamp balance {account}");
-    let mut lines = [&orders, &balance, "payment list", "refund list", "report", "settings get"].map(str::to_owned).to_vec();
+    let mut lines = [&orders, &balance, "payment list", "refund list", "report", "settings get"]
+        .map(str::to_owned)
+        .to_vec();
     for order in client.run(&orders).as_array().unwrap() {
         let line = format!("order get {}", order["order_id"].as_str().unwrap());
         let order = client.run(&line);
         lines.push(line);
-        lines.extend(order["codes"].as_array().unwrap().iter().map(|code| format!("stamp get {}", code.as_str().unwrap())));
+        lines.extend(
+            order["codes"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|code| format!("stamp get {}", code.as_str().unwrap())),
+        );
     }
     let payments = client.run("payment list");
-    let names = payments.as_array().unwrap().iter().map(|payment| payment["payment"].as_str().unwrap());
+    let names =
+        payments.as_array().unwrap().iter().map(|payment| payment["payment"].as_str().unwrap());
     lines.extend(names.map(|name| format!("payment get {name}")));
     lines
 }

@@ -1,4 +1,5 @@
-//! A cluster with TLS that was restored from a backup, and the commands that manage its credentials.
+//! A cluster with TLS that was restored from a backup, and the commands that manage its
+//! credentials.
 
 use std::fs;
 
@@ -31,13 +32,15 @@ pub(crate) fn create_files(client: &mut Client) {
     }
     fs::create_dir(client.file("keys")).unwrap();
     for round in ROUNDS {
-        fs::write(client.file(&format!("keys/serial-{round}.key")), hex::encode([round; 32])).unwrap();
+        fs::write(client.file(&format!("keys/serial-{round}.key")), hex::encode([round; 32]))
+            .unwrap();
     }
     configure(&mut client.cluster);
 }
 
 pub(crate) fn configure(cluster: &mut Cluster) {
-    let keys = ROUNDS.map(|round| cluster.path(&format!("keys/serial-{round}.key")).display().to_string());
+    let keys =
+        ROUNDS.map(|round| cluster.path(&format!("keys/serial-{round}.key")).display().to_string());
     cluster.settings = vec![
         format!("security.tls_dir={}", cluster.path("certs/localhost").display()),
         "security.metrics_tls=false".to_owned(),
@@ -55,7 +58,10 @@ pub(crate) fn use_one_serial_key(cluster: &mut Cluster) {
 /// starts one of the new nodes, and `settings` are what it adds to their membership.
 ///
 /// Also returns commands that are safe to repeat.
-pub(crate) fn restore(start: &mut dyn FnMut(&mut Client, u64), settings: &[&str]) -> (Client, Vec<String>) {
+pub(crate) fn restore(
+    start: &mut dyn FnMut(&mut Client, u64),
+    settings: &[&str],
+) -> (Client, Vec<String>) {
     let mut lost = Cluster::new(3);
     lost.nodes().into_iter().for_each(|node| lost.start(node));
     let mut lost = super::initialise(lost);
@@ -67,7 +73,10 @@ pub(crate) fn restore(start: &mut dyn FnMut(&mut Client, u64), settings: &[&str]
     let mut client = Client { is_restored: true, ..Client::new(Cluster::new(3)) };
     create_files(&mut client);
     let settings: String = settings.iter().map(|setting| format!(" --set {setting}")).collect();
-    client.run(&format!("backup restore {target} --floor AA1=1050 {}{settings}", client.node_arguments(1)));
+    client.run(&format!(
+        "backup restore {target} --floor AA1=1050 {}{settings}",
+        client.node_arguments(1)
+    ));
     client.cluster.nodes().into_iter().for_each(|node| start(&mut client, node));
     client.cluster.nodes().into_iter().for_each(|node| client.cluster.until_started(node));
     client.run(&format!("init --wait --admin {}", client.cluster.admin_address(1)));
@@ -81,14 +90,20 @@ pub(crate) fn restore(start: &mut dyn FnMut(&mut Client, u64), settings: &[&str]
 /// Rotates the serial key, and leaves one valid and one revoked API key and client certificate. The
 /// context `test` has the valid key.
 pub(crate) fn manage_access(client: &mut Client, round: u8) {
-    client.run(&format!("serial-key rotate {}", hex::encode(SerialKey::from_bytes([round; 32]).key_check())));
+    client.run(&format!(
+        "serial-key rotate {}",
+        hex::encode(SerialKey::from_bytes([round; 32]).key_check())
+    ));
     let certs = client.file("certs");
     for name in ["valid", "revoked"] {
         let file = client.file(&format!("keys/{name}-{round}.key"));
-        let key = client.run(&format!("key create portal {name}-{round} --accounts buy --file {file}"));
+        let key =
+            client.run(&format!("key create portal {name}-{round} --accounts buy --file {file}"));
         client.run(&format!("cert create-client clerk {name}-{round} --dir {certs} {LIFETIME}"));
         if name == "valid" {
-            client.run(&format!("context set test --hosts node1.example --tls-dir {certs} --api-key-file {file}"));
+            client.run(&format!(
+                "context set test --hosts node1.example --tls-dir {certs} --api-key-file {file}"
+            ));
         } else {
             client.run(&format!("key revoke {}", key["id"].as_str().unwrap()));
             client.run(&format!("key revoke --certificate {certs}/clerk-{name}-{round}"));
@@ -103,17 +118,25 @@ pub(crate) fn check_access(client: &mut Client, rounds: &[u8]) {
     for round in rounds {
         for (name, exit_code) in [("valid", 0), ("revoked", 4)] {
             let key = client.file(&format!("keys/{name}-{round}.key"));
-            client.run_expecting(exit_code, &format!("{read} --tls-dir {certs} --api-key-file {key}"));
-            client.run_expecting(exit_code, &format!("{read} --tls-dir {certs}/clerk-{name}-{round}"));
+            client.run_expecting(
+                exit_code,
+                &format!("{read} --tls-dir {certs} --api-key-file {key}"),
+            );
+            client.run_expecting(
+                exit_code,
+                &format!("{read} --tls-dir {certs}/clerk-{name}-{round}"),
+            );
         }
     }
     // The released CA still issues certificates that the nodes accept.
     client.run(&format!("cert create-client auditor new --dir {certs} --overwrite"));
     client.run(&format!("{read} --tls-dir {certs}/auditor-new"));
 
-    let context = json!({"name": "test", "server": ["node1.example:7700"], "admin": ["node1.example:7703"]});
+    let context =
+        json!({"name": "test", "server": ["node1.example:7700"], "admin": ["node1.example:7703"]});
     assert_same_values("context list", &json!([context]), &client.run("context list"));
-    // The variables still give the addresses. The context's key is a portal's, for the accounts `buy*`.
+    // The variables still give the addresses. The context's key is a portal's, for the accounts
+    // `buy*`.
     let admin = client.cluster.tls_dir.take();
     client.run(&format!("{read} --context test"));
     client.run_expecting(4, "stamp balance other --context test");
@@ -121,11 +144,16 @@ pub(crate) fn check_access(client: &mut Client, rounds: &[u8]) {
 }
 
 /// Makes one gRPC call as the admin, which must succeed.
-pub(crate) fn call<T>(cluster: &Cluster, address: &str, send: impl AsyncFnOnce(Channel) -> Result<Response<T>, Status>) -> T {
+pub(crate) fn call<T>(
+    cluster: &Cluster,
+    address: &str,
+    send: impl AsyncFnOnce(Channel) -> Result<Response<T>, Status>,
+) -> T {
     let folder = cluster.tls_dir.as_ref().unwrap();
     let trusted = tls_dir::certificates(&folder.join("ca.crt")).unwrap();
     let pair = tls_dir::key_pair(folder).unwrap();
-    let connector = Connector::Tcp(HttpConnector::new(), Dialer::of_client(&trusted, Some(&pair)).unwrap());
+    let connector =
+        Connector::Tcp(HttpConnector::new(), Dialer::of_client(&trusted, Some(&pair)).unwrap());
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(async {
         let endpoint = Endpoint::from_shared(format!("http://{address}")).unwrap();
         send(endpoint.connect_with_connector(connector).await.unwrap()).await.unwrap().into_inner()

@@ -7,8 +7,8 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use stampede::domain::invariants::{Tables, account_indexes_match_records, violations};
 use stampede::domain::{
-    Command, DocumentDigest, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay, Place, Refusal, Reply, ReversedAmount,
-    Rupiah, Stamping, apply,
+    Command, DocumentDigest, LedgerTime, LedgerView, MemoryLedger, Outcome, Overlay, Place,
+    Refusal, Reply, ReversedAmount, Rupiah, Stamping, apply,
 };
 use stampede::testing::{DocumentCommand, DocumentRef, SealedFile, StampSource, seals_only_grew};
 
@@ -29,15 +29,23 @@ fn any_command(rng: &mut ChaCha8Rng, ledger: &MemoryLedger) -> Command {
     let id = format!("p{order}");
     // Most seals are of the oldest stamping, so that its list fills up.
     let stampings = || ledger.all_stampings();
-    let stamping = if rng.random_ratio(1, 4) { stampings().choose(rng) } else { stampings().min_by_key(|it| it.place) };
+    let stamping = if rng.random_ratio(1, 4) {
+        stampings().choose(rng)
+    } else {
+        stampings().min_by_key(|it| it.place)
+    };
     match (rng.random_range(0..40), stamping) {
         (0..5, _) => place(order, ACCOUNTS[usize::from(order == 0)], "A24", 3),
-        (5..10, _) if ledger.peek_order(order_id(order)).is_some() => pay(&id, order, 3 * FACE_VALUE_IDR),
+        (5..10, _) if ledger.peek_order(order_id(order)).is_some() => {
+            pay(&id, order, 3 * FACE_VALUE_IDR)
+        }
         (10, _) if on == 0 => void(order),
         (10, _) => reverse(&id, "c1", ReversedAmount::Part(Rupiah::from_idr(FACE_VALUE_IDR))),
         (11..14, _) => stamp_document(order, on),
         (14..16, _) => stamp_from(account, on),
-        (16..27, Some(it)) => seal(it.number.get(), it.document.as_bytes()[0], rng.random_range(20..32)),
+        (16..27, Some(it)) => {
+            seal(it.number.get(), it.document.as_bytes()[0], rng.random_range(20..32))
+        }
         (27, _) => seal(rng.random_range(0..16), on, 20),
         (28..35, _) => of_order(order, on, reference),
         _ => of_account(account, on, reference),
@@ -52,22 +60,38 @@ fn expected_stamp(
 ) -> Reply {
     let account_of = |order| ledger.peek_order(order).map(|order| order.account.clone());
     let (order, account, unstamped) = match source {
-        StampSource::Order(order) => (Some(order), account_of(order), Command::StampDocument { order, document: document(99) }),
-        StampSource::Account(account) => (None, Some(account.clone()), stamp_from(account.as_str(), 99)),
+        StampSource::Order(order) => (
+            Some(order),
+            account_of(order),
+            Command::StampDocument { order, document: document(99) },
+        ),
+        StampSource::Account(account) => {
+            (None, Some(account.clone()), stamp_from(account.as_str(), 99))
+        }
     };
     let own = || ledger.all_stampings().filter(|it| account_of(it.order) == account);
     let is_of_order = |it: &&Stamping| order.is_none_or(|order| it.order == order);
     let earlier = match reference {
         Some(_) => own().find(|it| it.reference == reference),
-        None => own().filter(|it| it.document == digest).filter(is_of_order).min_by_key(|it| it.place),
+        None => {
+            own().filter(|it| it.document == digest).filter(is_of_order).min_by_key(|it| it.place)
+        }
     };
-    let reused = |field| Reply { place, replayed: false, outcome: Outcome::Refused(Refusal::DocumentRefReused { field }) };
+    let reused = |field| Reply {
+        place,
+        replayed: false,
+        outcome: Outcome::Refused(Refusal::DocumentRefReused { field }),
+    };
     match earlier {
         Some(it) if it.document != digest => reused("document_sha256"),
         Some(it) if !is_of_order(&it) => reused("order_id"),
         Some(&Stamping { order: holder, series, number, place, .. }) => {
             let of_account = Outcome::StampedFromAccount { order: holder, series, number };
-            Reply { place, replayed: true, outcome: order.map_or(of_account, |_| Outcome::DocumentStamped { series, number }) }
+            Reply {
+                place,
+                replayed: true,
+                outcome: order.map_or(of_account, |_| Outcome::DocumentStamped { series, number }),
+            }
         }
         // A new request gets what one for a new document gets, which `accounts.rs` has a model of.
         None => apply(ledger, place, LedgerTime(1), &unstamped).unwrap().reply,
@@ -77,27 +101,51 @@ fn expected_stamp(
 /// The files of each stamp, and where each was recorded.
 type SealModel = BTreeMap<u64, Vec<(DocumentDigest, Place)>>;
 
-fn expected_seal(ledger: &MemoryLedger, place: Place, sealed: SealedFile, model: &mut SealModel) -> Reply {
+fn expected_seal(
+    ledger: &MemoryLedger,
+    place: Place,
+    sealed: SealedFile,
+    model: &mut SealModel,
+) -> Reply {
     let refused = |refusal| Reply { place, replayed: false, outcome: Outcome::Refused(refusal) };
-    if !ledger.all_stampings().any(|it| (it.number, it.document) == (sealed.number, sealed.document)) {
+    if !ledger
+        .all_stampings()
+        .any(|it| (it.number, it.document) == (sealed.number, sealed.document))
+    {
         return refused(Refusal::StampNotOnDocument);
     }
     let files = model.entry(sealed.number.get()).or_default();
     if files.len() < 8 && files.iter().all(|(file, _)| *file != sealed.file) {
         files.push((sealed.file, place));
     }
-    (1..).zip(files).find(|(_, (file, _))| *file == sealed.file).map_or(refused(Refusal::SealsFull), |(count, (_, first))| {
-        Reply { place: *first, replayed: *first != place, outcome: Outcome::SealRecorded { count } }
-    })
+    (1..).zip(files).find(|(_, (file, _))| *file == sealed.file).map_or(
+        refused(Refusal::SealsFull),
+        |(count, (_, first))| Reply {
+            place: *first,
+            replayed: *first != place,
+            outcome: Outcome::SealRecorded { count },
+        },
+    )
 }
 
-fn expected(ledger: &MemoryLedger, place: Place, command: &Command, seals: &mut SealModel) -> Option<Reply> {
+fn expected(
+    ledger: &MemoryLedger,
+    place: Place,
+    command: &Command,
+    seals: &mut SealModel,
+) -> Option<Reply> {
     let request = match command.clone() {
         Command::StampDocument { order, document } => (StampSource::Order(order), document, None),
-        Command::StampFromAccount { account, document } => (StampSource::Account(account), document, None),
+        Command::StampFromAccount { account, document } => {
+            (StampSource::Account(account), document, None)
+        }
         Command::Document(command) => match *command {
-            DocumentCommand::Stamp { source, document, reference } => (source, document, Some(reference)),
-            DocumentCommand::RecordSeal(sealed) => return Some(expected_seal(ledger, place, sealed, seals)),
+            DocumentCommand::Stamp { source, document, reference } => {
+                (source, document, Some(reference))
+            }
+            DocumentCommand::RecordSeal(sealed) => {
+                return Some(expected_seal(ledger, place, sealed, seals));
+            }
         },
         _ => return None,
     };
@@ -107,7 +155,11 @@ fn expected(ledger: &MemoryLedger, place: Place, command: &Command, seals: &mut 
 /// Names a reply for the count of what the histories reach.
 fn kind_of(command: &Command, reply: &Reply) -> String {
     let outcome = format!("{:?}", reply.outcome);
-    let name = if matches!(reply.outcome, Outcome::Refused(_)) { &outcome } else { outcome.split(' ').next().unwrap() };
+    let name = if matches!(reply.outcome, Outcome::Refused(_)) {
+        &outcome
+    } else {
+        outcome.split(' ').next().unwrap()
+    };
     format!("{name}, replayed: {}, level: {}", reply.replayed, command.level())
 }
 
@@ -121,7 +173,9 @@ fn checked_history(seed: u64, seen: &mut BTreeMap<String, u32>) -> Vec<(u64, Com
         let command = any_command(&mut rng, &ledger);
         let before = ledger.clone();
         let reply = execute(&mut ledger, log_index, 1, &command);
-        if let Some(expected) = expected(&before, Place { log_index, offset: 0 }, &command, &mut seals) {
+        if let Some(expected) =
+            expected(&before, Place { log_index, offset: 0 }, &command, &mut seals)
+        {
             assert_eq!(reply, expected, "seed {seed}: {command:?}");
             let is_refused = matches!(reply.outcome, Outcome::Refused(_));
             assert_eq!(before == ledger, reply.replayed || is_refused, "seed {seed}: {command:?}");
@@ -136,7 +190,11 @@ fn checked_history(seed: u64, seen: &mut BTreeMap<String, u32>) -> Vec<(u64, Com
         entries.push((1, command));
     }
     for (command, reply) in answered {
-        assert_eq!(execute(&mut ledger, 999, 1, &command), Reply { replayed: true, ..reply }, "seed {seed}: {command:?}");
+        assert_eq!(
+            execute(&mut ledger, 999, 1, &command),
+            Reply { replayed: true, ..reply },
+            "seed {seed}: {command:?}"
+        );
     }
     entries
 }
@@ -154,10 +212,15 @@ fn replies_match_the_model_alone_in_batches_and_when_repeated() {
         let (base, _) = play_one_by_one(earlier);
         let mut overlay = Overlay::new(&base);
         for (log_index, (_, command)) in (51..).zip(later) {
-            let Ok(decision) = apply(&overlay, Place { log_index, offset: 0 }, LedgerTime(1), command);
+            let Ok(decision) =
+                apply(&overlay, Place { log_index, offset: 0 }, LedgerTime(1), command);
             let Ok(()) = decision.changes.into_iter().try_for_each(|change| overlay.absorb(change));
         }
-        assert_eq!(account_indexes_match_records(&whole.0, &overlay), Ok(Vec::new()), "seed {seed}");
+        assert_eq!(
+            account_indexes_match_records(&whole.0, &overlay),
+            Ok(Vec::new()),
+            "seed {seed}"
+        );
         for stamping in whole.0.all_stampings() {
             let Stamping { series, number, .. } = *stamping;
             assert_eq!(overlay.stamping_with(series, number), Ok(Some(*stamping)), "seed {seed}");
@@ -165,7 +228,10 @@ fn replies_match_the_model_alone_in_batches_and_when_repeated() {
         }
     }
     // A stamp is from an order or an account, with or without a reference, and new or repeated.
-    let often = |part: &str| seen.iter().filter(|(kind, count)| kind.contains(part) && **count >= 30).count();
-    let kinds = ["Stamped", "SealRecorded", "DocumentRefReused", "SealsFull", "StampNotOnDocument"].map(often);
+    let often = |part: &str| {
+        seen.iter().filter(|(kind, count)| kind.contains(part) && **count >= 30).count()
+    };
+    let kinds = ["Stamped", "SealRecorded", "DocumentRefReused", "SealsFull", "StampNotOnDocument"]
+        .map(often);
     assert_eq!(kinds, [8, 2, 2, 1, 1], "{seen:#?}");
 }

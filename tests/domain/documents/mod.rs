@@ -4,8 +4,8 @@ mod histories;
 mod restores;
 
 use stampede::domain::{
-    AccountId, Caller, Command, Credential, DrillId, FeatureLevel, LedgerTime, LedgerView, Outcome, Place, Refusal, Reply,
-    Role, apply_at_level,
+    AccountId, Caller, Command, Credential, DrillId, FeatureLevel, LedgerTime, LedgerView, Outcome,
+    Place, Refusal, Reply, Role, apply_at_level,
 };
 use stampede::testing::{DocumentCommand, DocumentRef, RecoveryCommand, SealedFile, StampSource};
 
@@ -15,7 +15,12 @@ use crate::tables::Expect::{self, AnswerOf, Done};
 use crate::tables::{applied, opened, placed, play, refused, stamped, voided};
 
 fn referenced(source: StampSource, on: u8, reference: &str) -> Command {
-    DocumentCommand::Stamp { source, document: document(on), reference: DocumentRef::new(reference).unwrap() }.into()
+    DocumentCommand::Stamp {
+        source,
+        document: document(on),
+        reference: DocumentRef::new(reference).unwrap(),
+    }
+    .into()
 }
 
 pub(crate) fn of_order(order: u8, on: u8, reference: &str) -> Command {
@@ -27,7 +32,12 @@ pub(crate) fn of_account(account: &str, on: u8, reference: &str) -> Command {
 }
 
 fn sealed_file(number: u64, on: u8, file: u8) -> SealedFile {
-    SealedFile { series: series_code("A24"), number: stamp(number), document: document(on), file: document(file) }
+    SealedFile {
+        series: series_code("A24"),
+        number: stamp(number),
+        document: document(on),
+        file: document(file),
+    }
 }
 
 pub(crate) fn seal(number: u64, on: u8, file: u8) -> Command {
@@ -35,7 +45,11 @@ pub(crate) fn seal(number: u64, on: u8, file: u8) -> Command {
 }
 
 fn taken(order: u8, number: u64) -> Expect {
-    Done(Outcome::StampedFromAccount { order: order_id(order), series: series_code("A24"), number: stamp(number) })
+    Done(Outcome::StampedFromAccount {
+        order: order_id(order),
+        series: series_code("A24"),
+        number: stamp(number),
+    })
 }
 
 fn sealed(count: u32) -> Expect {
@@ -52,11 +66,17 @@ fn by(role: Role, name: &str, command: Command) -> Command {
 
 /// Seven rows, and then `rows`. Orders 1 and 2 of `shop.ani` have the stamps from 100 and from 102,
 /// and order 3 of `shop.budi` those from 104.
-fn after_three_sales(rows: impl IntoIterator<Item = (Command, Expect)>) -> Vec<(u64, Command, Expect)> {
+fn after_three_sales(
+    rows: impl IntoIterator<Item = (Command, Expect)>,
+) -> Vec<(u64, Command, Expect)> {
     let mut all = vec![(1, open("A24", 100, 20), opened())];
     for (order, account) in [(1, "shop.ani"), (2, "shop.ani"), (3, "shop.budi")] {
         all.push((1, place(order, account, "A24", 2), placed(20_000, 1_001)));
-        all.push((1, pay(&format!("p{order}"), order, 20_000), applied(98 + 2 * u64::from(order), 2)));
+        all.push((
+            1,
+            pay(&format!("p{order}"), order, 20_000),
+            applied(98 + 2 * u64::from(order), 2),
+        ));
     }
     all.extend(rows.into_iter().map(|(command, expect)| (1, command, expect)));
     all
@@ -94,7 +114,10 @@ fn new_reference_stamps_a_stamped_document_and_a_request_without_one_does_not() 
         // As without any reference, each order has a stamp of its own for the document.
         (stamp_document(2, 7), stamped(102)),
     ]));
-    assert_eq!(ledger.all_stampings().filter(|stamping| stamping.document == document(7)).count(), 5);
+    assert_eq!(
+        ledger.all_stampings().filter(|stamping| stamping.document == document(7)).count(),
+        5
+    );
 }
 
 #[test]
@@ -117,11 +140,19 @@ fn order_and_account_repeat_each_others_stamp() {
         of_order(1, 8, "b"),
     ];
     let sales = after_three_sales([]).into_iter().map(|(_, command, _)| command);
-    let (_, replies) = play_one_by_one(&sales.chain(requests).map(|command| (1, command)).collect::<Vec<_>>());
-    let replay = |log_index, outcome| Reply { place: Place { log_index, offset: 0 }, replayed: true, outcome };
+    let (_, replies) =
+        play_one_by_one(&sales.chain(requests).map(|command| (1, command)).collect::<Vec<_>>());
+    let replay = |log_index, outcome| Reply {
+        place: Place { log_index, offset: 0 },
+        replayed: true,
+        outcome,
+    };
     let series = series_code("A24");
     let order = order_id(2);
-    assert_eq!(replies[8..10], vec![replay(8, Outcome::StampedFromAccount { order, series, number: stamp(102) }); 2]);
+    assert_eq!(
+        replies[8..10],
+        vec![replay(8, Outcome::StampedFromAccount { order, series, number: stamp(102) }); 2]
+    );
     assert_eq!(replies[11], replay(11, Outcome::DocumentStamped { series, number: stamp(100) }));
 }
 
@@ -202,10 +233,25 @@ fn only_its_portal_stamps_and_only_a_sealer_seals() {
         forbidden(Role::Portal, "shop", seal(100, 7, 21)),
         forbidden(Role::Sealer, "shop", stamp_document(2, 7)),
         forbidden(Role::Sealer, "shop", stamp_from("shop.ani", 7)),
-        forbidden(Role::Sealer, "shop", RecoveryCommand::RestoreSeal(sealed_file(100, 7, 21)).into()),
+        forbidden(
+            Role::Sealer,
+            "shop",
+            RecoveryCommand::RestoreSeal(sealed_file(100, 7, 21)).into(),
+        ),
     ];
-    for role in [Role::Gateway, Role::Verifier, Role::Clerk, Role::Auditor, Role::Operator, Role::Drill, Role::Sealer] {
-        rows.extend([of_order(2, 7, "c"), of_account("shop.ani", 7, "c")].map(|command| forbidden(role, "shop", command)));
+    for role in [
+        Role::Gateway,
+        Role::Verifier,
+        Role::Clerk,
+        Role::Auditor,
+        Role::Operator,
+        Role::Drill,
+        Role::Sealer,
+    ] {
+        rows.extend(
+            [of_order(2, 7, "c"), of_account("shop.ani", 7, "c")]
+                .map(|command| forbidden(role, "shop", command)),
+        );
         rows.extend((role != Role::Sealer).then(|| forbidden(role, "shop", seal(100, 7, 22))));
     }
     play(after_three_sales(rows));

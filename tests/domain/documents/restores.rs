@@ -17,7 +17,15 @@ fn stamping(order: u8, number: u64, on: u8, reference: &str) -> Command {
     let series = series_code("A24");
     let number = stamp(number);
     let reference = Some(DocumentRef::new(reference).unwrap());
-    RecoveryCommand::RestoreStamping(LostStamping { order, document, series, number, at: LedgerTime(0), reference }).into()
+    RecoveryCommand::RestoreStamping(LostStamping {
+        order,
+        document,
+        series,
+        number,
+        at: LedgerTime(0),
+        reference,
+    })
+    .into()
 }
 
 fn lost_seal(number: u64, on: u8, file: u8) -> Command {
@@ -36,12 +44,19 @@ fn used_stamps(story: &Story) -> u32 {
 #[test]
 fn receipts_put_two_stamps_on_one_document_back_with_their_references() {
     let mut story = restored();
-    story.all([stamping(1, 1, 7, "buyer"), stamping(1, 0, 7, "seller"), stamping(1, 1, 7, "buyer")]);
+    story.all([
+        stamping(1, 1, 7, "buyer"),
+        stamping(1, 0, 7, "seller"),
+        stamping(1, 1, 7, "buyer"),
+    ]);
     assert_eq!(
         [of_order(1, 7, "seller"), of_order(1, 7, "buyer")].map(|it| story.run(it)),
         [0, 1].map(|it| stamped("A24", it))
     );
-    story.refuses(of_account("ani", 8, "seller"), Refusal::DocumentRefReused { field: "document_sha256" });
+    story.refuses(
+        of_account("ani", 8, "seller"),
+        Refusal::DocumentRefReused { field: "document_sha256" },
+    );
     story.refuses(stamping(1, 0, 7, "buyer"), Refusal::ReceiptConflict);
     assert_eq!(used_stamps(&story), 2);
     assert_eq!(story.run(of_order(1, 7, "witness")), stamped("A24", 50));
@@ -53,17 +68,33 @@ fn repeated_request_and_its_receipt_use_one_stamp_and_each_code_keeps_its_seals(
     assert_eq!(story.run(of_order(1, 7, "a")), stamped("A24", 50));
     story.all([seal(50, 7, 21), stamping(1, 0, 7, "a"), lost_seal(0, 7, 22), seal(0, 7, 23)]);
     assert_eq!(story.run(of_order(1, 7, "a")), stamped("A24", 50));
-    assert_eq!((used_stamps(&story), files_of(&story, 50), files_of(&story, 0)), (1, vec![21], vec![22, 23]));
+    assert_eq!(
+        (used_stamps(&story), files_of(&story, 50), files_of(&story, 0)),
+        (1, vec![21], vec![22, 23])
+    );
 }
 
 #[test]
 fn reference_that_two_histories_used_keeps_both_documents() {
     let mut story = restored();
     story.all([of_account("ani", 8, "a"), of_account("ani", 7, "b"), stamping(1, 0, 7, "a")]);
-    let taken = |number| Outcome::StampedFromAccount { order: order_id(1), series: series_code("A24"), number: stamp(number) };
-    assert_eq!([of_account("ani", 8, "a"), of_account("ani", 7, "a")].map(|it| story.run(it)), [50, 0].map(taken));
-    story.refuses(of_account("ani", 9, "a"), Refusal::DocumentRefReused { field: "document_sha256" });
-    assert_eq!([of_order(1, 8, "a"), of_order(1, 7, "a")].map(|it| story.run(it)), [50, 0].map(|it| stamped("A24", it)));
+    let taken = |number| Outcome::StampedFromAccount {
+        order: order_id(1),
+        series: series_code("A24"),
+        number: stamp(number),
+    };
+    assert_eq!(
+        [of_account("ani", 8, "a"), of_account("ani", 7, "a")].map(|it| story.run(it)),
+        [50, 0].map(taken)
+    );
+    story.refuses(
+        of_account("ani", 9, "a"),
+        Refusal::DocumentRefReused { field: "document_sha256" },
+    );
+    assert_eq!(
+        [of_order(1, 8, "a"), of_order(1, 7, "a")].map(|it| story.run(it)),
+        [50, 0].map(|it| stamped("A24", it))
+    );
     story.refuses(of_order(1, 9, "a"), Refusal::DocumentRefReused { field: "document_sha256" });
     assert_eq!(used_stamps(&story), 3);
 }
@@ -105,13 +136,18 @@ fn receipts_have_room_beyond_the_limit_of_a_sealer() {
 fn hold_admits_only_receipts_and_a_rehearsal_nothing() {
     let traffic = [of_order(1, 7, "a"), of_account("ani", 7, "b"), seal(0, 7, 21)];
     let receipts = [stamping(1, 0, 7, "a"), lost_seal(0, 7, 21)];
-    let mut held = Story::sold().restored(50, RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() });
+    let mut held = Story::sold()
+        .restored(50, RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() });
     held.all(receipts.clone());
     traffic.iter().for_each(|command| held.refuses(command.clone(), Refusal::TrafficHeld));
     held.all([RecoveryCommand::Resume.into()].into_iter().chain(traffic.clone()));
 
-    let mut rehearsal = held.restored(60, RecoveryTerms { is_rehearsal: true, ..RecoveryTerms::default() });
-    traffic.into_iter().chain(receipts).for_each(|command| rehearsal.refuses(command, Refusal::Rehearsal));
+    let mut rehearsal =
+        held.restored(60, RecoveryTerms { is_rehearsal: true, ..RecoveryTerms::default() });
+    traffic
+        .into_iter()
+        .chain(receipts)
+        .for_each(|command| rehearsal.refuses(command, Refusal::Rehearsal));
 }
 
 #[test]

@@ -31,12 +31,22 @@ fn payment_of_an_unknown_order_waits_for_a_clerk() {
 
 #[test]
 fn cap_counts_attempts_until_they_fail_or_the_day_ends_in_jakarta() {
-    let mut books = Books::of([pay("p", 1, 15_000), pay("q", 2, 15_000), policy(1, |policy| policy.daily_cap = idr(29_999))]);
-    let other = |number| RefundStep::Start { number, channel: Channel::Refund, amount: idr(15_000) }.of(payment_name("q"));
+    let mut books = Books::of([
+        pay("p", 1, 15_000),
+        pay("q", 2, 15_000),
+        policy(1, |policy| policy.daily_cap = idr(29_999)),
+    ]);
+    let other = |number| {
+        RefundStep::Start { number, channel: Channel::Refund, amount: idr(15_000) }
+            .of(payment_name("q"))
+    };
     books.does([start(1)]);
     books.refuses(&other(1), Refusal::DailyCapReached);
     books.does([fail_attempt(1, Obstacle::LowBalance, None), other(1)]);
-    assert_eq!(books.status("p"), (RefundState::Due, Payer::Leader, Some(Obstacle::DailyCapReached)));
+    assert_eq!(
+        books.status("p"),
+        (RefundState::Due, Payer::Leader, Some(Obstacle::DailyCapReached))
+    );
     books.now_ms = DAY_MS / 24 * 17 - 1;
     books.refuses(&start(2), Refusal::DailyCapReached);
     books.now_ms += 1;
@@ -49,7 +59,8 @@ fn open_attempt_excludes_every_other_payout() {
     books.does([start(1)]);
     books.replays(&start(1));
     books.refuses(&start(2), Refusal::AttemptStale);
-    for command in [settle("p", 15_000, "t"), claim("b"), correct("p", 10), of_p(RefundStep::Retry)] {
+    for command in [settle("p", 15_000, "t"), claim("b"), correct("p", 10), of_p(RefundStep::Retry)]
+    {
         books.refuses(&command, Refusal::AttemptOpen);
     }
     // A deposed leader knows of one request, and its successor has sent another.
@@ -68,7 +79,8 @@ fn open_attempt_excludes_every_other_payout() {
 
 #[test]
 fn number_of_a_failed_attempt_is_not_used_again() {
-    let mut books = Books::of([pay("p", 1, 15_000), policy(1, |policy| policy.payout_links = true)]);
+    let mut books =
+        Books::of([pay("p", 1, 15_000), policy(1, |policy| policy.payout_links = true)]);
     books.does([start(1), fail_attempt(1, Obstacle::MethodNotRefundable, None)]);
     books.refuses(&start_link(1, 1), Refusal::AttemptStale);
     books.does([start_link(2, 1)]);
@@ -84,7 +96,10 @@ fn payout_and_its_notification_count_once_in_either_order() {
         books.does([start(1), first.clone()]);
         books.run(second);
         assert_eq!(books.sums(), [0, 0, 0, 0, 15_000, 0, 0]);
-        assert_eq!(books.ledger.peek_refund(&payment_name("p")).unwrap().payout.open_attempt(), None);
+        assert_eq!(
+            books.ledger.peek_refund(&payment_name("p")).unwrap().payout.open_attempt(),
+            None
+        );
     }
 }
 
@@ -93,39 +108,70 @@ fn bounced_refund_is_tried_again_a_few_times() {
     let mut books = Books::automatic();
     for number in 1..=5 {
         let id = format!("r{number}");
-        books.does([start(number), paid_out(number, PaidOut::Refund(part(15_000)), &id), fail(&id)]);
-        let next =
-            if number < 5 { (Payer::Leader, Obstacle::TransferFailed) } else { (Payer::Clerk, Obstacle::TooManyFailures) };
+        books.does([
+            start(number),
+            paid_out(number, PaidOut::Refund(part(15_000)), &id),
+            fail(&id),
+        ]);
+        let next = if number < 5 {
+            (Payer::Leader, Obstacle::TransferFailed)
+        } else {
+            (Payer::Clerk, Obstacle::TooManyFailures)
+        };
         assert_eq!(books.status("p"), (RefundState::Bounced, next.0, Some(next.1)));
     }
 }
 
 #[test]
 fn link_needs_an_obstacle_and_the_orders_own_portal() {
-    let mut books = Books::of([pay("p", 1, 15_000), policy(1, |policy| policy.payout_links = true)]);
+    let mut books =
+        Books::of([pay("p", 1, 15_000), policy(1, |policy| policy.payout_links = true)]);
     books.refuses(&start_link(1, 1), Refusal::RefundNotAutomatic);
     books.does([defer(Obstacle::MethodNotRefundable)]);
-    assert_eq!(books.status("p"), (RefundState::NeedsDestination, Payer::Portal, Some(Obstacle::MethodNotRefundable)));
+    assert_eq!(
+        books.status("p"),
+        (RefundState::NeedsDestination, Payer::Portal, Some(Obstacle::MethodNotRefundable))
+    );
     books.refuses(&defer(Obstacle::LowBalance), Refusal::AttemptStale);
     books.refuses(&by(Role::Portal, "other", start_link(1, 1)), Refusal::PaymentUnknown);
     books.refuses(&by(Role::Clerk, "sari", start_link(1, 1)), Refusal::NotPermitted);
-    books.refuses(&by(Role::Admin, "root", paid_out(1, PaidOut::Link(1, idr(15_000)), "l1")), Refusal::NotPermitted);
+    books.refuses(
+        &by(Role::Admin, "root", paid_out(1, PaidOut::Link(1, idr(15_000)), "l1")),
+        Refusal::NotPermitted,
+    );
 
     // A key that Xendit never took is used again, and one that it took is not.
-    books.does([by(Role::Portal, "toko", start_link(1, 1)), fail_attempt(1, Obstacle::LowBalance, None), start_link(2, 1)]);
+    books.does([
+        by(Role::Portal, "toko", start_link(1, 1)),
+        fail_attempt(1, Obstacle::LowBalance, None),
+        start_link(2, 1),
+    ]);
     assert_eq!(books.status("p"), (RefundState::InFlight, Payer::Portal, None));
-    books.does([accept(2, Channel::Link(1), "l1"), fail_attempt(2, Obstacle::LinkFailed, Some("l1"))]);
+    books.does([
+        accept(2, Channel::Link(1), "l1"),
+        fail_attempt(2, Obstacle::LinkFailed, Some("l1")),
+    ]);
     books.refuses(&start_link(3, 1), Refusal::AttemptStale);
     books.does([start_link(3, 2), paid_out(3, PaidOut::Link(2, idr(15_000)), "l2")]);
     books.replays(&paid_out(3, PaidOut::Link(2, idr(15_000)), "l2"));
     books.does([reverse("p", "r", part(15_000))]);
-    assert_eq!(books.sums(), [0, 0, 0, 0, 15_000, 15_000, 15_000], "a refund after a link is a second payout");
+    assert_eq!(
+        books.sums(),
+        [0, 0, 0, 0, 15_000, 15_000, 15_000],
+        "a refund after a link is a second payout"
+    );
 }
 
 #[test]
 fn link_stays_open_behind_a_chargeback() {
-    let mut books = Books::of([pay("p", 1, 15_000), policy(1, |policy| policy.payout_links = true)]);
-    books.does([defer(Obstacle::WindowClosed), start_link(1, 1), reverse("p", "c", Whole), fail("c")]);
+    let mut books =
+        Books::of([pay("p", 1, 15_000), policy(1, |policy| policy.payout_links = true)]);
+    books.does([
+        defer(Obstacle::WindowClosed),
+        start_link(1, 1),
+        reverse("p", "c", Whole),
+        fail("c"),
+    ]);
     assert_eq!(books.status("p").0, RefundState::InFlight);
     books.does([reverse("p", "c2", Whole), paid_out(1, PaidOut::Link(1, idr(15_000)), "l1")]);
     assert_eq!(books.sums()[6], 15_000);
@@ -133,7 +179,8 @@ fn link_stays_open_behind_a_chargeback() {
 
 #[test]
 fn attempt_that_pays_after_a_clerk_did_is_a_loss() {
-    for late in [paid_out(1, PaidOut::Refund(part(15_000)), "r1"), reverse("p", "r1", part(15_000))] {
+    for late in [paid_out(1, PaidOut::Refund(part(15_000)), "r1"), reverse("p", "r1", part(15_000))]
+    {
         let mut books = Books::automatic();
         books.does([start(1)]);
         books.now_ms += DAY_MS;
@@ -146,8 +193,13 @@ fn attempt_that_pays_after_a_clerk_did_is_a_loss() {
 
 #[test]
 fn link_that_pays_too_much_is_a_loss_outside_the_gateways_total() {
-    let mut books = Books::of([pay("p", 1, 15_000), policy(1, |policy| policy.payout_links = true)]);
-    books.does([defer(Obstacle::WindowClosed), start_link(1, 1), reverse("p", "r1", ReversedAmount::Total(idr(5_000)))]);
+    let mut books =
+        Books::of([pay("p", 1, 15_000), policy(1, |policy| policy.payout_links = true)]);
+    books.does([
+        defer(Obstacle::WindowClosed),
+        start_link(1, 1),
+        reverse("p", "r1", ReversedAmount::Total(idr(5_000))),
+    ]);
     books.does([paid_out(1, PaidOut::Link(1, idr(15_000)), "l1")]);
     assert_eq!(books.sums(), [0, 0, 0, 0, 15_000, 5_000, 5_000]);
     books.does([reverse("p", "r2", ReversedAmount::Total(idr(6_000)))]);
@@ -168,19 +220,31 @@ fn open_recovery_starts_nothing_but_adopts_lost_attempts() {
     books.does([RecoveryCommand::Begin(RecoveryTerms::default()).into()]);
     books.refuses(&start(1), Refusal::RecoveryOpen);
     books.refuses(&claim("b"), Refusal::RecoveryOpen);
-    books.does([accept(3, Channel::Refund, "r3"), paid_out(3, PaidOut::Refund(part(15_000)), "r3")]);
+    books
+        .does([accept(3, Channel::Refund, "r3"), paid_out(3, PaidOut::Refund(part(15_000)), "r3")]);
     assert_eq!(books.status("p").0, RefundState::Paid);
 }
 
 #[test]
 fn level_one_has_neither_methods_nor_refund_commands() {
     let mut with_method = with_details(pay("p", 1, 20_000), 0, &["a"]);
-    let Command::RecordDetailedPayment { details, .. } = &mut with_method else { panic!("has details") };
+    let Command::RecordDetailedPayment { details, .. } = &mut with_method else {
+        panic!("has details")
+    };
     details.method = Some(stampede::testing::PaymentMethod::Qris);
     for command in [with_method, fail("t"), policy(1, |_| {})] {
-        for command in [by(Role::Admin, "root", command.clone()), command.in_drill(stampede::domain::DrillId::new(1))] {
+        for command in [
+            by(Role::Admin, "root", command.clone()),
+            command.in_drill(stampede::domain::DrillId::new(1)),
+        ] {
             let place = Place { log_index: 1, offset: 0 };
-            let Ok(decision) = apply_at_level(&MemoryLedger::default(), FeatureLevel::ONE, place, LedgerTime(1), &command);
+            let Ok(decision) = apply_at_level(
+                &MemoryLedger::default(),
+                FeatureLevel::ONE,
+                place,
+                LedgerTime(1),
+                &command,
+            );
             assert_eq!(
                 (command.level(), decision.reply.outcome),
                 (FeatureLevel::LATEST, Outcome::Refused(Refusal::LevelTooLow))

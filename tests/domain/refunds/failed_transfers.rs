@@ -10,8 +10,16 @@ fn failed_transfer_gives_the_buyer_what_is_owed_and_no_more() {
     let used = stamp_document(1, 1);
     // The sums are issued value, fees, held, due, refunded, reversed and lost.
     let table = [
-        ("a won dispute", vec![paid.clone(), chargeback.clone(), fail("c")], [0, 0, 0, 20_000, 0, 0, 0]),
-        ("with a fee", vec![with_fee.clone(), chargeback.clone(), fail("c")], [0, 0, 0, 22_500, 0, 0, 0]),
+        (
+            "a won dispute",
+            vec![paid.clone(), chargeback.clone(), fail("c")],
+            [0, 0, 0, 20_000, 0, 0, 0],
+        ),
+        (
+            "with a fee",
+            vec![with_fee.clone(), chargeback.clone(), fail("c")],
+            [0, 0, 0, 22_500, 0, 0, 0],
+        ),
         (
             "one stamp was used",
             vec![with_fee, used.clone(), chargeback.clone(), fail("c")],
@@ -22,7 +30,11 @@ fn failed_transfer_gives_the_buyer_what_is_owed_and_no_more() {
             vec![paid.clone(), used, stamp_document(1, 2), chargeback.clone(), fail("c")],
             [20_000, 0, 0, 0, 0, 0, 0],
         ),
-        ("after a void", vec![paid.clone(), void(1), chargeback.clone(), fail("c")], [0, 0, 5_000, 15_000, 0, 0, 0]),
+        (
+            "after a void",
+            vec![paid.clone(), void(1), chargeback.clone(), fail("c")],
+            [0, 0, 5_000, 15_000, 0, 0, 0],
+        ),
         (
             "before a void",
             vec![paid.clone(), reverse("p", "r", part(19_000)), void(1), fail("r")],
@@ -33,7 +45,11 @@ fn failed_transfer_gives_the_buyer_what_is_owed_and_no_more() {
             vec![paid.clone(), reverse("p", "r", part(10_000)), fail("r"), void(1)],
             [0, 0, 5_000, 15_000, 0, 0, 0],
         ),
-        ("a bounce", vec![paid.clone(), void(1), settle("p", 15_000, "t"), fail("t")], [0, 0, 5_000, 15_000, 0, 0, 0]),
+        (
+            "a bounce",
+            vec![paid.clone(), void(1), settle("p", 15_000, "t"), fail("t")],
+            [0, 0, 5_000, 15_000, 0, 0, 0],
+        ),
         (
             "a bounce after a chargeback",
             vec![paid.clone(), void(1), settle("p", 15_000, "t"), chargeback.clone(), fail("t")],
@@ -46,7 +62,13 @@ fn failed_transfer_gives_the_buyer_what_is_owed_and_no_more() {
         ),
         (
             "a clerk's refund at the gateway fails",
-            vec![paid.clone(), void(1), settle("p", 15_000, "t"), reverse("p", "r", part(15_000)), fail("r")],
+            vec![
+                paid.clone(),
+                void(1),
+                settle("p", 15_000, "t"),
+                reverse("p", "r", part(15_000)),
+                fail("r"),
+            ],
             [0, 0, 5_000, 15_000, 0, 0, 0],
         ),
         (
@@ -81,8 +103,12 @@ fn failed_transfer_gives_the_buyer_what_is_owed_and_no_more() {
 
 #[test]
 fn failed_reference_never_pays_again_in_either_order() {
-    let mut books = Books::of([pay("p", 1, 15_000), settle("p", 15_000, "t1"), fail("t1"), fail("r1")]);
-    assert_eq!(books.status("p"), (RefundState::Bounced, Payer::Clerk, Some(Obstacle::PayoutBounced)));
+    let mut books =
+        Books::of([pay("p", 1, 15_000), settle("p", 15_000, "t1"), fail("t1"), fail("r1")]);
+    assert_eq!(
+        books.status("p"),
+        (RefundState::Bounced, Payer::Clerk, Some(Obstacle::PayoutBounced))
+    );
     books.refuses(&settle("p", 15_000, "t1"), Refusal::TransferFailed);
     books.refuses(&reverse("p", "r1", part(15_000)), Refusal::TransferFailed);
     books.does([settle("p", 15_000, "t2")]);
@@ -92,7 +118,8 @@ fn failed_reference_never_pays_again_in_either_order() {
 
 #[test]
 fn repeated_void_has_its_first_result_after_a_failed_transfer() {
-    let mut books = Books::of([pay("p", 1, 20_000), reverse("p", "r", part(10_000)), void(1), fail("r")]);
+    let mut books =
+        Books::of([pay("p", 1, 20_000), reverse("p", "r", part(10_000)), void(1), fail("r")]);
     assert_eq!(books.run(&void(1)).outcome, Outcome::OrderVoided { refund: idr(5_000) });
 }
 
@@ -100,7 +127,10 @@ fn repeated_void_has_its_first_result_after_a_failed_transfer() {
 fn unconfirmed_bounce_is_not_paid_again_automatically() {
     let mut books = Books::automatic();
     books.does([settle("p", 15_000, "t"), reverse("p", "r", part(15_000)), fail("r")]);
-    assert_eq!(books.status("p"), (RefundState::Bounced, Payer::Clerk, Some(Obstacle::PayoutBounced)));
+    assert_eq!(
+        books.status("p"),
+        (RefundState::Bounced, Payer::Clerk, Some(Obstacle::PayoutBounced))
+    );
 
     let mut books = Books::automatic();
     books.does([settle("p", 15_000, "t"), by(Role::Gateway, "midtrans", fail("t"))]);

@@ -8,12 +8,12 @@ mod failed_transfers;
 use stampede::domain::ReversedAmount::{self, Whole};
 use stampede::domain::invariants::violations;
 use stampede::domain::{
-    Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, Place, Refusal, Reply, Role,
-    Rupiah, SettlementReference, apply_at_level,
+    Caller, Command, Credential, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome,
+    Place, Refusal, Reply, Role, Rupiah, SettlementReference, apply_at_level,
 };
 use stampede::testing::{
-    Channel, ManualEntry, Obstacle, PaidOut, Payer, RecoveryCommand, RecoveryTerms, RefundCommand, RefundContext, RefundPolicy,
-    RefundState, RefundStep, StepOf as _,
+    Channel, ManualEntry, Obstacle, PaidOut, Payer, RecoveryCommand, RecoveryTerms, RefundCommand,
+    RefundContext, RefundPolicy, RefundState, RefundStep, StepOf as _,
 };
 
 use crate::support::*;
@@ -31,7 +31,11 @@ impl Books {
     #[track_caller]
     fn of(commands: impl IntoIterator<Item = Command>) -> Self {
         let mut books = Self { ledger: MemoryLedger::default(), next_index: 7, now_ms: 1 };
-        books.does([open("A24", 100, 20), place(1, "toko.ani", "A24", 2), place(2, "budi", "A24", 2)]);
+        books.does([
+            open("A24", 100, 20),
+            place(1, "toko.ani", "A24", 2),
+            place(2, "budi", "A24", 2),
+        ]);
         books.does(commands);
         books
     }
@@ -52,7 +56,10 @@ impl Books {
     fn does(&mut self, commands: impl IntoIterator<Item = Command>) {
         for command in commands {
             let reply = self.run(&command);
-            assert!(!reply.replayed && !matches!(reply.outcome, Outcome::Refused(_)), "{command:?}: {reply:?}");
+            assert!(
+                !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_)),
+                "{command:?}: {reply:?}"
+            );
         }
     }
 
@@ -70,7 +77,16 @@ impl Books {
     /// Issued value, fees, held, due, refunded, reversed and lost.
     fn sums(&self) -> [u64; 7] {
         let Ok(all) = self.ledger.totals();
-        [all.issued_value(), all.fees, all.held, all.refund_due(), all.refunded, all.reversed, all.lost].map(Rupiah::as_idr)
+        [
+            all.issued_value(),
+            all.fees,
+            all.held,
+            all.refund_due(),
+            all.refunded,
+            all.reversed,
+            all.lost,
+        ]
+        .map(Rupiah::as_idr)
     }
 
     fn status(&self, id: &str) -> (RefundState, Payer, Option<Obstacle>) {
@@ -81,7 +97,10 @@ impl Books {
             is_recovery_open: totals.recovery.open.is_some(),
             now: LedgerTime(self.now_ms),
         };
-        let status = context.status(self.ledger.peek_refund(&name).unwrap(), self.ledger.peek_payment(&name).unwrap());
+        let status = context.status(
+            self.ledger.peek_refund(&name).unwrap(),
+            self.ledger.peek_payment(&name).unwrap(),
+        );
         (status.state, status.payer, status.obstacle)
     }
 }
@@ -103,7 +122,12 @@ fn by(role: Role, name: &str, command: Command) -> Command {
 }
 
 fn policy(version: u32, change: impl FnOnce(&mut RefundPolicy)) -> Command {
-    let mut policy = RefundPolicy { version, midtrans: true, daily_cap: idr(100_000), ..RefundPolicy::default() };
+    let mut policy = RefundPolicy {
+        version,
+        midtrans: true,
+        daily_cap: idr(100_000),
+        ..RefundPolicy::default()
+    };
     change(&mut policy);
     RefundCommand::SetPolicy(policy).into()
 }

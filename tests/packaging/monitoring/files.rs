@@ -20,7 +20,8 @@ pub fn read(path: &Path) -> String {
 
 /// Returns the sorted paths in `folder` that have this extension.
 pub fn files(folder: &Path, extension: &str) -> Vec<PathBuf> {
-    let mut paths: Vec<PathBuf> = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+    let mut paths: Vec<PathBuf> =
+        fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
     paths.retain(|path| path.extension().is_some_and(|found| found == extension));
     paths.sort();
     assert!(!paths.is_empty(), "{} has no .{extension}", folder.display());
@@ -61,7 +62,9 @@ pub fn rules(file: &str) -> Vec<Rule> {
     let mut rules: Vec<Rule> = Vec::new();
     // Key and indentation of the block scalar that is being read.
     let mut open: Option<(String, usize)> = None;
-    for line in text.lines().filter(|line| !line.trim_start().starts_with('#') && !line.trim().is_empty()) {
+    for line in
+        text.lines().filter(|line| !line.trim_start().starts_with('#') && !line.trim().is_empty())
+    {
         let depth = line.len() - line.trim_start().len();
         if let Some((key, key_depth)) = &open {
             if depth > *key_depth {
@@ -78,7 +81,11 @@ pub fn rules(file: &str) -> Vec<Rule> {
         let value = value.trim().trim_matches('\'');
         match key {
             "alert" | "record" => {
-                rules.push(Rule { name: value.to_owned(), is_alert: key == "alert", fields: BTreeMap::new() });
+                rules.push(Rule {
+                    name: value.to_owned(),
+                    is_alert: key == "alert",
+                    fields: BTreeMap::new(),
+                });
             }
             "groups" | "rules" | "name" => {}
             _ if value == "|" => {
@@ -93,7 +100,10 @@ pub fn rules(file: &str) -> Vec<Rule> {
 }
 
 pub fn groups(file: &str) -> Vec<String> {
-    read(&folder().join(file)).lines().filter_map(|line| line.strip_prefix("  - name: ").map(ToOwned::to_owned)).collect()
+    read(&folder().join(file))
+        .lines()
+        .filter_map(|line| line.strip_prefix("  - name: ").map(ToOwned::to_owned))
+        .collect()
 }
 
 /// A row of `metrics.md`.
@@ -110,8 +120,11 @@ pub fn documented() -> BTreeMap<String, Documented> {
     let rows = text.lines().filter_map(|line| line.strip_prefix("| `"));
     let metrics = rows.map(|row| {
         let (name, rest) = row.split_once('`').unwrap();
-        let columns: Vec<&str> = rest.trim_start_matches(" |").split(" | ").map(str::trim).collect();
-        let [kind, _unit, scope, ..] = columns[..] else { panic!("a row of metrics.md has too few columns: {row}") };
+        let columns: Vec<&str> =
+            rest.trim_start_matches(" |").split(" | ").map(str::trim).collect();
+        let [kind, _unit, scope, ..] = columns[..] else {
+            panic!("a row of metrics.md has too few columns: {row}")
+        };
         (name.to_owned(), Documented { kind: kind.to_owned(), is_ledger: scope == "R" })
     });
     let metrics: BTreeMap<_, _> = metrics.collect();
@@ -120,7 +133,10 @@ pub fn documented() -> BTreeMap<String, Documented> {
 }
 
 /// Returns the metric that a series belongs to, ignoring the suffix of a histogram series.
-pub fn metric_of<'a>(documented: &'a BTreeMap<String, Documented>, series: &str) -> Option<&'a Documented> {
+pub fn metric_of<'a>(
+    documented: &'a BTreeMap<String, Documented>,
+    series: &str,
+) -> Option<&'a Documented> {
     documented.get(series).filter(|metric| metric.kind != "histogram").or_else(|| {
         let suffixes = ["_bucket", "_sum", "_count"];
         let name = suffixes.iter().find_map(|suffix| series.strip_suffix(suffix))?;

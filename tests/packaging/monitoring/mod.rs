@@ -13,7 +13,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use files::{Rule, assert_success, documented, files, folder, groups, metric_of, promtool, read, rules, stem};
+use files::{
+    Rule, assert_success, documented, files, folder, groups, metric_of, promtool, read, rules, stem,
+};
 use serde_json::Value;
 
 use crate::support::has;
@@ -42,7 +44,10 @@ fn assert_none(problems: &[String]) {
 #[test]
 fn promtool_accepts_the_rules() {
     if has("promtool") {
-        assert_success(&promtool(&["check", "rules"], &[folder().join("rules.yml"), folder().join("alerts.yml")]));
+        assert_success(&promtool(
+            &["check", "rules"],
+            &[folder().join("rules.yml"), folder().join("alerts.yml")],
+        ));
     }
 }
 
@@ -52,7 +57,10 @@ fn alert_unit_tests_pass() {
         return;
     }
     std::thread::scope(|scope| {
-        let running: Vec<_> = test_files().into_iter().map(|file| scope.spawn(move || pruning::test_rules(&file))).collect();
+        let running: Vec<_> = test_files()
+            .into_iter()
+            .map(|file| scope.spawn(move || pruning::test_rules(&file)))
+            .collect();
         running.into_iter().for_each(|test| assert_success(&test.join().unwrap()));
     });
 }
@@ -70,7 +78,8 @@ fn checks(text: &str) -> Vec<(String, bool)> {
 
 #[test]
 fn every_alert_has_a_firing_and_a_non_firing_test() {
-    let checks: BTreeSet<(String, bool)> = test_files().iter().flat_map(|path| checks(&read(path))).collect();
+    let checks: BTreeSet<(String, bool)> =
+        test_files().iter().flat_map(|path| checks(&read(path))).collect();
     let mut problems = Vec::new();
     for alert in alerts() {
         for (fires, what) in [(true, "fires"), (false, "does not fire")] {
@@ -91,7 +100,11 @@ fn every_test_evaluates_recording_rules_before_alerts() {
     let order: Vec<String> = [groups("rules.yml"), groups("alerts.yml")].concat();
     let listed: String = order.iter().map(|group| format!("  - {group}\n")).collect();
     for path in test_files() {
-        assert!(read(&path).contains(&format!("group_eval_order:\n{listed}tests:")), "{}", path.display());
+        assert!(
+            read(&path).contains(&format!("group_eval_order:\n{listed}tests:")),
+            "{}",
+            path.display()
+        );
     }
 }
 
@@ -100,7 +113,11 @@ fn every_alert_has_a_severity_summary_description_and_runbook_url() {
     let mut problems = Vec::new();
     for alert in alerts() {
         let severity = alert.field("severity");
-        let is_known = if alert.name == WATCHDOG { severity == "none" } else { ["critical", "warning"].contains(&severity) };
+        let is_known = if alert.name == WATCHDOG {
+            severity == "none"
+        } else {
+            ["critical", "warning"].contains(&severity)
+        };
         if !is_known {
             problems.push(format!("{} has severity {severity}", alert.name));
         }
@@ -125,9 +142,18 @@ fn runbooks_match_alerts_and_have_all_sections() {
         let text = read(&path);
         let headings: Vec<&str> = text.lines().filter(|line| line.starts_with('#')).collect();
         let title = format!("# {}", stem(&path));
-        let expected = [title.as_str(), "## Meaning", "## Impact", "## Diagnosis", "## Mitigation", "## Escalate"];
+        let expected = [
+            title.as_str(),
+            "## Meaning",
+            "## Impact",
+            "## Diagnosis",
+            "## Mitigation",
+            "## Escalate",
+        ];
         assert_eq!(headings, expected);
-        let other = text.split(|c: char| !c.is_ascii_alphanumeric()).filter(|word| word.starts_with("Stampede"));
+        let other = text
+            .split(|c: char| !c.is_ascii_alphanumeric())
+            .filter(|word| word.starts_with("Stampede"));
         let unknown: Vec<&str> = other.filter(|word| !alerts.contains(*word)).collect();
         assert_eq!(unknown, Vec::<&str>::new(), "{} names unknown alerts", path.display());
     }
@@ -135,24 +161,44 @@ fn runbooks_match_alerts_and_have_all_sections() {
 
 /// Returns every `stampede …` command in a runbook, up to its first option or value.
 fn commands(text: &str) -> BTreeSet<Vec<String>> {
-    let starts = text.match_indices("stampede ").filter(|(at, _)| text[..*at].ends_with(['`', '\n']));
+    let starts =
+        text.match_indices("stampede ").filter(|(at, _)| text[..*at].ends_with(['`', '\n']));
     let words = |rest: &str| -> Vec<String> {
         let is_word = |word: &&str| {
-            !word.is_empty() && word.chars().all(|c| c.is_ascii_lowercase() || c == '-') && !word.starts_with('-')
+            !word.is_empty()
+                && word.chars().all(|c| c.is_ascii_lowercase() || c == '-')
+                && !word.starts_with('-')
         };
-        rest.split(['`', '\n']).next().unwrap().split(' ').take_while(is_word).map(ToOwned::to_owned).collect()
+        rest.split(['`', '\n'])
+            .next()
+            .unwrap()
+            .split(' ')
+            .take_while(is_word)
+            .map(ToOwned::to_owned)
+            .collect()
     };
     starts.map(|(at, name)| words(&text[at + name.len()..])).collect()
 }
 
 #[test]
 fn runbook_commands_exist() {
-    let all: BTreeSet<Vec<String>> =
-        files(&folder().join("runbooks"), "md").iter().flat_map(|path| commands(&read(path))).collect();
+    let all: BTreeSet<Vec<String>> = files(&folder().join("runbooks"), "md")
+        .iter()
+        .flat_map(|path| commands(&read(path)))
+        .collect();
     assert!(all.contains(["check", "invariants"].map(ToOwned::to_owned).as_slice()), "{all:?}");
     for command in all {
-        let output = Command::new(env!("CARGO_BIN_EXE_stampede")).args(&command).arg("--help").output().unwrap();
-        assert!(output.status.success(), "stampede {}: {}", command.join(" "), String::from_utf8_lossy(&output.stderr));
+        let output = Command::new(env!("CARGO_BIN_EXE_stampede"))
+            .args(&command)
+            .arg("--help")
+            .output()
+            .unwrap();
+        assert!(
+            output.status.success(),
+            "stampede {}: {}",
+            command.join(" "),
+            String::from_utf8_lossy(&output.stderr)
+        );
         let usage = String::from_utf8_lossy(&output.stdout).into_owned();
         assert!(!usage.contains("<COMMAND>"), "stampede {} lacks a subcommand", command.join(" "));
     }
@@ -169,20 +215,27 @@ fn dashboard_queries(path: &Path) -> Vec<(String, String)> {
         }
     }
     for annotation in board["annotations"]["list"].as_array().unwrap() {
-        let location = format!("{}: annotation {}", stem(path), annotation["name"].as_str().unwrap());
+        let location =
+            format!("{}: annotation {}", stem(path), annotation["name"].as_str().unwrap());
         found.push((location, annotation["expr"].as_str().unwrap().to_owned()));
     }
     for variable in board["templating"]["list"].as_array().unwrap() {
         if let Some(query) = variable["query"]["query"].as_str() {
             let selector = query.strip_prefix("label_values(").unwrap().rsplit_once(',').unwrap().0;
-            found.push((format!("{}: ${}", stem(path), variable["name"].as_str().unwrap()), selector.to_owned()));
+            found.push((
+                format!("{}: ${}", stem(path), variable["name"].as_str().unwrap()),
+                selector.to_owned(),
+            ));
         }
     }
     found
 }
 
 fn all_dashboard_queries() -> Vec<(String, String)> {
-    files(&folder().join("dashboards"), "json").iter().flat_map(|path| dashboard_queries(path)).collect()
+    files(&folder().join("dashboards"), "json")
+        .iter()
+        .flat_map(|path| dashboard_queries(path))
+        .collect()
 }
 
 /// Returns the location and text of every query in the rules, alerts and dashboards.
@@ -199,9 +252,12 @@ fn every_queried_series_is_recorded_or_documented() {
     let mut problems = Vec::new();
     for (location, query) in all_queries() {
         for series in queries::series(&query) {
-            let is_other = PROMETHEUS_SERIES.contains(&series.as_str()) || DRILL_SERIES.contains(&series.as_str());
-            if !is_other && !recorded.contains(&series) && metric_of(&documented, &series).is_none() {
-                problems.push(format!("{location}: {series} is not in metrics.md and not recorded"));
+            let is_other = PROMETHEUS_SERIES.contains(&series.as_str())
+                || DRILL_SERIES.contains(&series.as_str());
+            if !is_other && !recorded.contains(&series) && metric_of(&documented, &series).is_none()
+            {
+                problems
+                    .push(format!("{location}: {series} is not in metrics.md and not recorded"));
             }
         }
     }
@@ -215,8 +271,9 @@ fn test_input_series_are_documented() {
         let text = read(&path);
         for (at, key) in text.match_indices("{series: '") {
             let name = text[at + key.len()..].split('{').next().unwrap();
-            let is_known =
-                PROMETHEUS_SERIES.contains(&name) || DRILL_SERIES.contains(&name) || metric_of(&documented, name).is_some();
+            let is_known = PROMETHEUS_SERIES.contains(&name)
+                || DRILL_SERIES.contains(&name)
+                || metric_of(&documented, name).is_some();
             assert!(is_known, "{}: {name} is not in metrics.md", path.display());
         }
     }
@@ -229,12 +286,16 @@ fn ledger_series_are_aggregated_with_max_and_never_summed() {
     let documented = documented();
     let mut problems = Vec::new();
     for (location, query) in all_queries() {
-        let ledgers =
-            queries::series(&query).into_iter().filter(|series| metric_of(&documented, series).is_some_and(|m| m.is_ledger));
+        let ledgers = queries::series(&query)
+            .into_iter()
+            .filter(|series| metric_of(&documented, series).is_some_and(|m| m.is_ledger));
         for series in ledgers {
-            let is_good = query.contains("max ") && !query.contains("sum ") && !query.contains("rate(");
+            let is_good =
+                query.contains("max ") && !query.contains("sum ") && !query.contains("rate(");
             if !is_good {
-                problems.push(format!("{location}: ledger series {series} needs max, without sum or rate: {query}"));
+                problems.push(format!(
+                    "{location}: ledger series {series} needs max, without sum or rate: {query}"
+                ));
             }
         }
     }
@@ -292,7 +353,10 @@ fn annotations_mark_events_at_the_default_scrape_interval() {
         let query = format!("count({}) or vector(0)", query.replace("$cluster", "c"));
         let events = if location.ends_with("Drill faults") { 2 } else { 1 };
         for (time, marks) in [("4m45s", 0), ("5m", events), ("5m45s", events), ("7m", 0)] {
-            text.push_str(&format!("      - {{expr: '{query}', eval_time: {time}, exp_samples: [{{value: {marks}}}]}}\n"));
+            text.push_str(&format!(
+                "      - {{expr: '{query}', eval_time: {time}, exp_samples: [{{value: \
+                 {marks}}}]}}\n"
+            ));
         }
     }
     let file = tempfile::Builder::new().suffix(".yml").tempfile().unwrap();
@@ -305,10 +369,18 @@ fn dashboards_have_datasource_cluster_and_instance_variables() {
     for path in files(&folder().join("dashboards"), "json") {
         let board: Value = serde_json::from_str(&read(&path)).unwrap();
         assert_eq!(board["uid"], stem(&path).as_str());
-        let variables: Vec<&str> =
-            board["templating"]["list"].as_array().unwrap().iter().map(|v| v["name"].as_str().unwrap()).collect();
+        let variables: Vec<&str> = board["templating"]["list"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|v| v["name"].as_str().unwrap())
+            .collect();
         assert_eq!(variables, ["datasource", "cluster", "instance"]);
-        let sources = board["panels"].as_array().unwrap().iter().filter_map(|panel| panel["datasource"]["uid"].as_str());
+        let sources = board["panels"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .filter_map(|panel| panel["datasource"]["uid"].as_str());
         assert!(sources.into_iter().all(|uid| uid == "${datasource}"), "{}", path.display());
     }
 }

@@ -15,7 +15,8 @@ const RULE_FILES: [&str; 2] = ["rules.yml", "alerts.yml"];
 
 pub fn test_rules(test: &Path) -> Output {
     let text = read(test);
-    let mut files = RULE_FILES.map(|name| yaml_serde::from_str(&read(&folder().join(name))).unwrap());
+    let mut files =
+        RULE_FILES.map(|name| yaml_serde::from_str(&read(&folder().join(name))).unwrap());
     prune(&mut files, &text);
     let copy = tempfile::tempdir().unwrap();
     for (name, file) in RULE_FILES.iter().zip(&files) {

@@ -3,8 +3,22 @@
 /// Keywords that are followed by a list of labels.
 const BEFORE_LABELS: [&str; 6] = ["by", "without", "on", "ignoring", "group_left", "group_right"];
 /// Keywords and aggregation operators, which are not always followed by a parenthesis.
-const KEYWORDS: [&str; 14] =
-    ["and", "or", "unless", "bool", "offset", "sum", "min", "max", "avg", "count", "count_values", "topk", "inf", "nan"];
+const KEYWORDS: [&str; 14] = [
+    "and",
+    "or",
+    "unless",
+    "bool",
+    "offset",
+    "sum",
+    "min",
+    "max",
+    "avg",
+    "count",
+    "count_values",
+    "topk",
+    "inf",
+    "nan",
+];
 
 /// Returns the name of every series that the query selects, in order and with repeats.
 pub fn series(query: &str) -> Vec<String> {
@@ -21,7 +35,9 @@ pub fn series(query: &str) -> Vec<String> {
                 at = after(bytes, at, b')');
                 label_list_next = false;
             }
-            b'0'..=b'9' | b'.' => at = end_of(bytes, at, |byte| byte.is_ascii_alphanumeric() || byte == b'.'),
+            b'0'..=b'9' | b'.' => {
+                at = end_of(bytes, at, |byte| byte.is_ascii_alphanumeric() || byte == b'.')
+            }
             byte if is_name_byte(byte) => {
                 let end = end_of(bytes, at, is_name_byte);
                 let word = &query[at..end];
@@ -43,7 +59,10 @@ fn is_name_byte(byte: u8) -> bool {
 }
 
 fn end_of(bytes: &[u8], from: usize, belongs: impl Fn(u8) -> bool) -> usize {
-    bytes[from..].iter().position(|byte| !belongs(*byte)).map_or(bytes.len(), |length| from + length)
+    bytes[from..]
+        .iter()
+        .position(|byte| !belongs(*byte))
+        .map_or(bytes.len(), |length| from + length)
 }
 
 /// Returns the position after the closing bracket, skipping brackets inside strings.
@@ -67,7 +86,10 @@ fn after_string(bytes: &[u8], from: usize, quote: u8) -> usize {
 fn labels_functions_and_keywords_are_not_series() {
     let table: [(&str, &[&str]); 6] = [
         ("max without (instance, pod) (stampede_orders)", &["stampede_orders"]),
-        (r#"histogram_quantile(0.99, sum by (le) (rate(a_bucket{x=~"b}c",le="5"}[5m])))"#, &["a_bucket"]),
+        (
+            r#"histogram_quantile(0.99, sum by (le) (rate(a_bucket{x=~"b}c",le="5"}[5m])))"#,
+            &["a_bucket"],
+        ),
         ("1 - a:b:c / ignoring (outcome) group_left sum without (x) (d) > 1e3", &["a:b:c", "d"]),
         (r#"count_values without (pod) ("term", term and leads == 1) > 1"#, &["term", "leads"]),
         ("clamp_min(delta(x[6h]), 0) / 300 or max_over_time(y[1d])", &["x", "y"]),

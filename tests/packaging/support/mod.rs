@@ -13,7 +13,9 @@ pub fn stampede(args: &[&str]) -> Output {
 
 /// Standard output followed by standard error.
 pub fn said(output: &Output) -> String {
-    [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes).into_owned()).concat()
+    [&output.stdout, &output.stderr]
+        .map(|bytes| String::from_utf8_lossy(bytes).into_owned())
+        .concat()
 }
 
 /// Runs an external tool. Returns `None` if it is not installed, and the test then skips its check.
@@ -21,7 +23,11 @@ pub fn said(output: &Output) -> String {
 /// # Panics
 /// If the tool is missing and `CI=true`, where every test must run.
 pub fn output_of(program: &str, args: &[&str]) -> Option<Output> {
-    Command::new(program).args(args).output().inspect_err(|error| skip(&format!("{program}: {error}"))).ok()
+    Command::new(program)
+        .args(args)
+        .output()
+        .inspect_err(|error| skip(&format!("{program}: {error}")))
+        .ok()
 }
 
 /// Whether an external tool is installed; see [`output_of`].

@@ -15,7 +15,11 @@ use crate::world::sleep;
 async fn write(cluster: &Cluster, node_id: u64, count: u8) -> bool {
     let (node, _) = cluster.node(node_id).expect("it runs");
     for id in 0..count {
-        if node.submit(vec![Command::CancelOrder { order: OrderId::from_bytes([id; 16]) }], A_WHILE).await.is_err() {
+        if node
+            .submit(vec![Command::CancelOrder { order: OrderId::from_bytes([id; 16]) }], A_WHILE)
+            .await
+            .is_err()
+        {
             return false;
         }
     }
@@ -25,7 +29,9 @@ async fn write(cluster: &Cluster, node_id: u64, count: u8) -> bool {
 /// Makes the other two nodes commit `writes` entries in place of those of the returned node, which
 /// is stopped. With `in_same_term`, both histories have a leader in the same new term.
 async fn fork(cluster: &Cluster, writes: u8, in_same_term: bool) -> u64 {
-    let [mut holder, mut victim, stale] = settled(cluster).await[..] else { unreachable!("three nodes") };
+    let [mut holder, mut victim, stale] = settled(cluster).await[..] else {
+        unreachable!("three nodes")
+    };
     cluster.members().into_iter().for_each(|node_id| cluster.ledger(node_id).exempt_from_checks());
     cluster.crash(stale);
     let mut copy = cluster.copy_disk(victim);
@@ -45,9 +51,15 @@ async fn fork(cluster: &Cluster, writes: u8, in_same_term: bool) -> u64 {
     holder
 }
 
-/// Lets `holder` return with `inspections` or without, and checks that all stop and nothing changes.
+/// Lets `holder` return with `inspections` or without, and checks that all stop and nothing
+/// changes.
 async fn assert_stops(cluster: &Cluster, holder: u64, inspections: bool) {
-    let stored = || (cluster.ledger(holder).meta(), cluster.log(holder).durable_records().last().map(|it| it.bytes.clone()));
+    let stored = || {
+        (
+            cluster.ledger(holder).meta(),
+            cluster.log(holder).durable_records().last().map(|it| it.bytes.clone()),
+        )
+    };
     isolate(cluster, holder);
     cluster.start(holder).await;
     // This waits for the replay of its log.
@@ -63,9 +75,19 @@ async fn assert_stops(cluster: &Cluster, holder: u64, inspections: bool) {
         for (node_id, node, _) in cluster.running() {
             let report = report(cluster, node_id);
             let status = node.status();
-            assert!(report.fork.is_some() && report.history.is_empty(), "node {node_id}: {report:?}");
-            assert!(!status.hears_leader && status.members.iter().all(|member| member.ledger_differs.is_none()), "{status:?}");
-            assert!(!write(cluster, node_id, 1).await && node.read(Consistency::Linearizable, A_WHILE).await.is_err());
+            assert!(
+                report.fork.is_some() && report.history.is_empty(),
+                "node {node_id}: {report:?}"
+            );
+            assert!(
+                !status.hears_leader
+                    && status.members.iter().all(|member| member.ledger_differs.is_none()),
+                "{status:?}"
+            );
+            assert!(
+                !write(cluster, node_id, 1).await
+                    && node.read(Consistency::Linearizable, A_WHILE).await.is_err()
+            );
             assert!(node.read(Consistency::Stale, A_WHILE).await.is_ok());
         }
         if !is_restarted {
@@ -95,7 +117,10 @@ fn halt_is_durable_before_it_is_reported() {
         cluster.start(holder).await;
         let is_reported = |node_id| {
             let reported = report(&cluster, node_id).fork;
-            assert!(reported.is_none() || reported == cluster.log(node_id).integrity().fork, "node {node_id}");
+            assert!(
+                reported.is_none() || reported == cluster.log(node_id).integrity().fork,
+                "node {node_id}"
+            );
             reported.is_some()
         };
         for _ in 0..10_000 {
@@ -140,7 +165,13 @@ fn corrupt_node_with_the_true_history_keeps_its_stores() {
             cluster.start(holder).await;
             sleep(3 * A_WHILE).await;
             assert!(cluster.log(holder).must_set_aside());
-            assert!(crate::directed::others(holder).into_iter().all(|node_id| report(&cluster, node_id).fork.is_some()));
+            assert!(
+                crate::directed::others(holder).into_iter().all(|node_id| report(
+                    &cluster, node_id
+                )
+                .fork
+                .is_some())
+            );
         });
     }
 }

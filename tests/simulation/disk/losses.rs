@@ -40,17 +40,26 @@ pub enum Evidence {
 
 pub(super) fn begin_repair(record: &mut Integrity, mut repair: Repair) {
     repair.number = record.repairs.last().map_or(1, |last| last.number + 1);
-    if let Some(earlier) = record.repairs.last_mut().filter(|earlier| earlier.finished_at_ms.is_none()) {
+    if let Some(earlier) =
+        record.repairs.last_mut().filter(|earlier| earlier.finished_at_ms.is_none())
+    {
         earlier.finished_at_ms = Some(0);
         repair.term = repair.term.max(earlier.term);
-        repair.synced = [repair.synced, earlier.synced].into_iter().flatten().max_by_key(|at| (at.term, at.index));
+        repair.synced = [repair.synced, earlier.synced]
+            .into_iter()
+            .flatten()
+            .max_by_key(|at| (at.term, at.index));
         repair.must_set_aside |= earlier.must_set_aside;
     }
     record.repairs.push(repair);
 }
 
 pub(super) fn repair_for(cause: RepairCause) -> Repair {
-    Repair { cause: cause.into(), must_set_aside: cause == RepairCause::Corruption, ..Repair::default() }
+    Repair {
+        cause: cause.into(),
+        must_set_aside: cause == RepairCause::Corruption,
+        ..Repair::default()
+    }
 }
 
 impl Durable {
@@ -88,7 +97,11 @@ impl Cluster {
         };
         let (rank, term) = state(node_id);
         let lasts = |other: &u64| *other != node_id && Some(*other) != self.swarm.replaces;
-        self.voters().into_iter().filter(lasts).map(state).any(|other| other.0 >= rank && other.1 >= term)
+        self.voters()
+            .into_iter()
+            .filter(lasts)
+            .map(state)
+            .any(|other| other.0 >= rank && other.1 >= term)
     }
 
     pub fn repairs_itself(&self, node_id: u64) -> bool {
@@ -102,9 +115,11 @@ impl Cluster {
         trace!(self.world, "n{node_id} loses {} synced writes", stored.journal.len() - kept);
         self.world.count("tails lost");
         let repair = match evidence {
-            Evidence::Mark => {
-                Repair { term: stored.durable.term(), synced: stored.durable.last(), ..repair_for(RepairCause::LostWrites) }
-            }
+            Evidence::Mark => Repair {
+                term: stored.durable.term(),
+                synced: stored.durable.last(),
+                ..repair_for(RepairCause::LostWrites)
+            },
             Evidence::BadTail => repair_for(RepairCause::TornWrite),
         };
         if !planted::is(IGNORE_LOST_TAIL) {
@@ -132,7 +147,8 @@ impl Cluster {
         self.checks.reverted(node_id);
     }
 
-    /// Takes the ledger of a stopped node back to a copy, as if its later applies were never flushed.
+    /// Takes the ledger of a stopped node back to a copy, as if its later applies were never
+    /// flushed.
     pub fn revert_ledger(&self, node_id: u64, DiskCopy(_, ledger): DiskCopy) {
         self.ledger(node_id).revert(ledger);
     }
@@ -140,7 +156,10 @@ impl Cluster {
     /// Makes a stopped node find its ledger corrupt.
     pub fn corrupt(&self, node_id: u64) {
         trace!(self.world, "n{node_id} is corrupt");
-        begin_repair(&mut self.log(node_id).lock().stored.integrity, repair_for(RepairCause::Corruption));
+        begin_repair(
+            &mut self.log(node_id).lock().stored.integrity,
+            repair_for(RepairCause::Corruption),
+        );
     }
 
     /// Empties the stores of a starting node once the leader permits it, unless it crashes first.
@@ -179,7 +198,12 @@ impl Cluster {
     pub async fn supervise(self) {
         while !self.world.is_violated() {
             for (node_id, node, _) in self.running() {
-                let is_due = || node.repairs().history.last().is_some_and(|repair| repair.finished_at_ms.is_none());
+                let is_due = || {
+                    node.repairs()
+                        .history
+                        .last()
+                        .is_some_and(|repair| repair.finished_at_ms.is_none())
+                };
                 if node.storage_failure().is_some() && is_due() && self.repairs_itself(node_id) {
                     self.crash(node_id);
                     let cluster = self.clone();

@@ -18,7 +18,9 @@ use prost::Message;
 use rand::RngExt;
 use stampede::planted::Bug;
 use stampede::proto::storage::{Integrity, LogEntry, MemberMark, RepairCause};
-use stampede::storage::{LogPosition, LogRecord, LogState, LogStore, LogWrite, StorageError, Vote, WriteCallback};
+use stampede::storage::{
+    LogPosition, LogRecord, LogState, LogStore, LogWrite, StorageError, Vote, WriteCallback,
+};
 use stampede::testing::RepairPolicy;
 
 use crate::swarm::DiskFaults;
@@ -47,7 +49,9 @@ struct Durable {
 impl Durable {
     fn write(&mut self, write: &LogWrite) {
         match write {
-            LogWrite::Append(records) => self.records.extend(records.iter().map(|record| (record.index, record.clone()))),
+            LogWrite::Append(records) => {
+                self.records.extend(records.iter().map(|record| (record.index, record.clone())))
+            }
             LogWrite::Truncate { from_index } => drop(self.records.split_off(from_index)),
             LogWrite::Purge { through } => {
                 self.records = self.records.split_off(&(through.index + 1));
@@ -120,8 +124,20 @@ pub struct SimLog {
 impl SimLog {
     /// Creates an empty disk, and returns the first incarnation's handle to it.
     pub fn new(world: World, node_id: u64, faults: DiskFaults, policy: RepairPolicy) -> Self {
-        let disk = Disk { stored: Stored::default(), queued: VecDeque::new(), is_syncing: false, incarnation: 0 };
-        Self { world, node_id, incarnation: 0, policy, faults: Arc::new(Mutex::new(faults)), disk: Arc::new(Mutex::new(disk)) }
+        let disk = Disk {
+            stored: Stored::default(),
+            queued: VecDeque::new(),
+            is_syncing: false,
+            incarnation: 0,
+        };
+        Self {
+            world,
+            node_id,
+            incarnation: 0,
+            policy,
+            faults: Arc::new(Mutex::new(faults)),
+            disk: Arc::new(Mutex::new(disk)),
+        }
     }
 
     fn lock(&self) -> MutexGuard<'_, Disk> {
@@ -158,7 +174,12 @@ impl SimLog {
         } else {
             writes.clear();
         }
-        trace!(self.world, "n{} disk crash: {} of {queued} unsynced writes kept", self.node_id, writes.len());
+        trace!(
+            self.world,
+            "n{} disk crash: {} of {queued} unsynced writes kept",
+            self.node_id,
+            writes.len()
+        );
         if writes.len() < queued {
             self.world.count("unsynced writes lost");
         }
@@ -166,7 +187,10 @@ impl SimLog {
         writes.into_iter().for_each(|write| disk.stored.write(write));
         if sees_tears && survives && queued > 0 {
             self.world.count("torn writes");
-            losses::begin_repair(&mut disk.stored.integrity, losses::repair_for(RepairCause::TornWrite));
+            losses::begin_repair(
+                &mut disk.stored.integrity,
+                losses::repair_for(RepairCause::TornWrite),
+            );
         }
         // The vote was only in memory.
         if Bug::SkipVoteFsync.is_active() {
@@ -174,7 +198,8 @@ impl SimLog {
         }
         // Skipping the sync has the same effect as a lying disk.
         if self.faults().lies || Bug::SkipLogFsync.is_active() {
-            let forgotten = self.world.draw(RngStream::Disk, |rng| rng.random_range(0..=FORGOTTEN_RECORDS_MAX));
+            let forgotten =
+                self.world.draw(RngStream::Disk, |rng| rng.random_range(0..=FORGOTTEN_RECORDS_MAX));
             disk.stored.durable.forget(forgotten);
             // It leaves no evidence.
             (disk.stored.integrity, disk.stored.marks) = Default::default();
@@ -211,7 +236,10 @@ impl SimLog {
             if stalls {
                 self.world.count("disk stalls");
             }
-            sleep(self.world.micros(RngStream::Disk, if stalls { faults.stall } else { faults.sync })).await;
+            sleep(
+                self.world.micros(RngStream::Disk, if stalls { faults.stall } else { faults.sync }),
+            )
+            .await;
             let mut disk = self.lock();
             if self.is_dead(&disk) {
                 return;
@@ -223,7 +251,9 @@ impl SimLog {
             let is_drained = disk.queued.is_empty();
             disk.is_syncing = !is_drained;
             drop(disk);
-            callbacks.into_iter().for_each(|done| done(if faults.fails { Err(broken()) } else { Ok(()) }));
+            callbacks
+                .into_iter()
+                .for_each(|done| done(if faults.fails { Err(broken()) } else { Ok(()) }));
             if is_drained {
                 return;
             }
@@ -260,7 +290,12 @@ impl LogStore for SimLog {
             return Err(dead());
         }
         let durable = &disk.stored.durable;
-        Ok(LogState { vote: durable.vote, committed: durable.committed, purged: durable.purged, last: durable.last() })
+        Ok(LogState {
+            vote: durable.vote,
+            committed: durable.committed,
+            purged: durable.purged,
+            last: durable.last(),
+        })
     }
 
     async fn read(&self, range: Range<u64>) -> Result<Vec<LogRecord>, StorageError> {
@@ -280,7 +315,10 @@ impl LogStore for SimLog {
         self.lock().stored.integrity.clone()
     }
 
-    async fn update_integrity(&self, change: impl FnOnce(&mut Integrity) + Send + 'static) -> Result<(), StorageError> {
+    async fn update_integrity(
+        &self,
+        change: impl FnOnce(&mut Integrity) + Send + 'static,
+    ) -> Result<(), StorageError> {
         sleep(self.world.micros(RngStream::Disk, self.faults().sync)).await;
         let mut disk = self.lock();
         if self.is_dead(&disk) {
@@ -313,8 +351,15 @@ mod tests {
 
     fn log(world: &World, torn_chance: u32) -> SimLog {
         let sync = (1_000, 1_000);
-        let faults =
-            DiskFaults { sync, stall_chance: 0, stall: sync, torn_chance, ledger_flush_chance: 0, lies: false, fails: false };
+        let faults = DiskFaults {
+            sync,
+            stall_chance: 0,
+            stall: sync,
+            torn_chance,
+            ledger_flush_chance: 0,
+            lies: false,
+            fails: false,
+        };
         SimLog::new(world.clone(), 1, faults, RepairPolicy::default())
     }
 
@@ -331,7 +376,12 @@ mod tests {
     }
 
     async fn indexes(log: &SimLog) -> Vec<u64> {
-        log.read(0..100).await.expect("the log is alive").iter().map(|record| record.index).collect()
+        log.read(0..100)
+            .await
+            .expect("the log is alive")
+            .iter()
+            .map(|record| record.index)
+            .collect()
     }
 
     #[test]

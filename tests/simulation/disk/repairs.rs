@@ -27,7 +27,9 @@ pub async fn settled(cluster: &Cluster) -> Vec<u64> {
     sleep(A_WHILE).await;
     let (leader, _) = leader_and_term(cluster);
     assert!(cluster.repairs_itself(leader));
-    std::iter::once(leader).chain(cluster.members().into_iter().filter(|node_id| *node_id != leader)).collect()
+    std::iter::once(leader)
+        .chain(cluster.members().into_iter().filter(|node_id| *node_id != leader))
+        .collect()
 }
 
 pub async fn write_three(workload: &Workload, node_id: u64) {
@@ -47,7 +49,8 @@ pub fn crash(cluster: &Cluster, nodes: &[u64]) {
 }
 
 pub fn isolate(cluster: &Cluster, node_id: u64) {
-    let links = cluster.members().into_iter().flat_map(|other| [(node_id, other), (other, node_id)]);
+    let links =
+        cluster.members().into_iter().flat_map(|other| [(node_id, other), (other, node_id)]);
     cluster.cut(&links.collect(), Cut::Refused);
 }
 
@@ -86,7 +89,8 @@ async fn assert_recovers(cluster: &Cluster, workload: &Workload) {
 }
 
 /// Lets a bare majority acknowledge writes, and stops all nodes. Calls `before` with a follower of
-/// that majority first. Returns its result, that follower, the rest of the majority, and the others.
+/// that majority first. Returns its result, that follower, the rest of the majority, and the
+/// others.
 pub async fn write_on_a_bare_majority<T>(
     cluster: &Cluster,
     workload: &Workload,
@@ -106,19 +110,24 @@ pub async fn write_on_a_bare_majority<T>(
 /// Bugs 19, 20, 22 and 24.
 #[test]
 fn node_that_lost_its_tail_waits_for_the_only_copy() {
-    let cases = [(3, Evidence::Mark), (3, Evidence::BadTail), (5, Evidence::Mark), (5, Evidence::BadTail)];
+    let cases =
+        [(3, Evidence::Mark), (3, Evidence::BadTail), (5, Evidence::Mark), (5, Evidence::BadTail)];
     for (seed, (voters, evidence)) in (0..).zip(cases) {
         run_scenario(seed, with_voters(voters), |cluster, workload| async move {
-            let (kept, victim, holders, stale) = write_on_a_bare_majority(&cluster, &workload, |victim| {
-                (cluster.log(victim).writes(), cluster.copy_disk(victim))
-            })
-            .await;
+            let (kept, victim, holders, stale) =
+                write_on_a_bare_majority(&cluster, &workload, |victim| {
+                    (cluster.log(victim).writes(), cluster.copy_disk(victim))
+                })
+                .await;
             cluster.revert_ledger(victim, kept.1);
             cluster.lose_tail(victim, kept.0, evidence);
             start(&cluster, &[&stale[..], &[victim]].concat()).await;
             assert_no_leader(&cluster).await;
             let CurrentRepair { is_waiting, waits_for, .. } = current(&cluster, victim);
-            assert_eq!((is_waiting, BTreeSet::from_iter(waits_for)), (true, holders.iter().copied().collect()));
+            assert_eq!(
+                (is_waiting, BTreeSet::from_iter(waits_for)),
+                (true, holders.iter().copied().collect())
+            );
             start(&cluster, &holders).await;
             assert_recovers(&cluster, &workload).await;
         });
@@ -131,7 +140,9 @@ fn node_that_lost_its_vote_does_not_follow_the_deposed_leader() {
     for seed in 0..SEEDS {
         run_scenario(seed, with_voters(3), |cluster, workload| async move {
             let nodes = settled(&cluster).await;
-            let before = nodes.iter().map(|node_id| (cluster.log(*node_id).writes(), cluster.copy_disk(*node_id)));
+            let before = nodes
+                .iter()
+                .map(|node_id| (cluster.log(*node_id).writes(), cluster.copy_disk(*node_id)));
             let before: Vec<_> = before.collect();
             let deposed = nodes[0];
             isolate(&cluster, deposed);
@@ -157,10 +168,11 @@ fn node_that_lost_its_vote_does_not_follow_the_deposed_leader() {
 fn node_with_a_floor_votes_for_no_shorter_log() {
     for seed in 0..SEEDS {
         run_scenario(seed, with_voters(3), |cluster, workload| async move {
-            let (kept, victim, holders, _) = write_on_a_bare_majority(&cluster, &workload, |victim| {
-                (cluster.log(victim).writes(), cluster.copy_disk(victim))
-            })
-            .await;
+            let (kept, victim, holders, _) =
+                write_on_a_bare_majority(&cluster, &workload, |victim| {
+                    (cluster.log(victim).writes(), cluster.copy_disk(victim))
+                })
+                .await;
             cluster.revert_ledger(victim, kept.1);
             cluster.lose_tail(victim, kept.0, Evidence::Mark);
             lose_calls(&cluster, Some("pre-vote"));
@@ -180,10 +192,17 @@ fn node_with_a_floor_votes_for_no_shorter_log() {
 #[test]
 fn forgotten_vote_that_is_still_in_flight_elects_no_one() {
     run_scenario(0, with_voters(5), |cluster, workload| async move {
-        let [leader, candidate, victim, third, _] = settled(&cluster).await[..] else { unreachable!("five nodes") };
+        let [leader, candidate, victim, third, _] = settled(&cluster).await[..] else {
+            unreachable!("five nodes")
+        };
         let status = cluster.node(leader).unwrap().0.status();
         let vote = Some(Vote { term: status.term + 1, node_id: candidate, committed: false });
-        let request = VoteRequest { vote, last_log: status.applied, leadership_transfer: true, ..VoteRequest::default() };
+        let request = VoteRequest {
+            vote,
+            last_log: status.applied,
+            leadership_transfer: true,
+            ..VoteRequest::default()
+        };
         crash(&cluster, &[candidate]);
         isolate(&cluster, victim);
         let kept = cluster.log(victim).writes();
@@ -193,7 +212,10 @@ fn forgotten_vote_that_is_still_in_flight_elects_no_one() {
         cluster.network.heal_all();
         cluster.start(victim).await;
         sleep(A_WHILE).await;
-        assert_eq!((report(&cluster, victim).current, leader_and_term(&cluster)), (None, (leader, status.term)));
+        assert_eq!(
+            (report(&cluster, victim).current, leader_and_term(&cluster)),
+            (None, (leader, status.term))
+        );
         assert!(!cluster.node(third).unwrap().0.on_vote(request).await.unwrap().granted);
         cluster.start(candidate).await;
         assert_recovers(&cluster, &workload).await;
@@ -206,7 +228,9 @@ fn cluster_returns_from_torn_writes_on_all_nodes_once_all_run() {
         run_scenario(seed, with_voters(voters), |cluster, workload| async move {
             let nodes = settled(&cluster).await;
             crash(&cluster, &nodes);
-            nodes.iter().for_each(|node_id| cluster.lose_tail(*node_id, cluster.log(*node_id).writes(), Evidence::BadTail));
+            nodes.iter().for_each(|node_id| {
+                cluster.lose_tail(*node_id, cluster.log(*node_id).writes(), Evidence::BadTail)
+            });
             start(&cluster, &nodes[1..]).await;
             assert_no_leader(&cluster).await;
             assert_eq!(current(&cluster, nodes[1]).waits_for, [nodes[0]]);
@@ -235,9 +259,18 @@ fn leader_that_outlives_the_losses_of_both_followers_repairs_them() {
 #[test]
 fn cluster_stays_down_when_every_copy_is_lost() {
     run_scenario(0, with_voters(3), |cluster, workload| async move {
-        let note = |_| cluster.members().into_iter().map(|it| (it, cluster.log(it).writes(), cluster.copy_disk(it))).collect();
-        let (before, victim, _, stale): (Vec<_>, _, _, _) = write_on_a_bare_majority(&cluster, &workload, note).await;
-        for (node_id, kept, copy) in before.into_iter().filter(|(node_id, ..)| !stale.contains(node_id)) {
+        let note = |_| {
+            cluster
+                .members()
+                .into_iter()
+                .map(|it| (it, cluster.log(it).writes(), cluster.copy_disk(it)))
+                .collect()
+        };
+        let (before, victim, _, stale): (Vec<_>, _, _, _) =
+            write_on_a_bare_majority(&cluster, &workload, note).await;
+        for (node_id, kept, copy) in
+            before.into_iter().filter(|(node_id, ..)| !stale.contains(node_id))
+        {
             cluster.revert_ledger(node_id, copy);
             cluster.lose_tail(node_id, kept, Evidence::Mark);
         }
@@ -271,7 +304,9 @@ fn old_copy_is_noticed_after_an_election() {
 #[test]
 fn old_copy_is_noticed_by_a_start_that_it_lacks() {
     run_scenario(0, with_voters(3), |cluster, workload| async move {
-        let [leader, victim, stale] = settled(&cluster).await[..] else { unreachable!("three nodes") };
+        let [leader, victim, stale] = settled(&cluster).await[..] else {
+            unreachable!("three nodes")
+        };
         cluster.crash(victim);
         let copy = cluster.copy_disk(victim);
         cluster.start(victim).await;
@@ -311,9 +346,15 @@ fn distrusted_restart_covers_an_old_copy_that_no_peer_can_recognise() {
             assert_no_leader(&cluster).await;
             start(&cluster, &holders).await;
             assert_recovers(&cluster, &workload).await;
-            let listed =
-                cluster.members().into_iter().flat_map(|it| causes(&cluster, it).into_iter().map(move |why| (it, why)));
-            assert_eq!(listed.collect::<Vec<_>>(), [(victim, RepairCause::OldCopy)], "the returning nodes knew better");
+            let listed = cluster
+                .members()
+                .into_iter()
+                .flat_map(|it| causes(&cluster, it).into_iter().map(move |why| (it, why)));
+            assert_eq!(
+                listed.collect::<Vec<_>>(),
+                [(victim, RepairCause::OldCopy)],
+                "the returning nodes knew better"
+            );
         });
     }
 }
@@ -321,11 +362,15 @@ fn distrusted_restart_covers_an_old_copy_that_no_peer_can_recognise() {
 #[test]
 fn corrupt_node_keeps_its_stores_until_a_majority_has_its_entries() {
     run_scenario(0, with_voters(3), |cluster, workload| async move {
-        let ((), victim, holders, stale) = write_on_a_bare_majority(&cluster, &workload, drop).await;
+        let ((), victim, holders, stale) =
+            write_on_a_bare_majority(&cluster, &workload, drop).await;
         cluster.corrupt(victim);
         start(&cluster, &[holders[0], victim]).await;
         sleep(2 * A_WHILE).await;
-        assert!(cluster.log(victim).must_set_aside() && !cluster.log(victim).durable_records().is_empty());
+        assert!(
+            cluster.log(victim).must_set_aside()
+                && !cluster.log(victim).durable_records().is_empty()
+        );
         start(&cluster, &stale).await;
         assert_recovers(&cluster, &workload).await;
         assert_eq!(causes(&cluster, victim), [RepairCause::Corruption]);
@@ -345,10 +390,14 @@ fn diverged_nodes_are_rebuilt_one_at_a_time() {
         write_three(&workload, nodes[0]).await;
         sleep(A_WHILE).await;
         cluster.network.set_snapshot_time(2 * A_WHILE);
-        nodes[1..3].iter().for_each(|node_id| cluster.ledger(*node_id).diverge(&node_id.to_string()));
+        nodes[1..3]
+            .iter()
+            .for_each(|node_id| cluster.ledger(*node_id).diverge(&node_id.to_string()));
         let until = elapsed() + 12 * A_WHILE;
         while elapsed() < until {
-            let is_out = |node_id: &&u64| cluster.node(**node_id).is_none_or(|(node, _)| node.repairs().current.is_some());
+            let is_out = |node_id: &&u64| {
+                cluster.node(**node_id).is_none_or(|(node, _)| node.repairs().current.is_some())
+            };
             assert!(nodes.iter().filter(is_out).count() <= 1, "two nodes are rebuilt at once");
             sleep(A_WHILE / 100).await;
         }

@@ -10,7 +10,9 @@ use stampede::consensus::Consistency;
 use stampede::testing::Repairs as _;
 
 use crate::cluster::{Cluster, ELECTION_TIMEOUT_MAX};
-use crate::directed::{A_WHILE, SEEDS, from, is_served, leader_and_term, others, run_scenario, stalled_disk, towards};
+use crate::directed::{
+    A_WHILE, SEEDS, from, is_served, leader_and_term, others, run_scenario, stalled_disk, towards,
+};
 use crate::net::Cut;
 use crate::world::{elapsed, sleep};
 
@@ -34,7 +36,11 @@ fn dead_leader_is_replaced_in_one_election_before_its_lease_ends() {
                 while cluster.leader().is_none() {
                     sleep(MOMENT).await;
                 }
-                assert!(elapsed() - begun < ELECTION_TIMEOUT_MAX / 4, "seed {seed}: {:?}", elapsed() - begun);
+                assert!(
+                    elapsed() - begun < ELECTION_TIMEOUT_MAX / 4,
+                    "seed {seed}: {:?}",
+                    elapsed() - begun
+                );
                 assert!(is_served(&workload, others(leader)[0], A_WHILE).await);
                 sleep(A_WHILE).await;
                 assert_eq!(leader_and_term(&cluster).1, term + 1, "seed {seed}");
@@ -106,22 +112,26 @@ fn late_response_does_not_confirm_a_deposed_leader() {
                 SimRuntime::spawn(async move { is_served(&writer, old, 10 * MOMENT).await });
                 sleep(10 * MOMENT).await;
                 cluster.cut(&from(old), Cut::BlackHole);
-                while cluster.leader() == Some(old) || !is_served(&workload, others(old)[0], ELECTION_TIMEOUT_MAX).await {
+                while cluster.leader() == Some(old)
+                    || !is_served(&workload, others(old)[0], ELECTION_TIMEOUT_MAX).await
+                {
                     sleep(MOMENT).await;
                 }
                 let (new, _) = leader_and_term(&cluster);
                 let node = cluster.node(old).unwrap().0;
                 let acknowledged = applied(&cluster, new);
-                let read =
-                    SimRuntime::spawn(
-                        async move { node.read(Consistency::Linearizable, A_WHILE).await.map(|read| read.index) },
-                    );
+                let read = SimRuntime::spawn(async move {
+                    node.read(Consistency::Linearizable, A_WHILE).await.map(|read| read.index)
+                });
                 for peer in [others(old).into_iter().find(|peer| *peer != new).unwrap(), new] {
                     sleep(10 * MOMENT).await;
                     cluster.heal(&BTreeSet::from([(peer, old)]));
                 }
                 let read = read.await.unwrap();
-                assert!(!matches!(read, Ok(index) if index < acknowledged), "seed {seed}: {read:?}, before {acknowledged}");
+                assert!(
+                    !matches!(read, Ok(index) if index < acknowledged),
+                    "seed {seed}: {read:?}, before {acknowledged}"
+                );
             },
         );
     }
@@ -155,7 +165,8 @@ fn node_votes_and_appends_while_it_replays_but_shows_no_older_state() {
                 assert!(is_served(&workload, next, A_WHILE).await);
                 assert!(applied(&cluster, slow) < shown && cluster.leader() == Some(next));
                 cluster.crash(next);
-                let read = cluster.node(slow).unwrap().0.read(Consistency::Stale, 10 * A_WHILE).await;
+                let read =
+                    cluster.node(slow).unwrap().0.read(Consistency::Stale, 10 * A_WHILE).await;
                 assert!(read.unwrap().index >= shown, "it finishes without a leader");
                 true
             },

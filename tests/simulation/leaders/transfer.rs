@@ -35,7 +35,10 @@ fn dead_follower_without_lag_is_not_a_transfer_target() {
         cluster.crash(dead);
         sleep(ELECTION_TIMEOUT_MAX).await;
         // The timeout is too short for an ordinary election to give the same result.
-        assert_eq!(node(&cluster, leader).transfer_leader(None, ELECTION_TIMEOUT_MAX).await, Ok(alive));
+        assert_eq!(
+            node(&cluster, leader).transfer_leader(None, ELECTION_TIMEOUT_MAX).await,
+            Ok(alive)
+        );
     });
 }
 
@@ -81,7 +84,11 @@ fn drill_drains_only_the_leader_of_a_cluster_in_full_service() {
         node(&cluster, follower).set_drained(true);
         assert_eq!(set_drained_by_drill(&node(&cluster, follower), false), Ok(()));
         sleep(A_WHILE).await;
-        assert_eq!(drain(leader), Err(format!("node {follower} is draining")), "the operator's drain stays");
+        assert_eq!(
+            drain(leader),
+            Err(format!("node {follower} is draining")),
+            "the operator's drain stays"
+        );
 
         node(&cluster, follower).set_drained(false);
         sleep(A_WHILE).await;
@@ -109,7 +116,11 @@ fn drain_by_a_drill_expires_within_five_minutes_and_an_operators_does_not() {
         nodes[1].set_drained(true);
         sleep(A_WHILE * 200).await;
         assert!(nodes[0].status().draining);
-        assert_eq!(set_drained_by_drill(&nodes[0], true), Ok(()), "a retry succeeds, and extends nothing");
+        assert_eq!(
+            set_drained_by_drill(&nodes[0], true),
+            Ok(()),
+            "a retry succeeds, and extends nothing"
+        );
         sleep(A_WHILE * 100).await;
         assert_eq!(nodes.map(|node| node.status().draining), [false, true]);
     };

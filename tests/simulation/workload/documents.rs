@@ -16,14 +16,22 @@ impl Workload {
         let [document, copy] = [200, 201].map(|byte| DocumentDigest::from_bytes([byte; 32]));
         for party in ["seller", "buyer"] {
             let reference = DocumentRef::new(&format!("{order}/{party}")).expect("plain");
-            let request = |document| Command::from(DocumentCommand::Stamp { source: source.clone(), document, reference });
+            let request = |document| {
+                Command::from(DocumentCommand::Stamp {
+                    source: source.clone(),
+                    document,
+                    reference,
+                })
+            };
             if self.one_in(3) {
                 let workload = self.clone();
                 let other = request(copy);
                 SimRuntime::spawn(async move { workload.call_with_retries(other).await });
             }
             let Some(Reply {
-                outcome: Outcome::DocumentStamped { series, number } | Outcome::StampedFromAccount { series, number, .. },
+                outcome:
+                    Outcome::DocumentStamped { series, number }
+                    | Outcome::StampedFromAccount { series, number, .. },
                 ..
             }) = self.call_with_retries(request(document)).await
             else {
@@ -33,7 +41,8 @@ impl Workload {
             for byte in [1, 1 + u8::from(self.one_in(2))] {
                 let workload = self.clone();
                 let file = DocumentDigest::from_bytes([byte; 32]);
-                let seal = DocumentCommand::RecordSeal(SealedFile { series, number, document, file });
+                let seal =
+                    DocumentCommand::RecordSeal(SealedFile { series, number, document, file });
                 SimRuntime::spawn(async move { workload.call_with_retries(seal.into()).await });
             }
             if self.one_in(2) {

@@ -19,8 +19,9 @@ use rand::RngExt;
 use stampede::consensus::{Consistency, RetryReason, SubmitError};
 use stampede::domain::series::SeriesTerms;
 use stampede::domain::{
-    AccountId, Command, DocumentDigest, FeatureLevel, Gateway, LedgerView, OrderId, Outcome, PaymentId, PaymentName,
-    PaymentOutcome, PolicyTerms, Quantity, Refusal, Reply, Rupiah, SeriesCode, SettlementReference, StampNumber,
+    AccountId, Command, DocumentDigest, FeatureLevel, Gateway, LedgerView, OrderId, Outcome,
+    PaymentId, PaymentName, PaymentOutcome, PolicyTerms, Quantity, Refusal, Reply, Rupiah,
+    SeriesCode, SettlementReference, StampNumber,
 };
 
 use crate::cluster::Cluster;
@@ -96,10 +97,20 @@ impl Workload {
         let terms = |code, capacity| {
             let code = SeriesCode::new(code).expect("three characters of base 32");
             let first_number = StampNumber::new(1).expect("in range");
-            let payment_window_ms = u64::try_from(cluster.swarm.payment_window.as_millis()).expect("seconds");
-            SeriesTerms::new(code, first_number, capacity, FACE_VALUE_IDR, payment_window_ms, [7; 8]).expect("in range")
+            let payment_window_ms =
+                u64::try_from(cluster.swarm.payment_window.as_millis()).expect("seconds");
+            SeriesTerms::new(
+                code,
+                first_number,
+                capacity,
+                FACE_VALUE_IDR,
+                payment_window_ms,
+                [7; 8],
+            )
+            .expect("in range")
         };
-        let series = Arc::new([terms("A24", AMPLE_CAPACITY), terms("B24", cluster.swarm.scarce_capacity)]);
+        let series =
+            Arc::new([terms("A24", AMPLE_CAPACITY), terms("B24", cluster.swarm.scarce_capacity)]);
         Self { oracle: Oracle::new(world.clone()), cluster, world, series }
     }
 
@@ -109,7 +120,8 @@ impl Workload {
         for terms in self.series.iter() {
             let mut is_open = false;
             while !is_open && !self.world.is_violated() {
-                is_open = self.call_with_retries(Command::OpenSeries(terms.clone())).await.is_some();
+                is_open =
+                    self.call_with_retries(Command::OpenSeries(terms.clone())).await.is_some();
             }
         }
     }
@@ -128,7 +140,8 @@ impl Workload {
         let quantity = self.world.draw(RngStream::Workload, |rng| rng.random_range(1..=5));
         let place = |quantity| Command::PlaceOrder {
             order,
-            account: reseller_of(order).unwrap_or_else(|| AccountId::new("portal-1").expect("plain")),
+            account: reseller_of(order)
+                .unwrap_or_else(|| AccountId::new("portal-1").expect("plain")),
             series,
             quantity: Quantity::new(quantity).expect("in range"),
         };
@@ -145,7 +158,9 @@ impl Workload {
         if self.one_in(10) {
             self.call_with_retries(place(quantity)).await;
         }
-        if placed.is_some_and(|reply| matches!(reply.outcome, Outcome::Refused(_))) && !self.one_in(8) {
+        if placed.is_some_and(|reply| matches!(reply.outcome, Outcome::Refused(_)))
+            && !self.one_in(8)
+        {
             return;
         }
         // The purchase continues in the background, while this client places its next order.
@@ -172,11 +187,14 @@ impl Workload {
             }
             Intent::CancelAndPay => {
                 let workload = self.clone();
-                SimRuntime::spawn(async move { workload.call_with_retries(Command::CancelOrder { order }).await });
+                SimRuntime::spawn(async move {
+                    workload.call_with_retries(Command::CancelOrder { order }).await
+                });
                 self.notify(order, "p", due_idr).await;
             }
             Intent::Forget => {}
-            Intent::PayAndReverse | Intent::PayAfterCorrection if !self.has_level(FeatureLevel::ONE) => {}
+            Intent::PayAndReverse | Intent::PayAfterCorrection
+                if !self.has_level(FeatureLevel::ONE) => {}
             Intent::PayAndReverse => self.pay_and_reverse(order, due_idr).await,
             Intent::PayAfterCorrection => self.pay_after_correction(order, due_idr).await,
             Intent::PayAndVoid => {
@@ -223,7 +241,8 @@ impl Workload {
         }
         let reply = self.call_with_retries(notice(amount_idr)).await;
         let outcome = reply.map(|reply| reply.outcome);
-        if matches!(&outcome, Some(Outcome::PaymentRecorded(outcome)) if !matches!(outcome, PaymentOutcome::Applied(_))) {
+        if matches!(&outcome, Some(Outcome::PaymentRecorded(outcome)) if !matches!(outcome, PaymentOutcome::Applied(_)))
+        {
             self.settle_refund(payment, amount_idr).await;
         }
     }
@@ -255,15 +274,21 @@ impl Workload {
             // A reseller's other orders race for the same stamps, and sometimes for the same
             // document.
             let command = match reseller().filter(|_| number % 2 == 1) {
-                Some(account) => Command::StampFromAccount { account, document: document(number + order.as_bytes()[1] % 32) },
+                Some(account) => Command::StampFromAccount {
+                    account,
+                    document: document(number + order.as_bytes()[1] % 32),
+                },
                 None => Command::StampDocument { order, document: document(number) },
             };
             self.call_with_retries(command).await;
         }
         if self.one_in(2) {
             let document = document(0);
-let again = Command::StampDocument { order, document };
-            self.call_with_retries(reseller().map_or(again, |account| Command::StampFromAccount { account, document })).await;
+            let again = Command::StampDocument { order, document };
+            self.call_with_retries(
+                reseller().map_or(again, |account| Command::StampFromAccount { account, document }),
+            )
+            .await;
         }
     }
 
@@ -289,8 +314,9 @@ let again = Command::StampDocument { order, document };
     }
 
     async fn change_policy(&self) {
-        let (version, percent) =
-            self.world.draw(RngStream::Workload, |rng| (rng.random_range(1..=3), rng.random_range(1..=100)));
+        let (version, percent) = self
+            .world
+            .draw(RngStream::Workload, |rng| (rng.random_range(1..=3), rng.random_range(1..=100)));
         let terms = PolicyTerms::new(version, percent, VOID_WINDOW_MS).expect("in range");
         self.call_with_retries(Command::SetPolicy(terms)).await;
     }
@@ -310,7 +336,12 @@ let again = Command::StampDocument { order, document };
     }
 
     /// Makes one call to one node. `answers[i]` is the result of `commands[i]`.
-    pub async fn call(&self, node_id: u64, commands: Vec<Command>, within: Duration) -> Vec<Answer> {
+    pub async fn call(
+        &self,
+        node_id: u64,
+        commands: Vec<Command>,
+        within: Duration,
+    ) -> Vec<Answer> {
         let floor = self.oracle.invoke(&commands);
         let answers = self.submit(node_id, &commands, within).await;
         for (command, answer) in commands.iter().zip(&answers) {
@@ -339,8 +370,12 @@ let again = Command::StampDocument { order, document };
             Outcome::Refused(Refusal::DocumentRefReused { .. }) => "reused references refused",
             Outcome::RefundSettled => "refunds settled",
             Outcome::PolicySet => "policies set",
-            Outcome::PaymentReversed(it) if it.reversal.refund_part > Rupiah::ZERO => "refunds paid by a reversal",
-            Outcome::PaymentReversed(it) if it.reversal.stamps_voided > 0 => "stamps voided by a reversal",
+            Outcome::PaymentReversed(it) if it.reversal.refund_part > Rupiah::ZERO => {
+                "refunds paid by a reversal"
+            }
+            Outcome::PaymentReversed(it) if it.reversal.stamps_voided > 0 => {
+                "stamps voided by a reversal"
+            }
             Outcome::PaymentReversed(it) if it.reversal.loss > Rupiah::ZERO => "losses",
             Outcome::EntryCorrected(_) => "entries corrected",
             Outcome::Refused(Refusal::OrderStamped) => "voids refused for a stamp",
@@ -364,7 +399,10 @@ let again = Command::StampDocument { order, document };
         match submitted {
             Ok(submitted) => {
                 if submitted.replies.len() != commands.len() {
-                    self.world.violate("RepliesMissing", format!("{} replies to {commands:?}", submitted.replies.len()));
+                    self.world.violate(
+                        "RepliesMissing",
+                        format!("{} replies to {commands:?}", submitted.replies.len()),
+                    );
                 }
                 submitted.replies.into_iter().map(Answer::Replied).collect()
             }
@@ -374,7 +412,9 @@ let again = Command::StampDocument { order, document };
                 }
                 all(Answer::NotDone)
             }
-            Err(SubmitError::LevelTooLow(error)) => panic!("a member had already applied the level: {error}"),
+            Err(SubmitError::LevelTooLow(error)) => {
+                panic!("a member had already applied the level: {error}")
+            }
             Err(SubmitError::Unknown { .. } | SubmitError::Stopped(_)) => all(Answer::Unknown),
         }
     }

@@ -5,8 +5,8 @@ use std::time::Duration;
 use openraft::AsyncRuntime;
 use openraft_rt_sim::SimRuntime;
 use stampede::domain::{
-    Command, CorrectionReason, FeatureLevel, OrderId, Outcome, PaymentDetails, ReversalKind, ReversedAmount, Rupiah,
-    SettlementReference,
+    Command, CorrectionReason, FeatureLevel, OrderId, Outcome, PaymentDetails, ReversalKind,
+    ReversedAmount, Rupiah, SettlementReference,
 };
 
 use super::{FACE_VALUE_IDR, Workload, payment_of};
@@ -17,7 +17,8 @@ const FEE_IDR: u64 = 141;
 impl Workload {
     /// Faults can keep `init` from raising the level, and then the whole run is at level 0.
     pub(super) fn has_level(&self, level: FeatureLevel) -> bool {
-        let mut running = self.cluster.members().into_iter().filter_map(|node_id| self.cluster.node(node_id));
+        let mut running =
+            self.cluster.members().into_iter().filter_map(|node_id| self.cluster.node(node_id));
         running.any(|(node, _)| node.status().level >= level)
     }
 
@@ -29,8 +30,13 @@ impl Workload {
             other_ids: vec![payment_of(order, "alias").payment_id],
             ..PaymentDetails::default()
         };
-        self.call_with_retries(Command::record_payment(payment.clone(), order, Rupiah::from_idr(price_idr + FEE_IDR), details))
-            .await;
+        self.call_with_retries(Command::record_payment(
+            payment.clone(),
+            order,
+            Rupiah::from_idr(price_idr + FEE_IDR),
+            details,
+        ))
+        .await;
         let workload = self.clone();
         SimRuntime::spawn(async move {
             if workload.one_in(2) {
@@ -42,11 +48,13 @@ impl Workload {
             }
         });
         let part = ReversedAmount::Part(Rupiah::from_idr(FACE_VALUE_IDR * 3 / 4));
-        for (reference, kind, amount) in
-            [("r1", ReversalKind::Refund, part), ("c1", ReversalKind::Chargeback, ReversedAmount::Whole)]
-        {
+        for (reference, kind, amount) in [
+            ("r1", ReversalKind::Refund, part),
+            ("c1", ReversalKind::Chargeback, ReversedAmount::Whole),
+        ] {
             let reference = SettlementReference::new(reference).expect("plain");
-            let reverse = Command::ReversePayment { payment: payment.clone(), reference, kind, amount };
+            let reverse =
+                Command::ReversePayment { payment: payment.clone(), reference, kind, amount };
             while !self.one_in(2) {
                 self.call_with_retries(reverse.clone()).await;
             }
@@ -55,13 +63,20 @@ impl Workload {
 
     pub(super) async fn pay_after_correction(&self, order: OrderId, price_idr: u64) {
         let payment = payment_of(order, "p");
-        let mistyped = Command::RecordPayment { payment: payment.clone(), order, amount: Rupiah::from_idr(price_idr / 10) };
+        let mistyped = Command::RecordPayment {
+            payment: payment.clone(),
+            order,
+            amount: Rupiah::from_idr(price_idr / 10),
+        };
         // Only one attempt, because an earlier one that is still in flight would record the payment
         // again.
         let answers = self.call(self.random_member(), vec![mistyped], Duration::from_secs(1)).await;
         let [Answer::Replied(wrong)] = answers.as_slice() else { return };
-        let correct =
-            Command::CorrectEntry { payment, entry: wrong.place, reason: CorrectionReason::new("mistyped").expect("plain") };
+        let correct = Command::CorrectEntry {
+            payment,
+            entry: wrong.place,
+            reason: CorrectionReason::new("mistyped").expect("plain"),
+        };
         if self
             .call_with_retries(correct.clone())
             .await

@@ -2,13 +2,15 @@
 
 use stampede::domain::{Command, LedgerTime};
 use stampede::testing::{
-    DeliveryProblem, DeliveryReport, EndpointChange, EndpointState, EndpointTarget, FailedDelivery, FeedPosition,
-    PortalCommand, PortalName, SecretSeed,
+    DeliveryProblem, DeliveryReport, EndpointChange, EndpointState, EndpointTarget, FailedDelivery,
+    FeedPosition, PortalCommand, PortalName, SecretSeed,
 };
 
 pub(crate) fn commands() -> Vec<Command> {
     let portal = PortalName::new("shop").unwrap();
-    let change = |version, change| PortalCommand::ChangeEndpoint { portal, version, request: [3; 16], change }.into();
+    let change = |version, change| {
+        PortalCommand::ChangeEndpoint { portal, version, request: [3; 16], change }.into()
+    };
     let secret = |salt| SecretSeed { key: [7; 8], salt: [salt; 16] };
     let target = EndpointTarget {
         url: "https://shop.example/in".to_owned(),
@@ -25,10 +27,16 @@ pub(crate) fn commands() -> Vec<Command> {
     ];
     let failure = |(event, problem): (u32, _)| {
         let retry_at = (event > 0).then_some(LedgerTime(9));
-        FailedDelivery { position: FeedPosition { log_index: 4, event }, problem, retries: event, retry_at }
+        FailedDelivery {
+            position: FeedPosition { log_index: 4, event },
+            problem,
+            retries: event,
+            retry_at,
+        }
     };
     let record = |revision, failures, problem| {
-        let report = DeliveryReport { cursor: FeedPosition { log_index: 5, event: 1 }, failures, problem };
+        let report =
+            DeliveryReport { cursor: FeedPosition { log_index: 5, event: 1 }, failures, problem };
         PortalCommand::RecordDeliveries { portal, revision, report }.into()
     };
     vec![

@@ -5,9 +5,9 @@ use stampede::domain::caller::{Caller, Credential, Role, ShortText};
 use stampede::domain::serial_keys::KeyRotation;
 use stampede::domain::series::{SerialGap, SeriesTerms};
 use stampede::domain::{
-    AccountId, Change, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome,
-    PaymentDetails, Place, Refusal, Reply, ReversalKind, ReversedAmount, Rupiah, Series, SettlementReference, StampNumber,
-    Totals, apply_at_level,
+    AccountId, Change, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, LedgerView,
+    MemoryLedger, Outcome, PaymentDetails, Place, Refusal, Reply, ReversalKind, ReversedAmount,
+    Rupiah, Series, SettlementReference, StampNumber, Totals, apply_at_level,
 };
 use stampede::storage::access::{AccessChange, AccessState, RevokedCertificate};
 use stampede::storage::audit::{AuditBody, AuditRecord, AuditedCommand};
@@ -16,7 +16,10 @@ use stampede::storage::digest::EncodedRecord;
 use stampede::storage::{ClusterCommand, ClusterState, CommandBatch, LedgerMeta, codec};
 
 use super::{audit_record, meta, place, series, totals};
-use crate::support::{document, open_series, order_id, payment_name, place_order, record_payment, series_code, settle_refund};
+use crate::support::{
+    document, open_series, order_id, payment_name, place_order, record_payment, series_code,
+    settle_refund,
+};
 
 pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     let mut all = vec![
@@ -28,11 +31,20 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
         ("totals after a key rotation", codec::encode_totals(&rotated_totals())),
         ("audit key rotation", codec::encode_audit_record(&audit_record(rotation()))),
     ];
-    all.extend(access_records().iter().map(|record| ("audit with a caller", codec::encode_audit_record(record))));
+    all.extend(
+        access_records()
+            .iter()
+            .map(|record| ("audit with a caller", codec::encode_audit_record(record))),
+    );
     all.push(("meta with keys", codec::encode_meta(&meta_with_keys())));
     let (ledger, record) = undone();
     all.push(("audit of reversals and corrections", codec::encode_audit_record(&record)));
-    all.extend(ledger.into_changes().iter().map(|change| ("record after them", EncodedRecord::of(change).value)));
+    all.extend(
+        ledger
+            .into_changes()
+            .iter()
+            .map(|change| ("record after them", EncodedRecord::of(change).value)),
+    );
     all.push(("audit of a drill", codec::encode_audit_record(&of_drill())));
     let in_drill = Change::Series(series()).in_drill(DrillId::new(7).unwrap());
     all.push(("key of a drill's series", EncodedRecord::of(&in_drill).key));
@@ -41,7 +53,10 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
 }
 
 fn from_account() -> AuditRecord {
-    let command = Command::StampFromAccount { account: AccountId::new("portal-1").unwrap(), document: document(9) };
+    let command = Command::StampFromAccount {
+        account: AccountId::new("portal-1").unwrap(),
+        document: document(9),
+    };
     let number = StampNumber::new(1_040).unwrap();
     let outcomes = [
         Outcome::Refused(Refusal::BalanceExhausted),
@@ -53,12 +68,19 @@ fn from_account() -> AuditRecord {
         expired: Vec::new(),
     };
     let batch = CommandBatch::new(LedgerTime(1_725_000_000_000), vec![command.clone(); 2]);
-    audit_record(AuditBody::Commands { batch, commands: outcomes.map(audited).into(), cluster: None })
+    audit_record(AuditBody::Commands {
+        batch,
+        commands: outcomes.map(audited).into(),
+        cluster: None,
+    })
 }
 
 #[test]
 fn stamp_from_an_account_round_trips() {
-    assert_eq!(codec::decode_audit_record(&codec::encode_audit_record(&from_account())).unwrap(), from_account());
+    assert_eq!(
+        codec::decode_audit_record(&codec::encode_audit_record(&from_account())).unwrap(),
+        from_account()
+    );
 }
 
 fn of_drill() -> AuditRecord {
@@ -75,7 +97,10 @@ fn of_drill() -> AuditRecord {
 
 #[test]
 fn command_of_a_drill_round_trips() {
-    assert_eq!(codec::decode_audit_record(&codec::encode_audit_record(&of_drill())).unwrap(), of_drill());
+    assert_eq!(
+        codec::decode_audit_record(&codec::encode_audit_record(&of_drill())).unwrap(),
+        of_drill()
+    );
 }
 
 /// A ledger with every field of fees, reversals and corrections, and the commands that made it.
@@ -123,7 +148,14 @@ fn undone() -> (MemoryLedger, AuditRecord) {
         AuditedCommand { command: command.clone(), reply: decision.reply, expired: Vec::new() }
     };
     let audited = (0..).zip(&commands).map(execute).collect();
-    (ledger, audit_record(AuditBody::Commands { batch: CommandBatch::new(now, commands), commands: audited, cluster: None }))
+    (
+        ledger,
+        audit_record(AuditBody::Commands {
+            batch: CommandBatch::new(now, commands),
+            commands: audited,
+            cluster: None,
+        }),
+    )
 }
 
 #[test]
@@ -138,7 +170,9 @@ fn reversals_and_corrections_round_trip() {
             Change::Payment(_) => codec::decode_payment(&bytes).map(Change::Payment),
             Change::Refund(_) => codec::decode_refund(&bytes).map(Change::Refund),
             Change::Totals(_) => codec::decode_totals(&bytes).map(Change::Totals),
-            Change::Correction(_) => codec::decode_correction(&bytes).map(Box::new).map(Change::Correction),
+            Change::Correction(_) => {
+                codec::decode_correction(&bytes).map(Box::new).map(Change::Correction)
+            }
             _ => continue,
         };
         assert_eq!(decoded.unwrap(), change);
@@ -156,24 +190,42 @@ pub(super) fn restored_totals() -> Totals {
 }
 
 pub(super) fn rotated_totals() -> Totals {
-    Totals { key_rotations: vec![KeyRotation { from: [1; 8], to: [2; 8], place: place(12) }], ..totals() }
+    Totals {
+        key_rotations: vec![KeyRotation { from: [1; 8], to: [2; 8], place: place(12) }],
+        ..totals()
+    }
 }
 
 pub(super) fn rotation() -> AuditBody {
     let command = Command::RotateSerialKey { from: [1; 8], to: [2; 8] };
     let batch = CommandBatch::new(LedgerTime(1_725_000_000_000), vec![command.clone()]);
     let reply = Reply { place: place(12), replayed: false, outcome: Outcome::SerialKeyRotated };
-    AuditBody::Commands { batch, commands: vec![AuditedCommand { command, reply, expired: Vec::new() }], cluster: None }
+    AuditBody::Commands {
+        batch,
+        commands: vec![AuditedCommand { command, reply, expired: Vec::new() }],
+        cluster: None,
+    }
 }
 
 pub(super) fn restore() -> AuditBody {
-    let terms = SeriesTerms::new(series_code(2), StampNumber::new(0).unwrap(), 9, 10_000, 900_000, [1; 8]).unwrap();
+    let terms =
+        SeriesTerms::new(series_code(2), StampNumber::new(0).unwrap(), 9, 10_000, 900_000, [1; 8])
+            .unwrap();
     let executed = [
-        (Command::RecordRestore { old_cluster: [5; 16], at_ms: 1_725_000_000_001 }, Outcome::RestoreRecorded),
-        (Command::SkipSerials { series: series_code(1), floor: GAP.end }, Outcome::SerialsSkipped(GAP)),
+        (
+            Command::RecordRestore { old_cluster: [5; 16], at_ms: 1_725_000_000_001 },
+            Outcome::RestoreRecorded,
+        ),
+        (
+            Command::SkipSerials { series: series_code(1), floor: GAP.end },
+            Outcome::SerialsSkipped(GAP),
+        ),
         (Command::OpenSeries(terms.with_floor(Some(0)).unwrap()), Outcome::SeriesOpened),
     ];
-    let batch = CommandBatch::new(LedgerTime(1_725_000_000_000), executed.iter().map(|(command, _)| command.clone()).collect());
+    let batch = CommandBatch::new(
+        LedgerTime(1_725_000_000_000),
+        executed.iter().map(|(command, _)| command.clone()).collect(),
+    );
     let audited = |(command, outcome)| AuditedCommand {
         command,
         reply: Reply { place: place(12), replayed: false, outcome },
@@ -183,16 +235,30 @@ pub(super) fn restore() -> AuditBody {
 }
 
 fn portal() -> Caller {
-    Caller::new(Role::Portal, "shop", Credential::ApiKey).unwrap().with_accounts(Some("web-")).unwrap()
+    Caller::new(Role::Portal, "shop", Credential::ApiKey)
+        .unwrap()
+        .with_accounts(Some("web-"))
+        .unwrap()
 }
 
 fn attributed() -> AuditBody {
     let callers = Role::ALL.into_iter().zip(Credential::ALL.into_iter().cycle());
-    let callers = callers.map(|(role, credential)| Caller::new(role, "any", credential).unwrap()).chain([portal()]);
-    let given: Vec<_> = callers.map(|caller| Command::CancelOrder { order: order_id(1) }.given_by(caller)).collect();
-    let reply = Reply { place: place(12), replayed: false, outcome: Outcome::Refused(Refusal::NotPermitted) };
-    let commands =
-        given.iter().map(|command| AuditedCommand { command: command.clone(), reply: reply.clone(), expired: Vec::new() });
+    let callers = callers
+        .map(|(role, credential)| Caller::new(role, "any", credential).unwrap())
+        .chain([portal()]);
+    let given: Vec<_> = callers
+        .map(|caller| Command::CancelOrder { order: order_id(1) }.given_by(caller))
+        .collect();
+    let reply = Reply {
+        place: place(12),
+        replayed: false,
+        outcome: Outcome::Refused(Refusal::NotPermitted),
+    };
+    let commands = given.iter().map(|command| AuditedCommand {
+        command: command.clone(),
+        reply: reply.clone(),
+        expired: Vec::new(),
+    });
     AuditBody::Commands {
         commands: commands.collect(),
         batch: CommandBatch::new(LedgerTime(1_725_000_000_000), given),
@@ -210,8 +276,12 @@ fn access_changes() -> [AccessChange; 3] {
 }
 
 fn access_records() -> Vec<AuditRecord> {
-    let changes = access_changes().map(|change| ClusterCommand::ChangeAccess { change, caller: Some(portal()) });
-    let request = ClusterCommand::RecordRequest { request: ShortText::new("remove member 3").unwrap(), caller: portal() };
+    let changes = access_changes()
+        .map(|change| ClusterCommand::ChangeAccess { change, caller: Some(portal()) });
+    let request = ClusterCommand::RecordRequest {
+        request: ShortText::new("remove member 3").unwrap(),
+        caller: portal(),
+    };
     let body = |command| {
         let batch = CommandBatch::of_cluster(LedgerTime(1_725_000_000_000), command);
         AuditBody::Commands { batch, commands: Vec::new(), cluster: Some(ClusterOutcome::Done) }
@@ -222,23 +292,42 @@ fn access_records() -> Vec<AuditRecord> {
 fn meta_with_keys() -> LedgerMeta {
     let mut access = AccessState::default();
     access_changes().into_iter().for_each(|change| access.apply(change, LedgerTime(7)).unwrap());
-    LedgerMeta { cluster: ClusterState { access: access.into(), ..raised_meta().cluster }, ..meta() }
+    LedgerMeta {
+        cluster: ClusterState { access: access.into(), ..raised_meta().cluster },
+        ..meta()
+    }
 }
 
 #[test]
 fn callers_and_keys_round_trip() {
     for record in access_records() {
-        assert_eq!(codec::decode_audit_record(&codec::encode_audit_record(&record)).unwrap(), record);
+        assert_eq!(
+            codec::decode_audit_record(&codec::encode_audit_record(&record)).unwrap(),
+            record
+        );
     }
-    assert_eq!(codec::decode_meta(&codec::encode_meta(&meta_with_keys())).unwrap(), meta_with_keys());
+    assert_eq!(
+        codec::decode_meta(&codec::encode_meta(&meta_with_keys())).unwrap(),
+        meta_with_keys()
+    );
 }
 
 pub(super) fn raised_meta() -> LedgerMeta {
-    LedgerMeta { cluster: ClusterState { level: FeatureLevel::ONE, ..ClusterState::default() }, ..meta() }
+    LedgerMeta {
+        cluster: ClusterState { level: FeatureLevel::ONE, ..ClusterState::default() },
+        ..meta()
+    }
 }
 
 pub(super) fn raise_level() -> AuditBody {
     let level = FeatureLevel::ONE;
-    let batch = CommandBatch::of_cluster(LedgerTime(1_725_000_000_000), ClusterCommand::RaiseLevel { level });
-    AuditBody::Commands { batch, commands: Vec::new(), cluster: Some(ClusterOutcome::LevelRaised { level }) }
+    let batch = CommandBatch::of_cluster(
+        LedgerTime(1_725_000_000_000),
+        ClusterCommand::RaiseLevel { level },
+    );
+    AuditBody::Commands {
+        batch,
+        commands: Vec::new(),
+        cluster: Some(ClusterOutcome::LevelRaised { level }),
+    }
 }

@@ -2,22 +2,24 @@
 //! document references, seals and quotas.
 
 use stampede::domain::{
-    AccountId, Caller, Command, Credential, DocumentDigest, FeatureLevel, LedgerTime, MemoryLedger, PaymentDetails, Place,
-    Quantity, ReversedAmount, Role, Rupiah, SerialRange, SettlementReference, StampNumber, apply,
+    AccountId, Caller, Command, Credential, DocumentDigest, FeatureLevel, LedgerTime, MemoryLedger,
+    PaymentDetails, Place, Quantity, ReversedAmount, Role, Rupiah, SerialRange,
+    SettlementReference, StampNumber, apply,
 };
 use stampede::storage::audit::{AuditBody, AuditedCommand};
 use stampede::storage::digest::EncodedRecord;
 use stampede::storage::{CommandBatch, LedgerStore as _, codec};
 use stampede::testing::{
-    Channel, DocumentCommand, DocumentRef, LeaseChange, Limit, LostSale, LostStamping, ManualEntry, Obstacle, PaidOut,
-    PaymentMethod, PortalCommand, PortalName, QuotaTerms, RecoveryCommand, RecoveryTerms, RefundCommand, RefundPolicy,
-    RefundStep, SealedFile, StampSource, StepOf as _,
+    Channel, DocumentCommand, DocumentRef, LeaseChange, Limit, LostSale, LostStamping, ManualEntry,
+    Obstacle, PaidOut, PaymentMethod, PortalCommand, PortalName, QuotaTerms, RecoveryCommand,
+    RecoveryTerms, RefundCommand, RefundPolicy, RefundStep, SealedFile, StampSource, StepOf as _,
 };
 
 use super::audit_record;
 use crate::audit::{in_the_database, raise_level};
 use crate::support::{
-    document, entry, open_ledger, open_series, order_id, payment_name, place_order, record_payment, series_code, stamp_document,
+    document, entry, open_ledger, open_series, order_id, payment_name, place_order, record_payment,
+    series_code, stamp_document,
 };
 
 fn commands() -> Vec<Command> {
@@ -33,14 +35,29 @@ fn commands() -> Vec<Command> {
     };
     let amount = Rupiah::from_idr(22_500);
     let reference = SettlementReference::new("t1").unwrap();
-    let stamping =
-        LostStamping { order: order_id(8), document: document(3), series, number: first, at: LedgerTime(7), reference: None };
-    let leases = LeaseChange { revision: 1, target: Some("s3://b/p".into()), record: 4, ceilings: vec![(series, 90)] };
+    let stamping = LostStamping {
+        order: order_id(8),
+        document: document(3),
+        series,
+        number: first,
+        at: LedgerTime(7),
+        reference: None,
+    };
+    let leases = LeaseChange {
+        revision: 1,
+        target: Some("s3://b/p".into()),
+        record: 4,
+        ceilings: vec![(series, 90)],
+    };
     vec![
         open_series(0),
         Command::SkipSerials { series, floor: 40 },
-        RecoveryCommand::Begin(RecoveryTerms { holds_traffic: true, knows_all_series: true, ..RecoveryTerms::default() })
-            .into(),
+        RecoveryCommand::Begin(RecoveryTerms {
+            holds_traffic: true,
+            knows_all_series: true,
+            ..RecoveryTerms::default()
+        })
+        .into(),
         RecoveryCommand::SetLeases(leases).into(),
         RecoveryCommand::Resume.into(),
         RecoveryCommand::RestoreSale(sale).into(),
@@ -62,23 +79,39 @@ fn refund_commands() -> Vec<Command> {
     let admin = Caller::new(Role::Admin, "root", Credential::LocalSocket).unwrap();
     let daily_cap = Rupiah::from_idr(90_000);
     let second_clerk_above = Some(Rupiah::from_idr(80_000));
-    let policy =
-        RefundPolicy { version: 1, midtrans: true, payout_links: true, daily_cap, second_clerk_above, ..Default::default() };
+    let policy = RefundPolicy {
+        version: 1,
+        midtrans: true,
+        payout_links: true,
+        daily_cap,
+        second_clerk_above,
+        ..Default::default()
+    };
     let details = PaymentDetails { method: Some(PaymentMethod::Qris), ..PaymentDetails::default() };
     vec![
         open_series(0),
         place_order(2),
         Command::record_payment(payment_name(2), order_id(2), amount, details),
         Command::from(RefundCommand::SetPolicy(policy)).given_by(admin),
-        of_2(RefundStep::Approve(ManualEntry::Settlement { amount, reference: id("t1") })).given_by(admin),
+        of_2(RefundStep::Approve(ManualEntry::Settlement { amount, reference: id("t1") }))
+            .given_by(admin),
         of_2(RefundStep::Start { number: 1, channel: Channel::Refund, amount }),
         of_2(RefundStep::Resend { number: 1, sends: 1 }),
-        of_2(RefundStep::RecordPayout { number: 1, paid: PaidOut::Refund(ReversedAmount::Total(amount)), reference: id("r1") }),
+        of_2(RefundStep::RecordPayout {
+            number: 1,
+            paid: PaidOut::Refund(ReversedAmount::Total(amount)),
+            reference: id("r1"),
+        }),
         of_2(RefundStep::FailTransfer { reference: id("r1") }),
         of_2(RefundStep::Retry),
         of_2(RefundStep::Defer { attempts: 1, obstacle: Obstacle::WindowClosed }),
         of_2(RefundStep::Accept { number: 2, channel: link, amount, reference: id("l1") }),
-        of_2(RefundStep::Fail { number: 2, sends: 1, obstacle: Obstacle::LinkFailed, reference: Some(id("l1")) }),
+        of_2(RefundStep::Fail {
+            number: 2,
+            sends: 1,
+            obstacle: Obstacle::LinkFailed,
+            reference: Some(id("l1")),
+        }),
         of_2(RefundStep::Claim { batch: id("b1") }),
         of_2(RefundStep::Unclaim { batch: id("b1") }),
         of_2(RefundStep::Claim { batch: id("b2") }).given_by(admin),
@@ -92,9 +125,23 @@ fn document_commands() -> Vec<Command> {
     let document = document(7);
     let reference = |text| DocumentRef::new(text).unwrap();
     let number = |number| StampNumber::new(number).unwrap();
-    let stamp = |source, text| Command::from(DocumentCommand::Stamp { source, document, reference: reference(text) });
-    let sealed = |byte| SealedFile { series, number: number(1), document, file: DocumentDigest::from_bytes([byte; 32]) };
-    let lost = LostStamping { order, document, series, number: number(2), at: LedgerTime(7), reference: Some(reference("c")) };
+    let stamp = |source, text| {
+        Command::from(DocumentCommand::Stamp { source, document, reference: reference(text) })
+    };
+    let sealed = |byte| SealedFile {
+        series,
+        number: number(1),
+        document,
+        file: DocumentDigest::from_bytes([byte; 32]),
+    };
+    let lost = LostStamping {
+        order,
+        document,
+        series,
+        number: number(2),
+        at: LedgerTime(7),
+        reference: Some(reference("c")),
+    };
     vec![
         open_series(0),
         place_order(2),
@@ -112,7 +159,10 @@ fn document_commands() -> Vec<Command> {
 
 fn quota_commands() -> Vec<Command> {
     let set = |portal, of_portal, account| {
-        Command::from(PortalCommand::SetQuota { portal, terms: QuotaTerms { version: 1, portal: of_portal, account } })
+        Command::from(PortalCommand::SetQuota {
+            portal,
+            terms: QuotaTerms { version: 1, portal: of_portal, account },
+        })
     };
     vec![
         open_series(0),
@@ -126,8 +176,16 @@ pub(super) fn encodings() -> Vec<(&'static str, Vec<u8>)> {
     let recovery = encodings_of(commands(), "audit of a recovery", "record after a recovery");
     let payouts = encodings_of(refund_commands(), "audit of payouts", "record after payouts");
     let seals = encodings_of(document_commands(), "audit of seals", "record after seals");
-    let endpoints = encodings_of(super::endpoints::commands(), "audit of an endpoint", "record of an endpoint");
-    [recovery, payouts, seals, encodings_of(quota_commands(), "audit of quotas", "record after quotas"), endpoints].concat()
+    let endpoints =
+        encodings_of(super::endpoints::commands(), "audit of an endpoint", "record of an endpoint");
+    [
+        recovery,
+        payouts,
+        seals,
+        encodings_of(quota_commands(), "audit of quotas", "record after quotas"),
+        endpoints,
+    ]
+    .concat()
 }
 
 /// Every later release must find the same stampings. The derived keys are the marker
@@ -148,17 +206,25 @@ async fn keys_of_references_and_seals_are_frozen() {
     let place = "000000000000000100000003";
     let document = "07".repeat(32);
     in_the_database(dir.path(), |database| {
-        let value_of = |key: String| database.get(hex::decode(key).unwrap()).unwrap().map(hex::encode);
+        let value_of =
+            |key: String| database.get(hex::decode(key).unwrap()).unwrap().map(hex::encode);
         assert!(value_of(format!("06{order}{of_stamping}")).is_some());
         assert_eq!(value_of(format!("0b{series}0000000000000000")).unwrap(), of_stamping);
         for key in [of_reference, of_order, &document] {
-            assert_eq!(value_of(format!("1b{account}{key}")).unwrap(), format!("{place}{order}{of_stamping}"));
+            assert_eq!(
+                value_of(format!("1b{account}{key}")).unwrap(),
+                format!("{place}{order}{of_stamping}")
+            );
         }
         assert!(value_of(format!("17{series}0000000000000001")).is_some());
     });
 }
 
-fn encodings_of(commands: Vec<Command>, audit: &'static str, stored: &'static str) -> Vec<(&'static str, Vec<u8>)> {
+fn encodings_of(
+    commands: Vec<Command>,
+    audit: &'static str,
+    stored: &'static str,
+) -> Vec<(&'static str, Vec<u8>)> {
     let mut ledger = MemoryLedger::default();
     let now = LedgerTime(1_725_000_000_000);
     let execute = |(log_index, command): (u64, &Command)| {
@@ -168,10 +234,18 @@ fn encodings_of(commands: Vec<Command>, audit: &'static str, stored: &'static st
         AuditedCommand { command: command.clone(), reply: decision.reply, expired: Vec::new() }
     };
     let audited = (1..).zip(&commands).map(execute).collect();
-    let record =
-        audit_record(AuditBody::Commands { batch: CommandBatch::new(now, commands), commands: audited, cluster: None });
-    assert_eq!(codec::decode_audit_record(&codec::encode_audit_record(&record)).as_ref(), Ok(&record));
+    let record = audit_record(AuditBody::Commands {
+        batch: CommandBatch::new(now, commands),
+        commands: audited,
+        cluster: None,
+    });
+    assert_eq!(
+        codec::decode_audit_record(&codec::encode_audit_record(&record)).as_ref(),
+        Ok(&record)
+    );
     let mut all = vec![(audit, codec::encode_audit_record(&record))];
-    all.extend(ledger.into_changes().iter().map(|change| (stored, EncodedRecord::of(change).value)));
+    all.extend(
+        ledger.into_changes().iter().map(|change| (stored, EncodedRecord::of(change).value)),
+    );
     all
 }

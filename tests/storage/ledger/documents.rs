@@ -2,8 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use stampede::domain::invariants::{Tables as _, Violation, account_indexes_match_records, violations};
-use stampede::domain::{AccountId, Change, Command, DrillId, FeatureLevel, LedgerView, MemoryLedger, StampNumber, Stamping};
+use stampede::domain::invariants::{
+    Tables as _, Violation, account_indexes_match_records, violations,
+};
+use stampede::domain::{
+    AccountId, Change, Command, DrillId, FeatureLevel, LedgerView, MemoryLedger, StampNumber,
+    Stamping,
+};
 use stampede::storage::digest::EncodedRecord;
 use stampede::storage::offline::violations_on_disk;
 use stampede::storage::{CommittedEntry, LedgerStore};
@@ -12,8 +17,8 @@ use stampede::testing::{DocumentCommand, DocumentRef, SealedFile, StampSource};
 use super::contents;
 use crate::audit::{in_the_database, raise_level};
 use crate::support::{
-    Dice, Twin, assert_sound, document, entry, open_ledger, open_series, order_id, place_order, quantity_of, record_payment,
-    series_code, stamp_document,
+    Dice, Twin, assert_sound, document, entry, open_ledger, open_series, order_id, place_order,
+    quantity_of, record_payment, series_code, stamp_document,
 };
 
 const ORDERS: u64 = 20;
@@ -24,9 +29,15 @@ fn random_reference(dice: &mut Dice, count: u64) -> DocumentRef {
 }
 
 pub(super) fn random_stamp(dice: &mut Dice, order: u64) -> Command {
-    let of_account = (dice.below(3) == 0).then(|| StampSource::Account(AccountId::new("portal-1").unwrap()));
+    let of_account =
+        (dice.below(3) == 0).then(|| StampSource::Account(AccountId::new("portal-1").unwrap()));
     let source = of_account.unwrap_or(StampSource::Order(order_id(order)));
-    DocumentCommand::Stamp { source, document: document(dice.below(2)), reference: random_reference(dice, 60) }.into()
+    DocumentCommand::Stamp {
+        source,
+        document: document(dice.below(2)),
+        reference: random_reference(dice, 60),
+    }
+    .into()
 }
 
 /// Seals a stamping of `ledger`, or tries a serial that the same entry may have used.
@@ -36,21 +47,35 @@ pub(super) fn random_seal(dice: &mut Dice, ledger: &MemoryLedger) -> Command {
         30.. => ledger.all_stampings().min_by_key(|stamping| stamping.place),
         nth => ledger.all_stampings().nth(usize::try_from(nth).unwrap()),
     };
-    let guessed = (series_code(0), StampNumber::new(dice.below(40)).unwrap(), document(dice.below(2)));
+    let guessed =
+        (series_code(0), StampNumber::new(dice.below(40)).unwrap(), document(dice.below(2)));
     let (series, number, on) = known.map_or(guessed, |it| (it.series, it.number, it.document));
-    DocumentCommand::RecordSeal(SealedFile { series, number, document: on, file: document(20 + dice.below(10)) }).into()
+    DocumentCommand::RecordSeal(SealedFile {
+        series,
+        number,
+        document: on,
+        file: document(20 + dice.below(10)),
+    })
+    .into()
 }
 
 /// Every command runs in the real ledger and then in a drill's, whose keys have a prefix.
 fn history(seed: u64) -> Vec<CommittedEntry> {
-    let in_both =
-        |commands: Vec<Command>| commands.into_iter().flat_map(|it| [it.clone(), it.in_drill(DrillId::new(1))]).collect();
-    let mut log = vec![raise_level(0, FeatureLevel::LATEST), entry(1, 1, in_both(vec![open_series(0), open_series(1)]))];
+    let in_both = |commands: Vec<Command>| {
+        commands.into_iter().flat_map(|it| [it.clone(), it.in_drill(DrillId::new(1))]).collect()
+    };
+    let mut log = vec![
+        raise_level(0, FeatureLevel::LATEST),
+        entry(1, 1, in_both(vec![open_series(0), open_series(1)])),
+    ];
     let mut twin = Twin::of(&log);
     let mut dice = Dice::new(seed);
     for index in 2..80 {
         let command = |_| match (dice.below(ORDERS), dice.below(10)) {
-            (order, 0) => vec![place_order(order), record_payment(order, order, u64::from(quantity_of(order)) * 10_000)],
+            (order, 0) => vec![
+                place_order(order),
+                record_payment(order, order, u64::from(quantity_of(order)) * 10_000),
+            ],
             (order, 1) => vec![stamp_document(order, dice.below(3))],
             (order, 2..5) => vec![random_stamp(&mut dice, order); 1 + usize::from(order % 2 == 0)],
             _ => vec![random_seal(&mut dice, &twin.ledger)],
@@ -68,26 +93,49 @@ async fn references_and_seals_leave_records_indexes_and_digest_in_step() {
         let mut ledger = open_ledger(dir.path()).unwrap();
         let mut twin = Twin::default();
         for (nth, group) in history(seed).chunks(5).enumerate() {
-            assert_eq!(ledger.apply(group.to_vec()).await.unwrap(), twin.apply(group), "seed {seed}");
+            assert_eq!(
+                ledger.apply(group.to_vec()).await.unwrap(),
+                twin.apply(group),
+                "seed {seed}"
+            );
             if nth == 8 {
                 drop(ledger);
                 ledger = open_ledger(dir.path()).unwrap();
             }
             assert_eq!(ledger.meta(), twin.meta, "seed {seed}");
-            assert_eq!(account_indexes_match_records(&twin.ledger, &ledger.view()), Ok(Vec::new()), "seed {seed}");
+            assert_eq!(
+                account_indexes_match_records(&twin.ledger, &ledger.view()),
+                Ok(Vec::new()),
+                "seed {seed}"
+            );
         }
-        let real = twin.ledger.clone().into_changes().into_iter().filter(|change| change.in_ledger().0.is_none());
+        let real = twin
+            .ledger
+            .clone()
+            .into_changes()
+            .into_iter()
+            .filter(|change| change.in_ledger().0.is_none());
         assert_eq!(contents(&ledger), real.collect::<MemoryLedger>(), "seed {seed}");
         assert_sound(&ledger);
         assert_eq!(violations_on_disk(&ledger.scan(), dir.path()).unwrap(), []);
         let view = ledger.view();
         for stamping @ &Stamping { series, number, .. } in twin.ledger.all_stampings() {
             let Ok(seals) = twin.ledger.seals(series, number);
-            assert_eq!((view.stamping_with(series, number), view.seals(series, number)), (Ok(Some(*stamping)), Ok(seals)));
+            assert_eq!(
+                (view.stamping_with(series, number), view.seals(series, number)),
+                (Ok(Some(*stamping)), Ok(seals))
+            );
         }
-        let documents: BTreeSet<_> = twin.ledger.all_stampings().map(|it| (it.order, it.document)).collect();
-        assert!(documents.len() < twin.ledger.all_stampings().count(), "no order has two stamps on one document");
-        assert!(twin.ledger.seals_by_stamp().flatten().any(|seals| seals.files.len() == 8), "no list of seals is full");
+        let documents: BTreeSet<_> =
+            twin.ledger.all_stampings().map(|it| (it.order, it.document)).collect();
+        assert!(
+            documents.len() < twin.ledger.all_stampings().count(),
+            "no order has two stamps on one document"
+        );
+        assert!(
+            twin.ledger.seals_by_stamp().flatten().any(|seals| seals.files.len() == 8),
+            "no list of seals is full"
+        );
     }
 }
 
@@ -95,11 +143,17 @@ async fn references_and_seals_leave_records_indexes_and_digest_in_step() {
 fn damaged_references_and_seals_have_the_same_violations_on_disk_as_in_memory() {
     let dir = tempfile::tempdir().unwrap();
     let mut dice = Dice::new(0);
-    let real = Twin::of(&history(0)).ledger.into_changes().into_iter().filter(|change| change.in_ledger().0.is_none());
+    let real = Twin::of(&history(0))
+        .ledger
+        .into_changes()
+        .into_iter()
+        .filter(|change| change.in_ledger().0.is_none());
     let damage = |mut record| {
         match (&mut record, dice.below(6)) {
             (Change::Stamping(_), 0) => return None,
-            (Change::Stamping(stamping), 1..4) => stamping.reference = Some(random_reference(&mut dice, 12)),
+            (Change::Stamping(stamping), 1..4) => {
+                stamping.reference = Some(random_reference(&mut dice, 12))
+            }
             (Change::Seals(seals), 0) => seals.files.push(seals.files[0]),
             (Change::Seals(seals), 1) => seals.files.reverse(),
             _ => {}
@@ -109,7 +163,10 @@ fn damaged_references_and_seals_have_the_same_violations_on_disk_as_in_memory() 
     let damaged: Vec<_> = real.filter_map(damage).collect();
     drop(open_ledger(dir.path()).unwrap());
     in_the_database(dir.path(), |database| {
-        damaged.iter().map(EncodedRecord::of).for_each(|record| database.put(record.key, record.value).unwrap());
+        damaged
+            .iter()
+            .map(EncodedRecord::of)
+            .for_each(|record| database.put(record.key, record.value).unwrap());
         database.flush().unwrap();
     });
     let on_disk = violations_on_disk(&open_ledger(dir.path()).unwrap().scan(), dir.path()).unwrap();
@@ -117,11 +174,17 @@ fn damaged_references_and_seals_have_the_same_violations_on_disk_as_in_memory() 
     let records = MemoryLedger::from_iter(damaged).into_changes();
     assert_eq!(on_disk, violations(&MemoryLedger::from_iter(records)));
     let conflict = |violation: &Violation| match *violation {
-        Violation::SealsWrong { conflict, .. } | Violation::StampMisplaced { conflict, .. } => Some(conflict),
+        Violation::SealsWrong { conflict, .. } | Violation::StampMisplaced { conflict, .. } => {
+            Some(conflict)
+        }
         _ => None,
     };
     let conflicts: BTreeSet<_> = on_disk.iter().filter_map(conflict).collect();
-    for words in ["reference of an earlier stamp", "no stamping", "one file twice", "out of order"] {
-        assert!(conflicts.iter().any(|conflict| conflict.contains(words)), "no `{words}` in {conflicts:?}");
+    for words in ["reference of an earlier stamp", "no stamping", "one file twice", "out of order"]
+    {
+        assert!(
+            conflicts.iter().any(|conflict| conflict.contains(words)),
+            "no `{words}` in {conflicts:?}"
+        );
     }
 }

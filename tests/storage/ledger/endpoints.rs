@@ -15,7 +15,9 @@ async fn endpoint_is_stored_whole() {
     let mut twin = Twin::default();
     let shop = PortalName::new("shop").unwrap();
     let commands = commands();
-    let entries = (1..).zip(commands.chunks(2)).map(|(index, commands)| entry(index, index, commands.to_vec()));
+    let entries = (1..)
+        .zip(commands.chunks(2))
+        .map(|(index, commands)| entry(index, index, commands.to_vec()));
     for entry in [raise_level(0, FeatureLevel::LATEST)].into_iter().chain(entries) {
         let ledger = open_ledger(dir.path()).unwrap();
         assert_eq!(ledger.apply(vec![entry.clone()]).await.unwrap(), twin.apply(&[entry]));

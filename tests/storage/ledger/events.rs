@@ -10,12 +10,14 @@ use std::collections::BTreeSet;
 use shorthand::*;
 use stampede::domain::ReversedAmount::{Part, Whole};
 use stampede::domain::{
-    AccountId, Command, DrillId, FeatureLevel, LedgerTime, Outcome, PaymentDetails, Rupiah, SerialRange, SettlementReference,
+    AccountId, Command, DrillId, FeatureLevel, LedgerTime, Outcome, PaymentDetails, Rupiah,
+    SerialRange, SettlementReference,
 };
 use stampede::proto::v1::Event;
 use stampede::storage::{LedgerStore as _, RocksLedger};
 use stampede::testing::{
-    LostSale, LostStamping, PaidOut, RecoveryCommand, RecoveryTerms, RefundStep, StepOf as _, portal_events,
+    LostSale, LostStamping, PaidOut, RecoveryCommand, RecoveryTerms, RefundStep, StepOf as _,
+    portal_events,
 };
 
 use crate::audit::raise_level;
@@ -50,10 +52,18 @@ impl Story {
     /// Applies one entry, twice: a replay has no events. Returns the index of the first.
     async fn all(&mut self, commands: Vec<Command>, expected: &[&str]) -> u64 {
         self.index += 2;
-        let again = commands.iter().filter(|command| !matches!(command, Command::RecordRestore { .. })).cloned().collect();
-        let entries = [entry(self.index - 1, self.now, commands.clone()), entry(self.index, self.now, again)];
+        let again = commands
+            .iter()
+            .filter(|command| !matches!(command, Command::RecordRestore { .. }))
+            .cloned()
+            .collect();
+        let entries =
+            [entry(self.index - 1, self.now, commands.clone()), entry(self.index, self.now, again)];
         let replies = self.ledger.apply(entries.into()).await.unwrap();
-        assert!(replies[0].iter().all(|reply| !matches!(reply.outcome, Outcome::Refused(_))), "{commands:?}: {replies:?}");
+        assert!(
+            replies[0].iter().all(|reply| !matches!(reply.outcome, Outcome::Refused(_))),
+            "{commands:?}: {replies:?}"
+        );
         let events = portal_events(&self.ledger.view(), None, 1_000).unwrap();
         let (earlier, new) = events.split_at(self.seen.len());
         assert_eq!(earlier, self.seen, "{commands:?} changed an earlier event");
@@ -69,7 +79,11 @@ impl Story {
     /// Buys one stamp for the account `a`, with the payment of the order's number.
     async fn buy(&mut self, order: u8) -> u64 {
         self.one(place(order, "a", "A24", 1), &[]).await;
-        self.one(pay(&format!("p{order}"), order, 10_000), &[&format!("order.paid a {order} p{order} 10000")]).await
+        self.one(
+            pay(&format!("p{order}"), order, 10_000),
+            &[&format!("order.paid a {order} p{order} 10000")],
+        )
+        .await
     }
 }
 
@@ -88,10 +102,23 @@ fn bounce(payment: &str, transfer: &str) -> Command {
 #[tokio::test]
 async fn sales_and_voids_have_their_events() {
     let mut story = Story::new().await;
-    let sale = vec![place(1, "a", "A24", 3), pay("p1", 1, 30_000), stamp_document(1, 7), stamp_from("a", 8)];
-    story.all(sale, &["order.paid a 1 p1 30000", "document.stamped a 1 - 0", "document.stamped a 1 - 0"]).await;
+    let sale = vec![
+        place(1, "a", "A24", 3),
+        pay("p1", 1, 30_000),
+        stamp_document(1, 7),
+        stamp_from("a", 8),
+    ];
+    story
+        .all(
+            sale,
+            &["order.paid a 1 p1 30000", "document.stamped a 1 - 0", "document.stamped a 1 - 0"],
+        )
+        .await;
     let document = story.seen[2].document.clone().unwrap();
-    assert_eq!((document.document_sha256, document.series_code, document.number), (vec![8; 32], "A24".to_owned(), 1));
+    assert_eq!(
+        (document.document_sha256, document.series_code, document.number),
+        (vec![8; 32], "A24".to_owned(), 1)
+    );
     story.buy(2).await;
     story.one(void(2), &["order.voided a 2 p2 0", "refund.due a 2 p2 7500"]).await;
     story.buy(3).await;
@@ -102,22 +129,41 @@ async fn sales_and_voids_have_their_events() {
     let paid = story.buy(5).await;
     story.one(correct("p5", paid), &["order.voided a 5 p5 0"]).await;
     story.buy(6).await;
-    story.all(vec![reverse("p6", "r", Part(idr(8_000))), void(6)], &["order.voided a 6 p6 0"]).await;
+    story
+        .all(vec![reverse("p6", "r", Part(idr(8_000))), void(6)], &["order.voided a 6 p6 0"])
+        .await;
 
-    story.all(vec![place(7, "a", "A24", 1), place(8, "b", "A24", 1), place(9, "b", "A24", 1), cancel(9)], &[]).await;
+    story
+        .all(
+            vec![
+                place(7, "a", "A24", 1),
+                place(8, "b", "A24", 1),
+                place(9, "b", "A24", 1),
+                cancel(9),
+            ],
+            &[],
+        )
+        .await;
     story.now = 5_000;
     story.one(expire(10), &["order.expired a 7 - 0", "order.expired b 8 - 0"]).await;
     story.one(with_details(pay("p7", 7, 10_500), 500, &[]), &["order.paid a 7 p7 10500"]).await;
 
     let drill = DrillId::new(1);
-    let in_drill = [open("A24", 0, 9), place(1, "d", "A24", 1), pay("p1", 1, 10_000)].map(|command| command.in_drill(drill));
+    let in_drill = [open("A24", 0, 9), place(1, "d", "A24", 1), pay("p1", 1, 10_000)]
+        .map(|command| command.in_drill(drill));
     story.all(in_drill.into(), &[]).await;
     let view = story.ledger.view();
-    assert_eq!(portal_events(&view, drill, 9).unwrap().iter().map(describe).collect::<Vec<_>>(), ["order.paid d 1 p1 10000"]);
+    assert_eq!(
+        portal_events(&view, drill, 9).unwrap().iter().map(describe).collect::<Vec<_>>(),
+        ["order.paid d 1 p1 10000"]
+    );
     for page_size in [1, 2] {
         assert_eq!(portal_events(&view, None, page_size).unwrap(), story.seen);
     }
-    assert_eq!(story.seen.iter().map(|event| &event.id).collect::<BTreeSet<_>>().len(), story.seen.len());
+    assert_eq!(
+        story.seen.iter().map(|event| &event.id).collect::<BTreeSet<_>>().len(),
+        story.seen.len()
+    );
 }
 
 #[tokio::test]
@@ -133,7 +179,12 @@ async fn refunds_have_their_events_whatever_happens_to_the_payment_later() {
     // An order that is placed after its payment gets only the later events.
     story.all(vec![pay("early", 2, 5), place(2, "b", "A24", 1)], &["refund.due - 2 early 5"]).await;
     story.one(settle("early", 5, "t1"), &["refund.paid b 2 early 5"]).await;
-    story.all(vec![pay("e", 3, 5), settle("e", 5, "t2")], &["refund.due - 3 e 5", "refund.paid - 3 e 5"]).await;
+    story
+        .all(
+            vec![pay("e", 3, 5), settle("e", 5, "t2")],
+            &["refund.due - 3 e 5", "refund.paid - 3 e 5"],
+        )
+        .await;
     story.one(place(3, "b", "A24", 1), &[]).await;
 
     // A correction frees the id of a payment, and the true one is of another account.
@@ -145,7 +196,8 @@ async fn refunds_have_their_events_whatever_happens_to_the_payment_later() {
     story.one(settle("typo", 8, "t4"), &["refund.paid b 2 typo 8"]).await;
 
     // The same for a payout link that is recorded under an alias, and bounces.
-    let recorded = story.one(with_details(pay("va", 1, 9), 0, &["alias"]), &["refund.due a 1 va 9"]).await;
+    let recorded =
+        story.one(with_details(pay("va", 1, 9), 0, &["alias"]), &["refund.due a 1 va 9"]).await;
     let link = |number, amount, id| RefundStep::RecordPayout {
         number,
         paid: PaidOut::Link(number, idr(amount)),
@@ -163,12 +215,19 @@ async fn recovery_has_the_events_of_the_commands_that_it_stands_for() {
     let mut story = Story::new().await;
     story.buy(1).await;
     story.one(place(2, "a", "A24", 1), &[]).await;
-    story.one(with_details(pay("p2", 2, 10_000), 0, &["alias"]), &["order.paid a 2 p2 10000"]).await;
+    story
+        .one(with_details(pay("p2", 2, 10_000), 0, &["alias"]), &["order.paid a 2 p2 10000"])
+        .await;
     story.one(void(2), &["order.voided a 2 p2 0", "refund.due a 2 p2 7500"]).await;
     let series = series_code("A24");
     let restore = Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 };
     let begin = RecoveryCommand::Begin(RecoveryTerms::default()).into();
-    story.all(vec![restore, Command::SkipSerials { series, floor: 50 }, begin], &["ledger.restored - 0 - 0"]).await;
+    story
+        .all(
+            vec![restore, Command::SkipSerials { series, floor: 50 }, begin],
+            &["ledger.restored - 0 - 0"],
+        )
+        .await;
 
     let sale = LostSale {
         order: order_id(3),
@@ -188,12 +247,27 @@ async fn recovery_has_the_events_of_the_commands_that_it_stands_for() {
         reference: None,
     };
     story.one(RecoveryCommand::RestoreStamping(lost), &["document.stamped b 3 - 0"]).await;
-    let payout =
-        |id| RecoveryCommand::RecordLostPayout { payment: payment_name(id), amount: idr(7_500), reference: reference("t") };
-    story.one(payout("p1"), &["order.voided a 1 p1 0", "refund.due a 1 p1 7500", "refund.paid a 1 p1 7500"]).await;
+    let payout = |id| RecoveryCommand::RecordLostPayout {
+        payment: payment_name(id),
+        amount: idr(7_500),
+        reference: reference("t"),
+    };
+    story
+        .one(
+            payout("p1"),
+            &["order.voided a 1 p1 0", "refund.due a 1 p1 7500", "refund.paid a 1 p1 7500"],
+        )
+        .await;
     story.one(payout("alias"), &["refund.paid a 2 p2 7500"]).await;
-    story.all(vec![pay("p4", 4, 10_000), place(4, "b", "A24", 1)], &["refund.due - 4 p4 10000"]).await;
-    story.one(RecoveryCommand::ReapplyPayment { payment: payment_name("p4") }, &["order.paid b 4 p4 10000"]).await;
+    story
+        .all(vec![pay("p4", 4, 10_000), place(4, "b", "A24", 1)], &["refund.due - 4 p4 10000"])
+        .await;
+    story
+        .one(
+            RecoveryCommand::ReapplyPayment { payment: payment_name("p4") },
+            &["order.paid b 4 p4 10000"],
+        )
+        .await;
 }
 
 #[tokio::test]

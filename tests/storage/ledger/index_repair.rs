@@ -7,9 +7,13 @@ use std::process::{self, Output};
 
 use serde_json::{Value, json};
 use stampede::domain::series::SeriesTerms;
-use stampede::domain::{Command, DrillId, FeatureLevel, PaymentDetails, PaymentId, Rupiah, StampNumber};
+use stampede::domain::{
+    Command, DrillId, FeatureLevel, PaymentDetails, PaymentId, Rupiah, StampNumber,
+};
 use stampede::storage::keys::{DRILL_PREFIX_BYTES, Table};
-use stampede::storage::{DataDir, LedgerStore, RocksLedger, RocksSnapshot, StorageError, crash_point};
+use stampede::storage::{
+    DataDir, LedgerStore, RocksLedger, RocksSnapshot, StorageError, crash_point,
+};
 use stampede::testing::index_faults;
 use tempfile::TempDir;
 use tokio_stream::StreamExt;
@@ -18,8 +22,8 @@ use crate::audit::raise_level;
 use crate::log_repair::contents;
 use crate::snapshot::{ledger_with, names};
 use crate::support::{
-    Twin, assert_sound, entries, entry, open_ledger, order_id, payment_name, place_order, quantity_of, record_payment,
-    series_code, stamp_document,
+    Twin, assert_sound, entries, entry, open_ledger, order_id, payment_name, place_order,
+    quantity_of, record_payment, series_code, stamp_document,
 };
 
 const INDEXES: [u8; 10] = [0x08, 0x09, 0x0a, 0x0b, 0x0e, 0x10, 0x12, 0x13, 0x1a, 0x1b];
@@ -37,13 +41,31 @@ const CHANGE: Damage = |db, key, value| {
 
 /// Gives every index an entry.
 fn trade() -> Vec<Command> {
-    let open = |number| SeriesTerms::new(series_code(number), StampNumber::new(0).unwrap(), 99, 10_000, 3_000, [7; 8]).unwrap();
-    let mut commands = vec![Command::OpenSeries(open(0)), Command::OpenSeries(open(1)), place_order(2)];
+    let open = |number| {
+        SeriesTerms::new(
+            series_code(number),
+            StampNumber::new(0).unwrap(),
+            99,
+            10_000,
+            3_000,
+            [7; 8],
+        )
+        .unwrap()
+    };
+    let mut commands =
+        vec![Command::OpenSeries(open(0)), Command::OpenSeries(open(1)), place_order(2)];
     for order in [0, 7, 14, 1] {
         let price = u64::from(quantity_of(order)) * 10_000;
-        commands.extend([place_order(order), record_payment(order, order, price), stamp_document(order, order)]);
+        commands.extend([
+            place_order(order),
+            record_payment(order, order, price),
+            stamp_document(order, order),
+        ]);
     }
-    let details = Box::new(PaymentDetails { other_ids: vec![PaymentId::new("alias").unwrap()], ..PaymentDetails::default() });
+    let details = Box::new(PaymentDetails {
+        other_ids: vec![PaymentId::new("alias").unwrap()],
+        ..PaymentDetails::default()
+    });
     let payment = payment_name(99);
     let order = order_id(1);
     let amount = Rupiah::from_idr(1);
@@ -65,8 +87,13 @@ impl Stopped {
     async fn new() -> Self {
         let node = Self::empty();
         let mut all = entries(0, 2);
-        let in_drill = trade().into_iter().map(|command| command.in_drill(DrillId::new(1))).collect();
-        all.extend([raise_level(2, FeatureLevel::ONE), entry(3, 1, trade()), entry(4, 1, in_drill)]);
+        let in_drill =
+            trade().into_iter().map(|command| command.in_drill(DrillId::new(1))).collect();
+        all.extend([
+            raise_level(2, FeatureLevel::ONE),
+            entry(3, 1, trade()),
+            entry(4, 1, in_drill),
+        ]);
         node.open().apply(all).await.unwrap();
         node
     }
@@ -88,7 +115,10 @@ impl Stopped {
 
     fn rows(&self) -> Rows {
         let db = self.database();
-        db.iterator(rocksdb::IteratorMode::Start).map(Result::unwrap).map(|(key, value)| (key.into(), value.into())).collect()
+        db.iterator(rocksdb::IteratorMode::Start)
+            .map(Result::unwrap)
+            .map(|(key, value)| (key.into(), value.into()))
+            .collect()
     }
 
     /// Damages the last entry of a table, in the drill or in the real ledger.
@@ -103,7 +133,10 @@ impl Stopped {
 
     fn command(&self, flags: &[&str]) -> process::Command {
         let mut command = process::Command::new(env!("CARGO_BIN_EXE_stampede"));
-        command.args(["repair", "indexes", "-o", "json", "--data-dir"]).arg(self.path()).args(flags);
+        command
+            .args(["repair", "indexes", "-o", "json", "--data-dir"])
+            .arg(self.path())
+            .args(flags);
         command
     }
 
@@ -144,12 +177,24 @@ async fn lost_extra_and_changed_entries_of_every_index_are_found_and_rebuilt() {
     let node = Stopped::new().await;
     assert_eq!(node.repair(&[])["outcome"], "intact");
     let intact = node.rows();
-    for (tag, is_of_drill) in INDEXES.into_iter().flat_map(|tag| [(tag, false), (tag, true)]).filter(|it| *it != (0x10, true)) {
-        for (damage, finding) in [(LOSE, "lacks entries"), (ADD, "has extra entries"), (CHANGE, "has wrong entries")] {
+    for (tag, is_of_drill) in INDEXES
+        .into_iter()
+        .flat_map(|tag| [(tag, false), (tag, true)])
+        .filter(|it| *it != (0x10, true))
+    {
+        for (damage, finding) in
+            [(LOSE, "lacks entries"), (ADD, "has extra entries"), (CHANGE, "has wrong entries")]
+        {
             node.damage(tag, is_of_drill, damage);
-            let expected = format!("(table {tag:02x}{}) {finding}", if is_of_drill { " of the drill ledgers" } else { "" });
+            let expected = format!(
+                "(table {tag:02x}{}) {finding}",
+                if is_of_drill { " of the drill ledgers" } else { "" }
+            );
             let faults = node.rebuild()["faults"].clone();
-            assert!(matches!(&faults.as_array().unwrap()[..], [fault] if fault.to_string().contains(&expected)), "{faults}");
+            assert!(
+                matches!(&faults.as_array().unwrap()[..], [fault] if fault.to_string().contains(&expected)),
+                "{faults}"
+            );
             assert!(node.rows() == intact, "{expected}");
         }
     }
@@ -160,8 +205,13 @@ async fn lost_extra_and_changed_entries_of_every_index_are_found_and_rebuilt() {
 #[tokio::test]
 async fn wrong_link_or_missing_head_of_a_group_is_found() {
     let node = Stopped::new().await;
-    let buy = |order| [place_order(order), record_payment(order, order, u64::from(quantity_of(order)) * 10_000)];
-    node.open().apply(vec![entry(5, 1, [21, 28, 35, 42].into_iter().flat_map(buy).collect())]).await.unwrap();
+    let buy = |order| {
+        [place_order(order), record_payment(order, order, u64::from(quantity_of(order)) * 10_000)]
+    };
+    node.open()
+        .apply(vec![entry(5, 1, [21, 28, 35, 42].into_iter().flat_map(buy).collect())])
+        .await
+        .unwrap();
     let intact = node.rows();
     let assert_found = |table: &str| {
         let faults = index_faults(&node.open().scan()).unwrap();
@@ -169,7 +219,8 @@ async fn wrong_link_or_missing_head_of_a_group_is_found() {
         node.rebuild();
         assert!(node.rows() == intact);
     };
-    let queue: Vec<_> = intact.iter().filter(|(key, _)| key[0] == Table::UnusedOrders as u8).collect();
+    let queue: Vec<_> =
+        intact.iter().filter(|(key, _)| key[0] == Table::UnusedOrders as u8).collect();
     assert!(queue.len() > 4);
     // The last bytes of the two links.
     for ((key, value), link) in queue.into_iter().flat_map(|row| [(row, 23), (row, 35)]) {
@@ -178,7 +229,9 @@ async fn wrong_link_or_missing_head_of_a_group_is_found() {
         node.database().put(key, value).unwrap();
         assert_found("(table 1a) has wrong entries");
     }
-    node.database().delete(intact.keys().find(|key| key[0] == Table::UnappliedPayments as u8).unwrap()).unwrap();
+    node.database()
+        .delete(intact.keys().find(|key| key[0] == Table::UnappliedPayments as u8).unwrap())
+        .unwrap();
     assert_found("(table 12) has wrong entries");
 }
 
@@ -194,7 +247,10 @@ async fn snapshot_with_a_faulty_index_is_refused_until_its_sender_is_repaired() 
         let snapshot = source.build_snapshot().await.unwrap().1;
         let before = target.meta();
         let received = receive(&snapshot, &target).await;
-        let error = target.verify_received(received.clone()).await.expect_err("the receiver checks the indexes");
+        let error = target
+            .verify_received(received.clone())
+            .await
+            .expect_err("the receiver checks the indexes");
         assert!(
             matches!(&error, StorageError::Corrupt { cause, .. } if cause.contains(&format!("table {tag:02x}"))),
             "{error}"
@@ -257,7 +313,9 @@ async fn dry_run_and_refusals_change_nothing() {
 
 #[tokio::test]
 async fn interrupted_repair_leaves_the_old_indexes_or_the_new_and_can_be_repeated() {
-    for (point, faults_left) in [("ledger.flush.after_ingest", 1), ("snapshot.remove.after_rename", 0)] {
+    for (point, faults_left) in
+        [("ledger.flush.after_ingest", 1), ("snapshot.remove.after_rename", 0)]
+    {
         let node = Stopped::new().await;
         node.open().build_snapshot().await.unwrap();
         node.damage(Table::Holders as u8, false, LOSE);
@@ -267,8 +325,15 @@ async fn interrupted_repair_leaves_the_old_indexes_or_the_new_and_can_be_repeate
         let before = index_faults(&ledger.scan()).unwrap();
         drop(ledger);
 
-        let output = node.command(&["--confirm", "rush"]).env(crash_point::VARIABLE, point).output().unwrap();
-        assert!(String::from_utf8_lossy(&output.stderr).contains(&format!("crash point {point}")), "{output:?}");
+        let output = node
+            .command(&["--confirm", "rush"])
+            .env(crash_point::VARIABLE, point)
+            .output()
+            .unwrap();
+        assert!(
+            String::from_utf8_lossy(&output.stderr).contains(&format!("crash point {point}")),
+            "{output:?}"
+        );
         assert_eq!(node.repair(&[])["faults"], json!(before[..faults_left]));
         assert_eq!(node.rebuild()["faulty_snapshots"], json!(["5-1"]));
         assert_eq!(node.repair(&[])["outcome"], "intact");

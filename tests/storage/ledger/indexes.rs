@@ -7,15 +7,18 @@ use std::path::Path;
 use stampede::domain::invariants::account_indexes_match_records;
 use stampede::domain::series::SeriesTerms;
 use stampede::domain::{
-    AccountId, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, MemoryLedger, Order, OrderId, Outcome, Quantity,
-    ReversalKind, ReversedAmount, Rupiah, SettlementReference, StampNumber,
+    AccountId, Command, CorrectionReason, DrillId, FeatureLevel, LedgerTime, MemoryLedger, Order,
+    OrderId, Outcome, Quantity, ReversalKind, ReversedAmount, Rupiah, SettlementReference,
+    StampNumber,
 };
 use stampede::storage::keys::Table;
-use stampede::storage::{ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger, RocksView};
+use stampede::storage::{
+    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, RocksLedger, RocksView,
+};
 
 use crate::support::{
-    Dice, Twin, assert_sound, document, entries, entry, open_database, order_id, payment_name, position, record_payment,
-    series_code, stamp_document,
+    Dice, Twin, assert_sound, document, entries, entry, open_database, order_id, payment_name,
+    position, record_payment, series_code, stamp_document,
 };
 use crate::write_behind::open_small;
 
@@ -28,12 +31,19 @@ fn account(number: u64) -> AccountId {
 
 fn open_series(number: u64) -> Command {
     let first = StampNumber::new(0).unwrap();
-    Command::OpenSeries(SeriesTerms::new(series_code(number), first, 99_999, 10_000, 3_000, [7; 8]).unwrap())
+    Command::OpenSeries(
+        SeriesTerms::new(series_code(number), first, 99_999, 10_000, 3_000, [7; 8]).unwrap(),
+    )
 }
 
 fn place(order: u64, stamps: u64) -> Command {
     let quantity = Quantity::new(stamps as u32).unwrap();
-    Command::PlaceOrder { order: order_id(order), account: account(order), series: series_code(order % 2), quantity }
+    Command::PlaceOrder {
+        order: order_id(order),
+        account: account(order),
+        series: series_code(order % 2),
+        quantity,
+    }
 }
 
 /// Applies the same entries to a ledger on disk and to its twin.
@@ -48,7 +58,9 @@ impl Ledgers {
         let mut this = Self { twin: Twin::default(), dice: Dice::new(seed), drill: None };
         drop(open_small(dir));
         let db = open_database(dir);
-        for entry in entries(0, 2).into_iter().chain([entry(2, 1, vec![open_series(0), open_series(1)])]) {
+        for entry in
+            entries(0, 2).into_iter().chain([entry(2, 1, vec![open_series(0), open_series(1)])])
+        {
             this.twin.apply_as_released(&db, &entry);
         }
         this
@@ -59,7 +71,11 @@ impl Ledgers {
     }
 
     fn records(&self) -> &MemoryLedger {
-        self.twin.ledger.all_drills().find(|(id, _)| Some(*id) == self.drill).map_or(&self.twin.ledger, |(_, ledger)| ledger)
+        self.twin
+            .ledger
+            .all_drills()
+            .find(|(id, _)| Some(*id) == self.drill)
+            .map_or(&self.twin.ledger, |(_, ledger)| ledger)
     }
 
     /// The orders come from a window that moves on, so that most find their payment.
@@ -74,7 +90,10 @@ impl Ledgers {
             4..8 => record_payment(payment, order, stamps * 10_000 - self.dice.below(5) / 4),
             8 => Command::VoidOrder { order: order_id(older) },
             9..14 => stamp_document(older, self.dice.below(200)),
-            14..17 => Command::StampFromAccount { account: account(older), document: document(self.dice.below(200)) },
+            14..17 => Command::StampFromAccount {
+                account: account(older),
+                document: document(self.dice.below(200)),
+            },
             17 => Command::ReversePayment {
                 payment: payment_name(older * 2),
                 reference: SettlementReference::new("r").unwrap(),
@@ -83,10 +102,15 @@ impl Ledgers {
             },
             _ => {
                 let payment = payment_name(payment);
-                let Some(entry) = self.records().peek_payment(&payment).map(|it| it.recorded) else {
+                let Some(entry) = self.records().peek_payment(&payment).map(|it| it.recorded)
+                else {
                     return place(order, stamps);
                 };
-                Command::CorrectEntry { payment, entry, reason: CorrectionReason::new("mistyped").unwrap() }
+                Command::CorrectEntry {
+                    payment,
+                    entry,
+                    reason: CorrectionReason::new("mistyped").unwrap(),
+                }
             }
         };
         command.in_drill(self.drill)
@@ -108,8 +132,18 @@ impl Ledgers {
     }
 
     async fn raise_level(&mut self, ledger: &RocksLedger) {
-        let raise = CommandBatch::of_cluster(LedgerTime(1), ClusterCommand::RaiseLevel { level: FeatureLevel::ONE });
-        self.apply(ledger, CommittedEntry { position: position(self.next_index()), body: EntryBody::Commands(raise) }).await;
+        let raise = CommandBatch::of_cluster(
+            LedgerTime(1),
+            ClusterCommand::RaiseLevel { level: FeatureLevel::ONE },
+        );
+        self.apply(
+            ledger,
+            CommittedEntry {
+                position: position(self.next_index()),
+                body: EntryBody::Commands(raise),
+            },
+        )
+        .await;
     }
 
     async fn trade(&mut self, ledger: &RocksLedger, entries: u64) {
@@ -129,12 +163,14 @@ impl Ledgers {
         let records = self.records();
         assert_eq!(account_indexes_match_records(records, &view).unwrap(), []);
         (0..3).for_each(|number| check_account(&view, records, &account(number)));
-        (0..self.next_index() / 2 + 8).for_each(|number| check_order(&view, records, order_id(number)));
+        (0..self.next_index() / 2 + 8)
+            .for_each(|number| check_order(&view, records, order_id(number)));
     }
 }
 
 fn check_account(view: &RocksView, records: &MemoryLedger, account: &AccountId) {
-    let mut orders: Vec<Order> = records.all_orders().filter(|order| order.account == *account).cloned().collect();
+    let mut orders: Vec<Order> =
+        records.all_orders().filter(|order| order.account == *account).cloned().collect();
     let mut listed = Vec::new();
     let mut next = Some(Vec::new());
     while let Some(from) = next {
@@ -155,26 +191,33 @@ fn check_account(view: &RocksView, records: &MemoryLedger, account: &AccountId) 
 
     let mut unused = BTreeMap::new();
     for order in orders.iter().filter(|order| order.valid_stamps() > order.stamped()) {
-        *unused.entry(order.series).or_default() += u64::from(order.valid_stamps() - order.stamped());
+        *unused.entry(order.series).or_default() +=
+            u64::from(order.valid_stamps() - order.stamped());
     }
     assert_eq!(view.balance_page(account, None).unwrap().unused, unused);
 }
 
 fn check_order(view: &RocksView, records: &MemoryLedger, id: OrderId) {
-    let mut payments: Vec<_> = records.all_payments().filter(|payment| payment.order == id).cloned().collect();
+    let mut payments: Vec<_> =
+        records.all_payments().filter(|payment| payment.order == id).cloned().collect();
     let first = view.order_payments_page(id, &[], 1, |payment| Ok(Some(payment))).unwrap();
-    let rest = first.next.map(|from| view.order_payments_page(id, &from, 9, |payment| Ok(Some(payment))).unwrap().records);
+    let rest = first.next.map(|from| {
+        view.order_payments_page(id, &from, 9, |payment| Ok(Some(payment))).unwrap().records
+    });
     assert_eq!([first.records, rest.unwrap_or_default()].concat(), payments);
 
     payments.sort_by_key(|payment| payment.recorded);
     for limit in [1, 9] {
-        let expected =
-            payments.iter().take(limit).map(|payment| (payment.clone(), records.peek_refund(&payment.name).cloned()));
+        let expected = payments
+            .iter()
+            .take(limit)
+            .map(|payment| (payment.clone(), records.peek_refund(&payment.name).cloned()));
         let found = view.payments_of_order(id, limit).unwrap();
         assert_eq!((found.payments, found.has_more), (expected.collect(), payments.len() > limit));
     }
 
-    let mut stampings: Vec<_> = records.all_stampings().filter(|stamping| stamping.order == id).copied().collect();
+    let mut stampings: Vec<_> =
+        records.all_stampings().filter(|stamping| stamping.order == id).copied().collect();
     stampings.sort_by_key(|stamping| stamping.place);
     if let Some(order) = records.peek_order(id) {
         assert_eq!(view.stampings_of_order(order, 9).unwrap(), stampings);
@@ -201,7 +244,11 @@ async fn indexes_follow_the_records_through_upgrades_rollbacks_and_restarts() {
             both.trade(&open_small(dir.path()), 60).await;
         }
         let records = both.records();
-        let counts = [records.all_stampings().count(), records.all_corrections().count(), records.all_refunds().count()];
+        let counts = [
+            records.all_stampings().count(),
+            records.all_corrections().count(),
+            records.all_refunds().count(),
+        ];
         assert!(counts.iter().all(|count| *count >= 10), "{counts:?}");
     }
 }
@@ -219,7 +266,8 @@ async fn each_drill_has_indexes_of_its_own_also_after_a_rebuild() {
         both.trade(&ledger, 25).await;
     }
     drop(ledger);
-    both.twin.apply_as_released(&open_database(dir.path()), &entry(both.next_index(), 1, Vec::new()));
+    both.twin
+        .apply_as_released(&open_database(dir.path()), &entry(both.next_index(), 1, Vec::new()));
     let ledger = open_small(dir.path());
     for drill in drills {
         both.drill = drill;
@@ -238,7 +286,11 @@ async fn spent_orders_leave_the_queue_in_any_order() {
     // One entry, whose orders are paid in another order than they were placed.
     let all = 0..SPENT + 2;
     let pay = |nth| record_payment(nth, order(nth), 10_000);
-    both.run(&ledger, all.clone().rev().map(|nth| place(order(nth), 1)).chain(all.map(pay)).collect()).await;
+    both.run(
+        &ledger,
+        all.clone().rev().map(|nth| place(order(nth), 1)).chain(all.map(pay)).collect(),
+    )
+    .await;
     // The first and the last stay unused.
     for nth in 0..SPENT {
         both.run(&ledger, vec![stamp_document(order(1 + nth * 77 % SPENT), 0)]).await;
@@ -248,11 +300,16 @@ async fn spent_orders_leave_the_queue_in_any_order() {
     assert_eq!(rows(dir.path(), Table::UnusedOrders as u8..=Table::UnusedOrders as u8).len(), 2);
 
     let ledger = open_small(dir.path());
-    assert_eq!(ledger.view().balance_page(&account(0), None).unwrap().unused.values().sum::<u64>(), 2);
+    assert_eq!(
+        ledger.view().balance_page(&account(0), None).unwrap().unused.values().sum::<u64>(),
+        2
+    );
     for (number, nth) in [(1, 0), (2, SPENT + 1)] {
         let stamp = Command::StampFromAccount { account: account(0), document: document(number) };
         let outcomes = both.run(&ledger, vec![stamp]).await;
-        assert!(matches!(outcomes[..], [Outcome::StampedFromAccount { order: id, .. }] if id == order_id(order(nth))));
+        assert!(
+            matches!(outcomes[..], [Outcome::StampedFromAccount { order: id, .. }] if id == order_id(order(nth)))
+        );
     }
     assert_eq!(ledger.view().balance_page(&account(0), None).unwrap().unused, BTreeMap::new());
 }
@@ -260,7 +317,10 @@ async fn spent_orders_leave_the_queue_in_any_order() {
 /// Returns the stored rows of these tables, as `key=value`.
 fn rows(dir: &Path, tables: RangeInclusive<u8>) -> Vec<String> {
     let db = open_database(dir);
-    let items = db.iterator(rocksdb::IteratorMode::Start).map(Result::unwrap).filter(|(key, _)| tables.contains(&key[0]));
+    let items = db
+        .iterator(rocksdb::IteratorMode::Start)
+        .map(Result::unwrap)
+        .filter(|(key, _)| tables.contains(&key[0]));
     items.map(|(key, value)| format!("{}={}", hex::encode(key), hex::encode(value))).collect()
 }
 
@@ -273,7 +333,9 @@ async fn start_removes_the_indexes_of_the_second_release_with_their_marker() {
     let before = rows(dir.path(), 0..=u8::MAX);
     let db = open_database(dir.path());
     db.put(b"\x00indexes", (both.next_index() - 1).to_be_bytes()).unwrap();
-    [0x11, 0x14, 0x15].into_iter().for_each(|tag| db.put([&[tag], &b"shop/entry"[..]].concat(), b"").unwrap());
+    [0x11, 0x14, 0x15]
+        .into_iter()
+        .for_each(|tag| db.put([&[tag], &b"shop/entry"[..]].concat(), b"").unwrap());
     drop(db);
     both.check(&open_small(dir.path()));
     assert_eq!(rows(dir.path(), 0..=u8::MAX), before);
@@ -284,11 +346,15 @@ async fn start_removes_the_indexes_of_the_second_release_with_their_marker() {
 async fn layout_is_frozen() {
     let dir = tempfile::tempdir().unwrap();
     let mut both = Ledgers::start(dir.path(), 0);
-    let paid = [(3, 1), (6, 2), (9, 3)].map(|(id, stamps)| [place(id, stamps), record_payment(id, id, stamps * 10_000)]);
+    let paid = [(3, 1), (6, 2), (9, 3)]
+        .map(|(id, stamps)| [place(id, stamps), record_payment(id, id, stamps * 10_000)]);
     let rest = [record_payment(1, 6, 1), stamp_document(3, 0xdd), stamp_document(6, 0xdd)];
     both.run(&open_small(dir.path()), paid.into_iter().flatten().chain(rest).collect()).await;
 
-    assert_eq!(open_database(dir.path()).get(b"\x00groups").unwrap(), Some(3_u64.to_be_bytes().into()));
+    assert_eq!(
+        open_database(dir.path()).get(b"\x00groups").unwrap(),
+        Some(3_u64.to_be_bytes().into())
+    );
     let shop = hex::encode("shop/");
     let [three, six, nine] = [3, 6, 9].map(|id| format!("{id:032x}"));
     let at = |offset: u32| format!("0000000000000003{offset:08x}");
@@ -300,7 +366,14 @@ async fn layout_is_frozen() {
         format!("13{shop}fffffffffffffffcfffffffd={six}"),
         format!("13{shop}fffffffffffffffcffffffff={three}"),
         format!("1a{shop}={}{}{}{six}{}00000001", at(3), at(5), at(5), hex::encode("A00")),
-        format!("1a{shop}{}={}{}{}{nine}{}00000003", at(5), at(5), at(3), at(3), hex::encode("A01")),
+        format!(
+            "1a{shop}{}={}{}{}{nine}{}00000003",
+            at(5),
+            at(5),
+            at(3),
+            at(3),
+            hex::encode("A01")
+        ),
         format!("1b{shop}{document}={}{three}", at(7)),
         format!("1b{shop}{document}{}={}{six}", at(8), at(8)),
     ];

@@ -12,18 +12,19 @@ mod refunds;
 use std::ops::ControlFlow;
 
 use stampede::domain::{
-    Change, Command, CorrectionReason, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, PaymentDetails, Place, ReversalKind,
-    ReversedAmount, Rupiah, SettlementReference, StampNumber,
+    Change, Command, CorrectionReason, FeatureLevel, LedgerTime, LedgerView, MemoryLedger,
+    PaymentDetails, Place, ReversalKind, ReversedAmount, Rupiah, SettlementReference, StampNumber,
 };
 use stampede::limits;
 use stampede::storage::{
-    ClusterCommand, CommandBatch, CommittedEntry, DataDir, EntryBody, LedgerStore, LogRecord, LogStore, LogWrite, MemoryBudget,
-    RocksLedger, StorageError, codec,
+    ClusterCommand, CommandBatch, CommittedEntry, DataDir, EntryBody, LedgerStore, LogRecord,
+    LogStore, LogWrite, MemoryBudget, RocksLedger, StorageError, codec,
 };
 
 use crate::support::{
-    Dice, Twin, assert_refunds_due_counted, assert_sound, document, entries, entry, files_with, flip, open_ledger, order_id,
-    payment_name, place_order, position, quantity_of, series_code, settle_refund, write,
+    Dice, Twin, assert_refunds_due_counted, assert_sound, document, entries, entry, files_with,
+    flip, open_ledger, order_id, payment_name, place_order, position, quantity_of, series_code,
+    settle_refund, write,
 };
 
 pub(crate) fn contents(ledger: &RocksLedger) -> MemoryLedger {
@@ -71,7 +72,12 @@ pub(crate) fn assert_same_answers(disk: &impl LedgerView<Error = StorageError>, 
     }
     let Ok(all) = twin.ledger.refunds_due(None, usize::MAX);
     assert!(all.len() > 3, "the entries leave refunds due");
-    for after in [None, Some(all[0].due), Some(all[2].due), Some(Place { log_index: u64::MAX, offset: u32::MAX })] {
+    for after in [
+        None,
+        Some(all[0].due),
+        Some(all[2].due),
+        Some(Place { log_index: u64::MAX, offset: u32::MAX }),
+    ] {
         for limit in [0, 2, 1_000] {
             let Ok(due) = twin.ledger.refunds_due(after, limit);
             assert_eq!(disk.refunds_due(after, limit).unwrap(), due);
@@ -95,20 +101,40 @@ fn undoing_command(dice: &mut Dice, ledger: &MemoryLedger, earlier: Place) -> Co
     match dice.below(8) {
         0 => place_order(number),
         1..4 => {
-            let details =
-                PaymentDetails { other_ids: vec![payment_name(6 + dice.below(3)).payment_id], ..PaymentDetails::default() };
+            let details = PaymentDetails {
+                other_ids: vec![payment_name(6 + dice.below(3)).payment_id],
+                ..PaymentDetails::default()
+            };
             let order = dice.below(6);
-            Command::record_payment(payment, order_id(order), Rupiah::from_idr(u64::from(quantity_of(order)) * 10_000), details)
+            Command::record_payment(
+                payment,
+                order_id(order),
+                Rupiah::from_idr(u64::from(quantity_of(order)) * 10_000),
+                details,
+            )
         }
         4 if number < 2 => {
             let reference = SettlementReference::new(&earlier.to_string()).unwrap();
-            Command::ReversePayment { payment, reference, kind: ReversalKind::Refund, amount: ReversedAmount::Part(amount) }
+            Command::ReversePayment {
+                payment,
+                reference,
+                kind: ReversalKind::Refund,
+                amount: ReversedAmount::Part(amount),
+            }
         }
         4 | 5 => settle_refund(number, refund.map_or(1, |refund| refund.amount.as_idr())),
         _ => {
-            let settled = refund.and_then(|refund| refund.settled.as_ref()).map(|settlement| settlement.place);
-            let entry = settled.or(ledger.peek_payment(&payment).map(|payment| payment.recorded)).unwrap_or(earlier);
-            Command::CorrectEntry { payment, entry, reason: CorrectionReason::new("mistyped").unwrap() }
+            let settled = refund
+                .and_then(|refund| refund.settled.as_ref())
+                .map(|settlement| settlement.place);
+            let entry = settled
+                .or(ledger.peek_payment(&payment).map(|payment| payment.recorded))
+                .unwrap_or(earlier);
+            Command::CorrectEntry {
+                payment,
+                entry,
+                reason: CorrectionReason::new("mistyped").unwrap(),
+            }
         }
     }
 }
@@ -120,21 +146,35 @@ async fn corrections_leave_records_indexes_and_digest_in_step() {
     let mut twin = Twin::default();
     let mut dice = Dice::new(1);
     let mut group = entries(0, 3);
-    let raise = CommandBatch::of_cluster(LedgerTime(1), ClusterCommand::RaiseLevel { level: FeatureLevel::ONE });
+    let raise = CommandBatch::of_cluster(
+        LedgerTime(1),
+        ClusterCommand::RaiseLevel { level: FeatureLevel::ONE },
+    );
     group.push(CommittedEntry { position: position(3), body: EntryBody::Commands(raise) });
     let mut expected = twin.apply(&group);
     for log_index in 4..300 {
         let earlier = |offset: u32| Place { log_index, offset: offset.saturating_sub(1) };
-        let next =
-            entry(log_index, 1, (0..8).map(|offset| undoing_command(&mut dice, &twin.ledger, earlier(offset))).collect());
+        let next = entry(
+            log_index,
+            1,
+            (0..8)
+                .map(|offset| undoing_command(&mut dice, &twin.ledger, earlier(offset)))
+                .collect(),
+        );
         expected.extend(twin.apply(std::slice::from_ref(&next)));
         group.push(next);
         if log_index % 3 > 0 {
             continue;
         }
-        assert_eq!(ledger.apply(std::mem::take(&mut group)).await.unwrap(), std::mem::take(&mut expected));
+        assert_eq!(
+            ledger.apply(std::mem::take(&mut group)).await.unwrap(),
+            std::mem::take(&mut expected)
+        );
         assert_eq!((ledger.meta(), contents(&ledger)), (twin.meta.clone(), twin.ledger.clone()));
-        assert_eq!(ledger.view().refunds_due(None, 99).ok(), twin.ledger.refunds_due(None, 99).ok());
+        assert_eq!(
+            ledger.view().refunds_due(None, 99).ok(),
+            twin.ledger.refunds_due(None, 99).ok()
+        );
         for alias in (6..9).map(payment_name) {
             assert_eq!(ledger.view().alias(&alias).ok(), twin.ledger.alias(&alias).ok());
         }
@@ -157,7 +197,8 @@ async fn disk_and_memory_ledgers_agree() {
         let mut dice = Dice::new(seed);
         let mut left = entries(seed, 150);
         while !left.is_empty() {
-            let group: Vec<_> = left.drain(..left.len().min(1 + usize::try_from(dice.below(9)).unwrap())).collect();
+            let group: Vec<_> =
+                left.drain(..left.len().min(1 + usize::try_from(dice.below(9)).unwrap())).collect();
             let expected = twin.apply(&group);
             assert_eq!(ledger.apply(group).await.unwrap(), expected);
             assert_eq!(ledger.meta(), twin.meta);
@@ -192,7 +233,11 @@ async fn applied_entries_survive_restart() {
         // Ids repeat, so after a restart some are found in the files and some in the cache.
         for (number, entry) in entries(seed, 150).into_iter().enumerate() {
             let expected = twin.apply(std::slice::from_ref(&entry));
-            assert_eq!(ledger.apply(vec![entry]).await.unwrap(), expected, "seed {seed}, entry {number}");
+            assert_eq!(
+                ledger.apply(vec![entry]).await.unwrap(),
+                expected,
+                "seed {seed}, entry {number}"
+            );
             if number % 10 == 9 {
                 drop(ledger);
                 ledger = open_ledger(dir.path()).unwrap();
@@ -255,18 +300,32 @@ async fn applies_lost_in_power_cut_are_replayed_from_log() {
     let dir = tempfile::tempdir().unwrap();
     let after_cut = tempfile::tempdir().unwrap();
     let all = entries(7, 57);
-    let (log, ledger) = DataDir::open(dir.path(), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
-    let record =
-        |(index, entry): (u64, &CommittedEntry)| LogRecord { index, bytes: codec::encode_entry(&entry.position, &entry.body) };
+    let (log, ledger) = DataDir::open(dir.path(), 1)
+        .unwrap()
+        .open_stores_with_memory(MemoryBudget::default())
+        .unwrap();
+    let record = |(index, entry): (u64, &CommittedEntry)| LogRecord {
+        index,
+        bytes: codec::encode_entry(&entry.position, &entry.body),
+    };
     write(&log, LogWrite::Append((0..).zip(&all).map(record).collect())).unwrap();
     ledger.apply(all[..50].to_vec()).await.unwrap();
     ledger.flush().await.unwrap();
     ledger.apply(all[50..].to_vec()).await.unwrap();
     assert!(
-        std::process::Command::new("cp").arg("-R").arg(dir.path().join(".")).arg(after_cut.path()).status().unwrap().success()
+        std::process::Command::new("cp")
+            .arg("-R")
+            .arg(dir.path().join("."))
+            .arg(after_cut.path())
+            .status()
+            .unwrap()
+            .success()
     );
 
-    let (log, ledger) = DataDir::open(after_cut.path(), 1).unwrap().open_stores_with_memory(MemoryBudget::default()).unwrap();
+    let (log, ledger) = DataDir::open(after_cut.path(), 1)
+        .unwrap()
+        .open_stores_with_memory(MemoryBudget::default())
+        .unwrap();
     assert_eq!(ledger.meta(), Twin::of(&all[..50]).meta);
     assert_sound(&ledger);
     for record in log.read(50..57).await.unwrap() {
@@ -312,5 +371,9 @@ async fn corruption_found_by_compaction_is_reported_as_corruption() {
         Ok::<(), StorageError>(())
     };
     let damage = writes.await.unwrap_err();
-    assert!(matches!(damage, StorageError::Corrupt { .. }) && damage.to_string().contains("compact the ledger"), "{damage}");
+    assert!(
+        matches!(damage, StorageError::Corrupt { .. })
+            && damage.to_string().contains("compact the ledger"),
+        "{damage}"
+    );
 }

@@ -3,7 +3,9 @@
 use std::collections::BTreeSet;
 
 use stampede::domain::invariants::{Violation, violations};
-use stampede::domain::{AccountId, Change, Command, DrillId, FeatureLevel, MemoryLedger, Outcome, Quantity, Refusal};
+use stampede::domain::{
+    AccountId, Change, Command, DrillId, FeatureLevel, MemoryLedger, Outcome, Quantity, Refusal,
+};
 use stampede::storage::digest::EncodedRecord;
 use stampede::storage::offline::violations_on_disk;
 use stampede::storage::{CommittedEntry, LedgerStore};
@@ -11,7 +13,10 @@ use stampede::testing::{Limit, PortalCommand, PortalName, QuotaTerms};
 
 use super::contents;
 use crate::audit::{in_the_database, raise_level};
-use crate::support::{Dice, Twin, assert_sound, entry, open_ledger, open_series, order_id, record_payment, series_code};
+use crate::support::{
+    Dice, Twin, assert_sound, entry, open_ledger, open_series, order_id, record_payment,
+    series_code,
+};
 
 /// Some are a prefix of others.
 const ACCOUNTS: [&str; 6] = ["a.1", "a.10", "a.1.x", "a-b.1", "ab.1", "none"];
@@ -25,9 +30,14 @@ fn random_command(dice: &mut Dice, index: u64) -> Command {
     };
     match dice.below(10) {
         0 => {
-            let portal = PortalName::new(["", "a", "ab"][usize::try_from(dice.below(3)).unwrap()]).ok();
+            let portal =
+                PortalName::new(["", "a", "ab"][usize::try_from(dice.below(3)).unwrap()]).ok();
             let version = u32::try_from(1 + dice.below(3)).unwrap();
-            PortalCommand::SetQuota { portal, terms: QuotaTerms { version, portal: limit(dice), account: limit(dice) } }.into()
+            PortalCommand::SetQuota {
+                portal,
+                terms: QuotaTerms { version, portal: limit(dice), account: limit(dice) },
+            }
+            .into()
         }
         1 => Command::CancelOrder { order: order_id(order) },
         2 => Command::ExpireOrders { limit: 3 },
@@ -45,7 +55,8 @@ fn random_command(dice: &mut Dice, index: u64) -> Command {
 /// now and then.
 fn history(seed: u64) -> Vec<CommittedEntry> {
     let in_both = |command: Command| [command.clone(), command.in_drill(DrillId::new(1))];
-    let mut log = vec![raise_level(0, FeatureLevel::LATEST), entry(1, 1, in_both(open_series(0)).into())];
+    let mut log =
+        vec![raise_level(0, FeatureLevel::LATEST), entry(1, 1, in_both(open_series(0)).into())];
     let mut dice = Dice::new(seed);
     for index in 2..39 {
         let commands = (0..8).flat_map(|_| in_both(random_command(&mut dice, index))).collect();
@@ -65,19 +76,31 @@ async fn quotas_leave_records_and_digest_in_step() {
             let replies = ledger.apply(group.to_vec()).await.unwrap();
             assert_eq!(replies, twin.apply(group), "seed {seed}");
             let outcomes = replies.into_iter().flatten().map(|reply| reply.outcome);
-            refusals.extend(outcomes.filter_map(|it| if let Outcome::Refused(refusal) = it { Some(refusal) } else { None }));
+            refusals.extend(outcomes.filter_map(|it| {
+                if let Outcome::Refused(refusal) = it { Some(refusal) } else { None }
+            }));
             if nth % 4 == 3 {
                 drop(ledger);
                 ledger = open_ledger(dir.path()).unwrap();
             }
-            assert_eq!((ledger.meta(), violations(&twin.ledger)), (twin.meta.clone(), Vec::new()), "seed {seed}");
+            assert_eq!(
+                (ledger.meta(), violations(&twin.ledger)),
+                (twin.meta.clone(), Vec::new()),
+                "seed {seed}"
+            );
         }
-        let real = twin.ledger.clone().into_changes().into_iter().filter(|change| change.in_ledger().0.is_none());
+        let real = twin
+            .ledger
+            .clone()
+            .into_changes()
+            .into_iter()
+            .filter(|change| change.in_ledger().0.is_none());
         assert_eq!(contents(&ledger), real.collect::<MemoryLedger>(), "seed {seed}");
         assert_sound(&ledger);
         assert_eq!(violations_on_disk(&ledger.scan(), dir.path()).unwrap(), []);
     }
-    let expected = [Refusal::QuotaStale, Refusal::AccountQuotaExceeded, Refusal::PortalQuotaExceeded];
+    let expected =
+        [Refusal::QuotaStale, Refusal::AccountQuotaExceeded, Refusal::PortalQuotaExceeded];
     assert!(refusals.is_superset(&expected.into()), "{refusals:?}");
 }
 
@@ -85,7 +108,11 @@ async fn quotas_leave_records_and_digest_in_step() {
 fn damaged_quotas_have_the_same_violations_on_disk_as_in_memory() {
     let dir = tempfile::tempdir().unwrap();
     let mut nth = 0;
-    let real = Twin::of(&history(0)[..6]).ledger.into_changes().into_iter().filter(|change| change.in_ledger().0.is_none());
+    let real = Twin::of(&history(0)[..6])
+        .ledger
+        .into_changes()
+        .into_iter()
+        .filter(|change| change.in_ledger().0.is_none());
     let damage = |mut record| {
         if let Change::Quota(quota) = &mut record {
             nth += 1;
@@ -97,10 +124,16 @@ fn damaged_quotas_have_the_same_violations_on_disk_as_in_memory() {
     let damaged: Vec<_> = real.filter_map(damage).collect();
     drop(open_ledger(dir.path()).unwrap());
     in_the_database(dir.path(), |database| {
-        damaged.iter().map(EncodedRecord::of).for_each(|record| database.put(record.key, record.value).unwrap());
+        damaged
+            .iter()
+            .map(EncodedRecord::of)
+            .for_each(|record| database.put(record.key, record.value).unwrap());
         database.flush().unwrap();
     });
     let on_disk = violations_on_disk(&open_ledger(dir.path()).unwrap().scan(), dir.path()).unwrap();
     assert_eq!(on_disk, violations(&MemoryLedger::from_iter(damaged)));
-    assert!(on_disk.len() >= 2 && on_disk.iter().all(|it| matches!(it, Violation::QuotaWrong { .. })), "{on_disk:?}");
+    assert!(
+        on_disk.len() >= 2 && on_disk.iter().all(|it| matches!(it, Violation::QuotaWrong { .. })),
+        "{on_disk:?}"
+    );
 }

@@ -1,28 +1,32 @@
 //! Random histories that are lost and restored twice, on disk and in memory.
 //!
 //! The buyers keep what every history answered. No serial may be on two of their documents, and
-//! every receipt must put its document and its seal back, in any order and among any other commands.
+//! every receipt must put its document and its seal back, in any order and among any other
+//! commands.
 
 use std::collections::BTreeMap;
 
 use stampede::domain::invariants::{account_indexes_match_records, violations};
 use stampede::domain::series::SeriesTerms;
 use stampede::domain::{
-    Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, OrderId, Outcome, PaymentDetails, PaymentOutcome, Refusal,
-    Rupiah, SeriesCode, SettlementReference, StampNumber, Stamping,
+    Command, DocumentDigest, FeatureLevel, LedgerTime, LedgerView, OrderId, Outcome,
+    PaymentDetails, PaymentOutcome, Refusal, Rupiah, SeriesCode, SettlementReference, StampNumber,
+    Stamping,
 };
 use stampede::storage::offline::violations_on_disk;
-use stampede::storage::{ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, codec};
+use stampede::storage::{
+    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, codec,
+};
 use stampede::testing::{
-    DocumentCommand, DocumentRef, LeaseChange, LostSale, LostStamping, Origin, RecoveryCommand, RecoveryTerms, SealedFile,
-    StampSource,
+    DocumentCommand, DocumentRef, LeaseChange, LostSale, LostStamping, Origin, RecoveryCommand,
+    RecoveryTerms, SealedFile, StampSource,
 };
 
 use super::contents;
 use super::documents::{random_seal, random_stamp};
 use crate::support::{
-    Dice, Twin, assert_sound, entry, open_ledger, payment_name, place_order, position, quantity_of, random_command,
-    record_payment, series_code, stamp_document,
+    Dice, Twin, assert_sound, entry, open_ledger, payment_name, place_order, position, quantity_of,
+    random_command, record_payment, series_code, stamp_document,
 };
 
 const CAPACITY: u64 = 5_000;
@@ -43,11 +47,22 @@ struct World {
 impl World {
     fn new() -> Self {
         let mut world = Self::default();
-        let raise = CommandBatch::of_cluster(LedgerTime(1), ClusterCommand::RaiseLevel { level: FeatureLevel::LATEST });
+        let raise = CommandBatch::of_cluster(
+            LedgerTime(1),
+            ClusterCommand::RaiseLevel { level: FeatureLevel::LATEST },
+        );
         world.log.push(CommittedEntry { position: position(0), body: EntryBody::Commands(raise) });
         world.twin.apply(&world.log);
-        let open =
-            |number| SeriesTerms::new(series_code(number), StampNumber::new(0).unwrap(), CAPACITY, 10_000, 3_000, [7; 8]);
+        let open = |number| {
+            SeriesTerms::new(
+                series_code(number),
+                StampNumber::new(0).unwrap(),
+                CAPACITY,
+                10_000,
+                3_000,
+                [7; 8],
+            )
+        };
         world.execute((0..2).map(|number| Command::OpenSeries(open(number).unwrap())).collect());
         world.take_lease();
         world
@@ -57,7 +72,12 @@ impl World {
         self.ceiling += LEASE;
         let Ok(totals) = self.twin.ledger.totals();
         let ceilings = (0..2).map(|number| (series_code(number), self.ceiling)).collect();
-        let change = LeaseChange { revision: totals.recovery.leases.revision, target: Some("t".into()), record: 1, ceilings };
+        let change = LeaseChange {
+            revision: totals.recovery.leases.revision,
+            target: Some("t".into()),
+            record: 1,
+            ceilings,
+        };
         self.execute(vec![RecoveryCommand::SetLeases(change).into()]);
     }
 
@@ -65,8 +85,13 @@ impl World {
     fn restore(&mut self, lost_entries: usize) {
         self.log.truncate(self.log.len() - lost_entries);
         self.twin = Twin::of(&self.log);
-        let skip = |number| Command::SkipSerials { series: series_code(number), floor: self.ceiling };
-        self.execute(vec![Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 }, skip(0), skip(1)]);
+        let skip =
+            |number| Command::SkipSerials { series: series_code(number), floor: self.ceiling };
+        self.execute(vec![
+            Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 },
+            skip(0),
+            skip(1),
+        ]);
         self.execute(vec![RecoveryCommand::Begin(RecoveryTerms::default()).into()]);
         self.take_lease();
     }
@@ -76,8 +101,14 @@ impl World {
         self.log.push(entry(index, 1_000 + index * 60, commands.clone()));
         let replies = self.twin.apply(&self.log[self.log.len() - 1..]).remove(0);
         for (command, reply) in commands.iter().zip(replies) {
-            assert_eq!(codec::command_from_proto(&codec::command_to_proto(command)).as_ref(), Ok(command));
-            assert_eq!(codec::reply_from_proto(&codec::reply_to_proto(&reply)).as_ref(), Ok(&reply));
+            assert_eq!(
+                codec::command_from_proto(&codec::command_to_proto(command)).as_ref(),
+                Ok(command)
+            );
+            assert_eq!(
+                codec::reply_from_proto(&codec::reply_to_proto(&reply)).as_ref(),
+                Ok(&reply)
+            );
             self.observe(command, &reply.outcome);
         }
         assert_eq!(violations(&self.twin.ledger), [], "after {commands:?}");
@@ -85,33 +116,63 @@ impl World {
 
     fn observe(&mut self, command: &Command, outcome: &Outcome) {
         match (command, outcome) {
-            (Command::RecordPayment { order, .. }, Outcome::PaymentRecorded(PaymentOutcome::Applied(serials))) => {
+            (
+                Command::RecordPayment { order, .. },
+                Outcome::PaymentRecorded(PaymentOutcome::Applied(serials)),
+            ) => {
                 for number in serials.numbers() {
-                    assert_eq!(self.sellers.entry((serials.series, number)).or_insert(*order), order, "sold twice");
+                    assert_eq!(
+                        self.sellers.entry((serials.series, number)).or_insert(*order),
+                        order,
+                        "sold twice"
+                    );
                 }
                 self.receipts.extend(self.sale(*order).map(|sale| (sale, None, None)));
             }
-            (_, &(Outcome::DocumentStamped { series, number } | Outcome::StampedFromAccount { series, number, .. })) => {
+            (
+                _,
+                &(Outcome::DocumentStamped { series, number }
+                | Outcome::StampedFromAccount { series, number, .. }),
+            ) => {
                 let stamping = self.stamping(series, number);
                 let (order, document) = request_of(command, outcome);
-                let printed = self.documents.entry((series, number)).or_insert((order, document, stamping.reference));
-                assert_eq!(*printed, (order, document, stamping.reference), "{series} {number:?} is on two documents");
-                self.receipts
-                    .extend(self.sale(order).map(|sale| (sale, Some(LostStamping { order, document, ..stamping }), None)));
+                let printed = self.documents.entry((series, number)).or_insert((
+                    order,
+                    document,
+                    stamping.reference,
+                ));
+                assert_eq!(
+                    *printed,
+                    (order, document, stamping.reference),
+                    "{series} {number:?} is on two documents"
+                );
+                self.receipts.extend(
+                    self.sale(order).map(|sale| {
+                        (sale, Some(LostStamping { order, document, ..stamping }), None)
+                    }),
+                );
             }
             (Command::Document(command), Outcome::SealRecorded { .. }) => {
-                let DocumentCommand::RecordSeal(seal) = **command else { panic!("{command:?} recorded a seal") };
+                let DocumentCommand::RecordSeal(seal) = **command else {
+                    panic!("{command:?} recorded a seal")
+                };
                 let stamping = self.stamping(seal.series, seal.number);
-                self.receipts.extend(self.sale(stamping.order).map(|sale| (sale, Some(stamping), Some(seal))));
+                self.receipts.extend(
+                    self.sale(stamping.order).map(|sale| (sale, Some(stamping), Some(seal))),
+                );
             }
             (Command::Recovery(command), Outcome::Refused(refusal)) => {
                 let is_receipt = matches!(
                     **command,
-                    RecoveryCommand::RestoreSale(_) | RecoveryCommand::RestoreStamping(_) | RecoveryCommand::RestoreSeal(_)
+                    RecoveryCommand::RestoreSale(_)
+                        | RecoveryCommand::RestoreStamping(_)
+                        | RecoveryCommand::RestoreSeal(_)
                 );
                 assert!(!is_receipt, "{refusal} for {command:?}");
             }
-            (_, Outcome::Refused(refusal)) => assert!(![Refusal::LeaseExhausted, Refusal::NoReplacement].contains(refusal)),
+            (_, Outcome::Refused(refusal)) => {
+                assert!(![Refusal::LeaseExhausted, Refusal::NoReplacement].contains(refusal))
+            }
             _ => {}
         }
     }
@@ -156,24 +217,38 @@ impl World {
             2..4 => record_payment(number, number, price),
             4..7 => stamp_document(number, dice.below(9)),
             7 if !self.receipts.is_empty() => {
-                return self.redeem(usize::try_from(dice.below(self.receipts.len() as u64)).unwrap());
+                return self
+                    .redeem(usize::try_from(dice.below(self.receipts.len() as u64)).unwrap());
             }
             8 if dice.below(2) == 0 => RecoveryCommand::ReapplyPayment { payment }.into(),
             8 => {
                 let late = 40 + number;
                 let paid = record_payment(late, late, u64::from(quantity_of(late)) * 10_000);
-                return vec![paid, place_order(late), RecoveryCommand::ReapplyPayment { payment: payment_name(late) }.into()];
+                return vec![
+                    paid,
+                    place_order(late),
+                    RecoveryCommand::ReapplyPayment { payment: payment_name(late) }.into(),
+                ];
             }
             9 if dice.below(3) == 0 => {
-                let amount = Rupiah::from_idr([price, price / 4 * 3, 10_000][usize::try_from(dice.below(3)).unwrap()]);
-                RecoveryCommand::RecordLostPayout { payment, amount, reference: SettlementReference::new("t2").unwrap() }.into()
+                let amount = Rupiah::from_idr(
+                    [price, price / 4 * 3, 10_000][usize::try_from(dice.below(3)).unwrap()],
+                );
+                RecoveryCommand::RecordLostPayout {
+                    payment,
+                    amount,
+                    reference: SettlementReference::new("t2").unwrap(),
+                }
+                .into()
             }
             10 if dice.below(40) == 0 => RecoveryCommand::Finish.into(),
             14..16 => random_stamp(dice, number),
             16..18 => random_seal(dice, &self.twin.ledger),
             // A payment is for one order in every history.
             _ => match random_command(dice) {
-                Command::RecordPayment { .. } => record_payment(100 + number, number, price + dice.below(2)),
+                Command::RecordPayment { .. } => {
+                    record_payment(100 + number, number, price + dice.below(2))
+                }
                 command => command,
             },
         }]
@@ -193,7 +268,10 @@ fn request_of(command: &Command, outcome: &Outcome) -> (OrderId, DocumentDigest)
         (Command::StampDocument { order, document }, _) => (*order, *document),
         (Command::Document(command), _) => match (&**command, outcome) {
             (DocumentCommand::Stamp { source: StampSource::Order(order), document, .. }, _)
-            | (DocumentCommand::Stamp { document, .. }, Outcome::StampedFromAccount { order, .. }) => (*order, *document),
+            | (
+                DocumentCommand::Stamp { document, .. },
+                Outcome::StampedFromAccount { order, .. },
+            ) => (*order, *document),
             _ => panic!("{command:?} used a stamp"),
         },
         _ => panic!("{command:?} used a stamp"),
@@ -220,20 +298,47 @@ async fn no_serial_is_on_two_documents_and_every_receipt_puts_its_document_back(
         let ledger = open_ledger(dir.path()).unwrap();
         let mut twin = Twin::default();
         for group in world.log.chunks(7) {
-            assert_eq!(ledger.apply(group.to_vec()).await.unwrap(), twin.apply(group), "seed {seed}");
+            assert_eq!(
+                ledger.apply(group.to_vec()).await.unwrap(),
+                twin.apply(group),
+                "seed {seed}"
+            );
         }
-        assert_eq!((ledger.meta(), contents(&ledger)), (twin.meta.clone(), twin.ledger.clone()), "seed {seed}");
+        assert_eq!(
+            (ledger.meta(), contents(&ledger)),
+            (twin.meta.clone(), twin.ledger.clone()),
+            "seed {seed}"
+        );
         assert_sound(&ledger);
         assert_eq!(violations_on_disk(&ledger.scan(), dir.path()).unwrap(), []);
         let view = ledger.view();
-        assert_eq!(account_indexes_match_records(&twin.ledger, &view), Ok(Vec::new()), "seed {seed}");
+        assert_eq!(
+            account_indexes_match_records(&twin.ledger, &view),
+            Ok(Vec::new()),
+            "seed {seed}"
+        );
         for (_, stamping, seal) in &world.receipts {
-            let Some(LostStamping { order, document, series, number, reference, .. }) = *stamping else { continue };
+            let Some(LostStamping { order, document, series, number, reference, .. }) = *stamping
+            else {
+                continue;
+            };
             let found = view.stamping_with(series, number).unwrap().unwrap();
-            assert_eq!((found.order, found.document, found.reference), (order, document, reference));
-            assert!(seal.is_none_or(|seal| view.seals(series, number).unwrap().unwrap().contains(seal.file)), "{seal:?}");
+            assert_eq!(
+                (found.order, found.document, found.reference),
+                (order, document, reference)
+            );
+            assert!(
+                seal.is_none_or(|seal| view
+                    .seals(series, number)
+                    .unwrap()
+                    .unwrap()
+                    .contains(seal.file)),
+                "{seal:?}"
+            );
         }
-        let is_put_back = |stamping: &&Stamping| stamping.reference.is_some() && stamping.recovery.origin == Origin::Restored;
+        let is_put_back = |stamping: &&Stamping| {
+            stamping.reference.is_some() && stamping.recovery.origin == Origin::Restored
+        };
         let counts = view.totals().unwrap().recovery.counts;
         let of_seed = [
             counts.sales_restored,

@@ -1,24 +1,28 @@
-//! Seeded histories in which attempts, claims and failed transfers collide with reversals, voids and
-//! corrections. Every command, reply and record must survive its encoding, on disk and in memory.
+//! Seeded histories in which attempts, claims and failed transfers collide with reversals, voids
+//! and corrections. Every command, reply and record must survive its encoding, on disk and in
+//! memory.
 
 use std::collections::BTreeSet;
 
 use stampede::domain::invariants::{payment_never_changed, refund_only_settled, violations};
 use stampede::domain::{
-    Caller, Command, CorrectionReason, Credential, FeatureLevel, LedgerTime, LedgerView, MemoryLedger, Outcome, PaymentDetails,
-    RefundReason, ReversalKind, ReversedAmount, Role, Rupiah, SettlementReference,
+    Caller, Command, CorrectionReason, Credential, FeatureLevel, LedgerTime, LedgerView,
+    MemoryLedger, Outcome, PaymentDetails, RefundReason, ReversalKind, ReversedAmount, Role,
+    Rupiah, SettlementReference,
 };
 use stampede::storage::offline::violations_on_disk;
-use stampede::storage::{ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, codec};
+use stampede::storage::{
+    ClusterCommand, CommandBatch, CommittedEntry, EntryBody, LedgerStore, codec,
+};
 use stampede::testing::{
-    Channel, ManualEntry, Obstacle, PaidOut, PaymentMethod, RecoveryCommand, RecoveryTerms, RefundCommand, RefundPolicy,
-    RefundStep, StepOf as _,
+    Channel, ManualEntry, Obstacle, PaidOut, PaymentMethod, RecoveryCommand, RecoveryTerms,
+    RefundCommand, RefundPolicy, RefundStep, StepOf as _,
 };
 
 use super::contents;
 use crate::support::{
-    Dice, Twin, assert_refunds_due_counted, assert_sound, entry, open_ledger, open_series, order_id, payment_name, place_order,
-    position, quantity_of, stamp_document,
+    Dice, Twin, assert_refunds_due_counted, assert_sound, entry, open_ledger, open_series,
+    order_id, payment_name, place_order, position, quantity_of, stamp_document,
 };
 
 const SEEDS: u64 = 600;
@@ -31,7 +35,12 @@ fn pick<T: Clone>(dice: &mut Dice, choices: &[T]) -> T {
     choices[usize::try_from(dice.below(choices.len() as u64)).unwrap()].clone()
 }
 
-fn any_reference(dice: &mut Dice, ledger: &MemoryLedger, number: u64, is_known: bool) -> SettlementReference {
+fn any_reference(
+    dice: &mut Dice,
+    ledger: &MemoryLedger,
+    number: u64,
+    is_known: bool,
+) -> SettlementReference {
     let known = transfers(ledger, number);
     if is_known && !known.is_empty() {
         pick(dice, &known)
@@ -44,32 +53,52 @@ fn any_reference(dice: &mut Dice, ledger: &MemoryLedger, number: u64, is_known: 
 fn transfers(ledger: &MemoryLedger, number: u64) -> Vec<SettlementReference> {
     let payment = ledger.peek_payment(&payment_name(number));
     let refund = ledger.peek_refund(&payment_name(number));
-    let reversals = payment.iter().flat_map(|payment| &payment.reversals).map(|reversal| &reversal.reference);
-    let settlements = refund.iter().flat_map(|it| it.payout.parts.iter().map(|part| &part.settlement).chain(&it.settled));
+    let reversals =
+        payment.iter().flat_map(|payment| &payment.reversals).map(|reversal| &reversal.reference);
+    let settlements = refund
+        .iter()
+        .flat_map(|it| it.payout.parts.iter().map(|part| &part.settlement).chain(&it.settled));
     reversals.chain(settlements.map(|settlement| &settlement.reference)).cloned().collect()
 }
 
 /// Looks at the ledger, so that most steps name the attempt that is there.
 fn any_step(dice: &mut Dice, ledger: &MemoryLedger, number: u64) -> RefundStep {
     let refund = ledger.peek_refund(&payment_name(number));
-    let (payout, due) = refund.map_or((Default::default(), Rupiah::from_idr(1)), |it| (it.payout.clone(), it.amount));
+    let (payout, due) = refund
+        .map_or((Default::default(), Rupiah::from_idr(1)), |it| (it.payout.clone(), it.amount));
     let reference = any_reference(dice, ledger, number, false);
     let next_link = Channel::Link(payout.links + 1);
     let attempts = payout.attempts();
-    let obstacle = pick(dice, &[Obstacle::LowBalance, Obstacle::WindowClosed, Obstacle::LinkFailed]);
+    let obstacle =
+        pick(dice, &[Obstacle::LowBalance, Obstacle::WindowClosed, Obstacle::LinkFailed]);
     let (channel, amount, sends, known) =
-        payout.attempt.map_or((Channel::Refund, due, 1, None), |it| (it.channel, it.amount, it.sends, it.reference));
+        payout.attempt.map_or((Channel::Refund, due, 1, None), |it| {
+            (it.channel, it.amount, it.sends, it.reference)
+        });
     let paid = match channel {
         Channel::Refund => PaidOut::Refund(ReversedAmount::Part(amount)),
         Channel::Link(link) => PaidOut::Link(link, amount),
     };
     match dice.below(18) {
-        0..5 => RefundStep::Start { number: attempts + 1, channel: pick(dice, &[Channel::Refund, next_link]), amount: due },
+        0..5 => RefundStep::Start {
+            number: attempts + 1,
+            channel: pick(dice, &[Channel::Refund, next_link]),
+            amount: due,
+        },
         5 | 6 => RefundStep::Defer { attempts, obstacle },
         7 => RefundStep::Resend { number: attempts, sends },
-        8 => RefundStep::Accept { number: attempts + pick(dice, &[0, 0, 2]), channel, amount, reference },
+        8 => RefundStep::Accept {
+            number: attempts + pick(dice, &[0, 0, 2]),
+            channel,
+            amount,
+            reference,
+        },
         9 => RefundStep::Fail { number: attempts, sends, obstacle, reference: known },
-        10..13 => RefundStep::RecordPayout { number: attempts, paid, reference: known.unwrap_or(reference) },
+        10..13 => RefundStep::RecordPayout {
+            number: attempts,
+            paid,
+            reference: known.unwrap_or(reference),
+        },
         13 => RefundStep::Claim { batch: reference },
         14 => RefundStep::Unclaim { batch: payout.claim.map_or(reference, |claim| claim.batch) },
         15 => pick(dice, &[RefundStep::Retry, RefundStep::Abandon { number: attempts }]),
@@ -89,33 +118,52 @@ fn any_command(dice: &mut Dice, ledger: &MemoryLedger) -> Command {
     match dice.below(30) {
         0..2 => paid(number, pick(dice, &[0, 141, 12_000])),
         2..7 => {
-            let amounts =
-                [ReversedAmount::Part(some), ReversedAmount::Part(due), ReversedAmount::Total(some), ReversedAmount::Whole];
+            let amounts = [
+                ReversedAmount::Part(some),
+                ReversedAmount::Part(due),
+                ReversedAmount::Total(some),
+                ReversedAmount::Whole,
+            ];
             let kind = pick(dice, &[ReversalKind::Refund, ReversalKind::Chargeback]);
             Command::ReversePayment { payment, reference, kind, amount: pick(dice, &amounts) }
         }
-        7..13 => RefundStep::FailTransfer { reference: any_reference(dice, ledger, number, true) }.of(payment),
+        7..13 => RefundStep::FailTransfer { reference: any_reference(dice, ledger, number, true) }
+            .of(payment),
         13..16 => Command::SettleRefund { payment, amount: due, reference },
         16 => pick(dice, &[Command::VoidOrder { order }, Command::VoidForSellerFault { order }]),
         17 if dice.below(2) == 0 => stamp_document(ORDER, pick(dice, &[0, 1, 2])),
         18 => {
-            let settled = refund.and_then(|refund| refund.settled.as_ref()).map(|settlement| settlement.place);
-            let wrong = settled.or(ledger.peek_payment(&payment).map(|payment| payment.recorded).filter(|_| number != ORDER));
+            let settled = refund
+                .and_then(|refund| refund.settled.as_ref())
+                .map(|settlement| settlement.place);
+            let wrong = settled.or(ledger
+                .peek_payment(&payment)
+                .map(|payment| payment.recorded)
+                .filter(|_| number != ORDER));
             let reason = CorrectionReason::new("mistyped").unwrap();
             wrong.map_or(paid(number, 0), |entry| Command::CorrectEntry { payment, entry, reason })
         }
-        19 => RecoveryCommand::RecordLostPayout { payment, amount: pick(dice, &[due, some]), reference }.into(),
+        19 => RecoveryCommand::RecordLostPayout {
+            payment,
+            amount: pick(dice, &[due, some]),
+            reference,
+        }
+        .into(),
         _ => match any_step(dice, ledger, number) {
-            step @ (RefundStep::Approve(_) | RefundStep::Claim { .. }) => {
-                step.of(payment).given_by(Caller::new(Role::Clerk, "sari", Credential::ApiKey).unwrap())
-            }
+            step @ (RefundStep::Approve(_) | RefundStep::Claim { .. }) => step
+                .of(payment)
+                .given_by(Caller::new(Role::Clerk, "sari", Credential::ApiKey).unwrap()),
             step => step.of(payment),
         },
     }
 }
 
 fn paid(number: u64, fee: u64) -> Command {
-    let details = PaymentDetails { fee: Rupiah::from_idr(fee), method: Some(PaymentMethod::Qris), ..PaymentDetails::default() };
+    let details = PaymentDetails {
+        fee: Rupiah::from_idr(fee),
+        method: Some(PaymentMethod::Qris),
+        ..PaymentDetails::default()
+    };
     let amount = Rupiah::from_idr(u64::from(quantity_of(ORDER)) * 10_000 + fee);
     Command::record_payment(payment_name(number), order_id(ORDER), amount, details)
 }
@@ -132,16 +180,35 @@ struct World {
 impl World {
     fn new(seed: u64) -> Self {
         let mut world = Self { seed, ..Self::default() };
-        let raise = CommandBatch::of_cluster(LedgerTime(1), ClusterCommand::RaiseLevel { level: FeatureLevel::LATEST });
+        let raise = CommandBatch::of_cluster(
+            LedgerTime(1),
+            ClusterCommand::RaiseLevel { level: FeatureLevel::LATEST },
+        );
         world.log.push(CommittedEntry { position: position(0), body: EntryBody::Commands(raise) });
         world.twin.apply(&world.log);
         let daily_cap = Rupiah::from_idr(200_000);
-        let policy =
-            RefundPolicy { version: 1, midtrans: true, xendit: true, payout_links: true, daily_cap, ..Default::default() };
-        let recovery = [RecoveryCommand::Begin(RecoveryTerms::default()).into(), RecoveryCommand::Finish.into()];
-        let opening = [open_series(0), open_series(1), RefundCommand::SetPolicy(policy).into(), place_order(ORDER)];
+        let policy = RefundPolicy {
+            version: 1,
+            midtrans: true,
+            xendit: true,
+            payout_links: true,
+            daily_cap,
+            ..Default::default()
+        };
+        let recovery = [
+            RecoveryCommand::Begin(RecoveryTerms::default()).into(),
+            RecoveryCommand::Finish.into(),
+        ];
+        let opening = [
+            open_series(0),
+            open_series(1),
+            RefundCommand::SetPolicy(policy).into(),
+            place_order(ORDER),
+        ];
         let commands = opening.into_iter().chain([paid(ORDER, seed % 3 * 2_500)]);
-        commands.chain(recovery.into_iter().filter(|_| seed.is_multiple_of(2))).for_each(|command| world.execute(&command));
+        commands
+            .chain(recovery.into_iter().filter(|_| seed.is_multiple_of(2)))
+            .for_each(|command| world.execute(&command));
         world
     }
 
@@ -150,21 +217,42 @@ impl World {
         let before = self.twin.ledger.clone();
         let seed = self.seed;
         // After the opening, each entry is five minutes later, so that attempts can be abandoned.
-        self.log.push(entry(index, 1_000 + index.saturating_sub(8) * 300_000, vec![command.clone()]));
+        self.log.push(entry(
+            index,
+            1_000 + index.saturating_sub(8) * 300_000,
+            vec![command.clone()],
+        ));
         let reply = self.twin.apply(&self.log[self.log.len() - 1..]).remove(0).remove(0);
         let ledger = &self.twin.ledger;
-        assert_eq!(codec::command_from_proto(&codec::command_to_proto(command)).as_ref(), Ok(command));
+        assert_eq!(
+            codec::command_from_proto(&codec::command_to_proto(command)).as_ref(),
+            Ok(command)
+        );
         assert_eq!(codec::reply_from_proto(&codec::reply_to_proto(&reply)).as_ref(), Ok(&reply));
         assert_eq!(violations(ledger), [], "seed {seed}: after {command:?}");
         for refund in ledger.all_refunds() {
-            assert_eq!(codec::decode_refund(&codec::encode_refund(refund)).as_ref(), Ok(refund), "seed {seed}");
+            assert_eq!(
+                codec::decode_refund(&codec::encode_refund(refund)).as_ref(),
+                Ok(refund),
+                "seed {seed}"
+            );
         }
         for payment in ledger.all_payments() {
-            assert_eq!(codec::decode_payment(&codec::encode_payment(payment)).as_ref(), Ok(payment), "seed {seed}");
+            assert_eq!(
+                codec::decode_payment(&codec::encode_payment(payment)).as_ref(),
+                Ok(payment),
+                "seed {seed}"
+            );
         }
-        for payment in before.all_payments().filter(|_| !matches!(reply.outcome, Outcome::EntryCorrected(_))) {
+        for payment in
+            before.all_payments().filter(|_| !matches!(reply.outcome, Outcome::EntryCorrected(_)))
+        {
             let name = &payment.name;
-            assert_eq!(payment_never_changed(Some(payment), ledger.peek_payment(name)), Ok(()), "seed {seed}: {command:?}");
+            assert_eq!(
+                payment_never_changed(Some(payment), ledger.peek_payment(name)),
+                Ok(()),
+                "seed {seed}: {command:?}"
+            );
             assert_eq!(
                 refund_only_settled(before.peek_refund(name), ledger.peek_refund(name)),
                 Ok(()),
@@ -176,7 +264,9 @@ impl World {
             && !reply.replayed
             && !matches!(reply.outcome, Outcome::Refused(_))
         {
-            self.seen.insert(format!("{step:?}").chars().take_while(char::is_ascii_alphabetic).collect());
+            self.seen.insert(
+                format!("{step:?}").chars().take_while(char::is_ascii_alphabetic).collect(),
+            );
         }
     }
 
@@ -184,17 +274,30 @@ impl World {
     fn fail_every_transfer(&mut self) {
         for number in [2, 3] {
             while let Some(reference) = transfers(&self.twin.ledger, number).pop() {
-                self.execute(&RefundStep::FailTransfer { reference: reference.clone() }.of(payment_name(number)));
-                assert!(!transfers(&self.twin.ledger, number).contains(&reference), "seed {}", self.seed);
+                self.execute(
+                    &RefundStep::FailTransfer { reference: reference.clone() }
+                        .of(payment_name(number)),
+                );
+                assert!(
+                    !transfers(&self.twin.ledger, number).contains(&reference),
+                    "seed {}",
+                    self.seed
+                );
             }
         }
         let Ok(totals) = self.twin.ledger.totals();
         let ledger = &self.twin.ledger;
-        assert_eq!([totals.refunded, totals.reversed, totals.lost], [Rupiah::ZERO; 3], "seed {}", self.seed);
+        assert_eq!(
+            [totals.refunded, totals.reversed, totals.lost],
+            [Rupiah::ZERO; 3],
+            "seed {}",
+            self.seed
+        );
         let order = ledger.peek_order(order_id(ORDER)).unwrap();
         let refund = ledger.peek_refund(&payment_name(ORDER));
         let is_buyers_void = !order.is_issued() && order.revoked_stamps() < order.quantity.get();
-        let is_buyers_void = is_buyers_void && refund.is_some_and(|refund| refund.reason != RefundReason::SellerFault);
+        let is_buyers_void = is_buyers_void
+            && refund.is_some_and(|refund| refund.reason != RefundReason::SellerFault);
         let held_max = if is_buyers_void { order.amount.as_idr() / 4 } else { 0 };
         assert!(totals.held.as_idr() <= held_max, "seed {}: {totals:?}", self.seed);
     }
@@ -218,9 +321,17 @@ async fn every_rupiah_is_accounted_for_and_every_record_is_stored_whole() {
         let ledger = open_ledger(dir.path()).unwrap();
         let mut twin = Twin::default();
         for group in world.log.chunks(7) {
-            assert_eq!(ledger.apply(group.to_vec()).await.unwrap(), twin.apply(group), "seed {seed}");
+            assert_eq!(
+                ledger.apply(group.to_vec()).await.unwrap(),
+                twin.apply(group),
+                "seed {seed}"
+            );
         }
-        assert_eq!((ledger.meta(), contents(&ledger)), (twin.meta.clone(), twin.ledger.clone()), "seed {seed}");
+        assert_eq!(
+            (ledger.meta(), contents(&ledger)),
+            (twin.meta.clone(), twin.ledger.clone()),
+            "seed {seed}"
+        );
         assert_sound(&ledger);
         assert_refunds_due_counted(&ledger);
         assert_eq!(violations_on_disk(&ledger.scan(), dir.path()).unwrap(), []);

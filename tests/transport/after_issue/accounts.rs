@@ -18,7 +18,11 @@ use super::{code_reason_effect, id, patiently, payment, place, refused, stamp, s
 use crate::support::{TestNode, series, start_with_series};
 
 pub(super) fn from(account: &str, document: u8) -> v1::StampFromAccountRequest {
-    v1::StampFromAccountRequest { account_id: account.into(), document_sha256: vec![document; 32], ..Default::default() }
+    v1::StampFromAccountRequest {
+        account_id: account.into(),
+        document_sha256: vec![document; 32],
+        ..Default::default()
+    }
 }
 
 pub(super) fn buy(order: u32, account: &str, series: &str, quantity: u32) -> [Command; 2] {
@@ -32,15 +36,27 @@ fn balance_of(account: &str) -> v1::GetBalanceRequest {
 /// The total, and each series as `CODE=STAMPS`.
 pub(super) async fn balance(node: &mut TestNode, account: &str) -> (u64, String) {
     let found = node.client.get_balance(patiently(balance_of(account))).await.unwrap().into_inner();
-    (found.unused, found.series.iter().map(|it| format!("{}={}", it.series_code, it.unused)).collect::<Vec<_>>().join(" "))
+    (
+        found.unused,
+        found
+            .series
+            .iter()
+            .map(|it| format!("{}={}", it.series_code, it.unused))
+            .collect::<Vec<_>>()
+            .join(" "),
+    )
 }
 
 fn orders_of(account: &str) -> v1::ListAccountOrdersRequest {
     v1::ListAccountOrdersRequest { account_id: account.into(), ..Default::default() }
 }
 
-async fn page(node: &mut TestNode, request: &v1::ListAccountOrdersRequest) -> (Vec<String>, String) {
-    let page = node.client.list_account_orders(patiently(request.clone())).await.unwrap().into_inner();
+async fn page(
+    node: &mut TestNode,
+    request: &v1::ListAccountOrdersRequest,
+) -> (Vec<String>, String) {
+    let page =
+        node.client.list_account_orders(patiently(request.clone())).await.unwrap().into_inner();
     (page.orders.into_iter().map(|order| order.order_id).collect(), page.next_page_token)
 }
 
@@ -49,8 +65,20 @@ async fn balance_falls_with_each_new_document_and_a_repeat_gets_the_same_stamp()
     let mut node = start_with_series().await;
     node.admin.open_series(series("BBB")).await.unwrap();
     assert_eq!(balance(&mut node, "ani").await, (0, String::new()));
-    let bought = [buy(1, "ani", "AAA", 5), buy(2, "ani", "BBB", 1), buy(3, "ani", "AAA", 2), buy(4, "budi", "AAA", 9)];
-    submit_all(&mut node, bought.into_iter().flatten().chain([place(5, "ani", "AAA", 7), Command::VoidOrder(void(1))])).await;
+    let bought = [
+        buy(1, "ani", "AAA", 5),
+        buy(2, "ani", "BBB", 1),
+        buy(3, "ani", "AAA", 2),
+        buy(4, "budi", "AAA", 9),
+    ];
+    submit_all(
+        &mut node,
+        bought
+            .into_iter()
+            .flatten()
+            .chain([place(5, "ani", "AAA", 7), Command::VoidOrder(void(1))]),
+    )
+    .await;
     assert_eq!(balance(&mut node, "ani").await, (3, "AAA=2 BBB=1".into()));
 
     let first = node.client.stamp_from_account(from("ani", 1)).await.unwrap().into_inner();
@@ -58,18 +86,31 @@ async fn balance_falls_with_each_new_document_and_a_repeat_gets_the_same_stamp()
         (&first.order_id, &*first.series_code, first.number, first.receipt.unwrap().replayed),
         (&id(2), "BBB", 1, false)
     );
-    let check = v1::VerifySerialRequest { code: first.code.clone(), document_sha256: vec![1; 32], ..Default::default() };
+    let check = v1::VerifySerialRequest {
+        code: first.code.clone(),
+        document_sha256: vec![1; 32],
+        ..Default::default()
+    };
     assert!(node.client.verify_serial(check).await.unwrap().into_inner().document_matches);
     let named = node.client.stamp_document(stamp(3, 2)).await.unwrap().into_inner();
     let unnamed = node.client.stamp_from_account(from("ani", 2)).await.unwrap().into_inner();
-    assert_eq!((unnamed.code, unnamed.receipt.unwrap().position), (named.code, named.receipt.unwrap().position));
+    assert_eq!(
+        (unnamed.code, unnamed.receipt.unwrap().position),
+        (named.code, named.receipt.unwrap().position)
+    );
     assert_eq!(balance(&mut node, "ani").await, (1, "AAA=1".into()));
 
     node.client.stamp_from_account(from("ani", 3)).await.unwrap();
     let exhausted = node.client.stamp_from_account(from("ani", 4)).await.unwrap_err();
-    assert_eq!(code_reason_effect(&exhausted), refused(Code::FailedPrecondition, "BALANCE_EXHAUSTED"));
+    assert_eq!(
+        code_reason_effect(&exhausted),
+        refused(Code::FailedPrecondition, "BALANCE_EXHAUSTED")
+    );
     submit_all(&mut node, [payment(5, 5, 70_000)]).await;
-    assert_eq!(node.client.stamp_from_account(from("ani", 4)).await.unwrap().into_inner().order_id, id(5));
+    assert_eq!(
+        node.client.stamp_from_account(from("ani", 4)).await.unwrap().into_inner().order_id,
+        id(5)
+    );
     let receipt = first.receipt.map(|receipt| v1::Receipt { replayed: true, ..receipt });
     let again = node.client.stamp_from_account(from("ani", 1)).await.unwrap().into_inner();
     assert_eq!(again, v1::StampFromAccountResponse { receipt, present: again.present, ..first });
@@ -82,21 +123,39 @@ async fn duplicates_use_one_stamp_within_a_batch_and_across_concurrent_calls() {
     let mut node = start_with_series().await;
     let stamps = [1, 1, 2, 3].map(|document| Command::StampFromAccount(from("ani", document)));
     let summarise = |result: &CommandResponse| match result {
-        CommandResponse::StampFromAccount(it) => format!("{} {}", it.number, it.receipt.unwrap().replayed),
+        CommandResponse::StampFromAccount(it) => {
+            format!("{} {}", it.number, it.receipt.unwrap().replayed)
+        }
         CommandResponse::Error(error) => error.reason.clone(),
         other => panic!("{other:?}"),
     };
     let results = submit_all(&mut node, buy(1, "ani", "AAA", 2).into_iter().chain(stamps)).await;
-    assert_eq!(results[2..].iter().map(summarise).collect::<Vec<_>>(), ["1 false", "1 true", "2 false", "BALANCE_EXHAUSTED"]);
+    assert_eq!(
+        results[2..].iter().map(summarise).collect::<Vec<_>>(),
+        ["1 false", "1 true", "2 false", "BALANCE_EXHAUSTED"]
+    );
 
     submit_all(&mut node, (2..22).flat_map(|order| buy(order, "ani", "AAA", 1))).await;
     let calls = (0..80).map(|nth| {
         let mut client = node.client.clone();
         let document = 10 + nth % 10;
-        async move { (document, client.stamp_from_account(patiently(from("ani", document))).await.unwrap().into_inner().number) }
+        async move {
+            (
+                document,
+                client
+                    .stamp_from_account(patiently(from("ani", document)))
+                    .await
+                    .unwrap()
+                    .into_inner()
+                    .number,
+            )
+        }
     });
     let pairs: BTreeSet<_> = join_all(calls).await.into_iter().collect();
-    assert_eq!((pairs.len(), pairs.iter().map(|(_, number)| *number).collect::<BTreeSet<_>>()), (10, (3..13).collect()));
+    assert_eq!(
+        (pairs.len(), pairs.iter().map(|(_, number)| *number).collect::<BTreeSet<_>>()),
+        (10, (3..13).collect())
+    );
     assert_eq!(balance(&mut node, "ani").await.0, 10);
     node.stop().await;
 }
@@ -111,9 +170,23 @@ async fn history_has_the_command_and_its_event_names_the_order() {
     let entries: Vec<_> = log.try_collect().await.unwrap();
     assert_eq!(entries[0].commands[0].command, Some(Logged::StampFromAccount(from("ani", 1))));
     let watch = WatchLedgerRequest { from_index, ..Default::default() };
-    let entry = node.admin.watch_ledger(watch).await.unwrap().into_inner().next().await.unwrap().unwrap().entry.unwrap();
+    let entry = node
+        .admin
+        .watch_ledger(watch)
+        .await
+        .unwrap()
+        .into_inner()
+        .next()
+        .await
+        .unwrap()
+        .unwrap()
+        .entry
+        .unwrap();
     let Some(Event::DocumentStamped(event)) = &entry.events[0].event else { panic!("{entry:?}") };
-    assert_eq!((&event.order_id, event.number, &event.document_sha256), (&id(1), stamped.number, &vec![1; 32]));
+    assert_eq!(
+        (&event.order_id, event.number, &event.document_sha256),
+        (&id(1), stamped.number, &vec![1; 32])
+    );
     node.stop().await;
 }
 
@@ -122,7 +195,11 @@ async fn orders_are_listed_newest_first_whatever_their_ids() {
     let mut node = start_with_series().await;
     let placed = [(5, "ani"), (1, "ani"), (2, "ani.b"), (9, "ani"), (3, "ani"), (7, "ani")];
     submit_all(&mut node, placed.map(|(order, account)| place(order, account, "AAA", 1))).await;
-    submit_all(&mut node, [payment(1, 1, 10_000), Command::CancelOrder(v1::CancelOrderRequest { order_id: id(3) })]).await;
+    submit_all(
+        &mut node,
+        [payment(1, 1, 10_000), Command::CancelOrder(v1::CancelOrderRequest { order_id: id(3) })],
+    )
+    .await;
     assert_eq!(page(&mut node, &orders_of("budi")).await, (vec![], String::new()));
 
     let mut request = v1::ListAccountOrdersRequest { page_size: 2, ..orders_of("ani") };
@@ -142,13 +219,18 @@ async fn orders_are_listed_newest_first_whatever_their_ids() {
 async fn account_with_more_orders_than_one_read_examines_is_counted_and_listed_whole() {
     let mut node = start_with_series().await;
     let orders = LIST_RECORDS_EXAMINED_MAX as u32 + 1;
-    node.admin.open_series(OpenSeriesRequest { capacity: 1_000_000, ..series("BBB") }).await.unwrap();
+    node.admin
+        .open_series(OpenSeriesRequest { capacity: 1_000_000, ..series("BBB") })
+        .await
+        .unwrap();
     let bought = (1..=orders).flat_map(|order| buy(order, "reseller", "BBB", 1));
     submit_all(&mut node, [place(0, "reseller", "AAA", 1)].into_iter().chain(bought)).await;
     assert_eq!(balance(&mut node, "reseller").await, (orders.into(), format!("BBB={orders}")));
 
-    let mut request =
-        v1::ListAccountOrdersRequest { states: vec![OrderState::AwaitingPayment.into()], ..orders_of("reseller") };
+    let mut request = v1::ListAccountOrdersRequest {
+        states: vec![OrderState::AwaitingPayment.into()],
+        ..orders_of("reseller")
+    };
     let first;
     (first, request.page_token) = page(&mut node, &request).await;
     assert_eq!((first, page(&mut node, &request).await), (vec![], (vec![id(0)], String::new())));
@@ -158,9 +240,17 @@ async fn account_with_more_orders_than_one_read_examines_is_counted_and_listed_w
 #[tokio::test]
 async fn stock_leaves_out_what_is_issued_or_reserved() {
     let mut node = start_with_series().await;
-    node.admin.open_series(OpenSeriesRequest { face_value_idr: 6_000, capacity: 4, ..series("BBB") }).await.unwrap();
-    submit_all(&mut node, buy(1, "ani", "AAA", 3).into_iter().chain([place(2, "ani", "AAA", 7), place(3, "ani", "BBB", 4)]))
-        .await;
+    node.admin
+        .open_series(OpenSeriesRequest { face_value_idr: 6_000, capacity: 4, ..series("BBB") })
+        .await
+        .unwrap();
+    submit_all(
+        &mut node,
+        buy(1, "ani", "AAA", 3)
+            .into_iter()
+            .chain([place(2, "ani", "AAA", 7), place(3, "ani", "BBB", 4)]),
+    )
+    .await;
     let stock = |code: &str, free, face_value_idr| v1::SeriesStock {
         series_code: code.into(),
         free,
@@ -181,19 +271,57 @@ pub(super) fn in_drill<T>(message: T) -> Request<T> {
 #[tokio::test]
 async fn drill_and_real_ledger_do_not_share_an_account() {
     let mut node = start_with_series().await;
-    submit_all(&mut node, buy(1, "ani", "AAA", 2).into_iter().chain([Command::StampFromAccount(from("ani", 1))])).await;
+    submit_all(
+        &mut node,
+        buy(1, "ani", "AAA", 2).into_iter().chain([Command::StampFromAccount(from("ani", 1))]),
+    )
+    .await;
     let refusal = node.client.stamp_from_account(in_drill(from("ani", 1))).await.unwrap_err();
-    assert_eq!(code_reason_effect(&refusal), refused(Code::FailedPrecondition, "BALANCE_EXHAUSTED"));
+    assert_eq!(
+        code_reason_effect(&refusal),
+        refused(Code::FailedPrecondition, "BALANCE_EXHAUSTED")
+    );
     node.admin.open_series(in_drill(series("BBB"))).await.unwrap();
-    let commands = buy(2, "ani", "BBB", 5).map(|command| v1::Command { command: Some(command) }).into();
-    node.client.submit_batch(in_drill(v1::SubmitBatchRequest { batch_id: 1, commands })).await.unwrap();
-    assert_eq!(node.client.stamp_from_account(in_drill(from("ani", 1))).await.unwrap().into_inner().order_id, id(2));
+    let commands =
+        buy(2, "ani", "BBB", 5).map(|command| v1::Command { command: Some(command) }).into();
+    node.client
+        .submit_batch(in_drill(v1::SubmitBatchRequest { batch_id: 1, commands }))
+        .await
+        .unwrap();
+    assert_eq!(
+        node.client
+            .stamp_from_account(in_drill(from("ani", 1)))
+            .await
+            .unwrap()
+            .into_inner()
+            .order_id,
+        id(2)
+    );
 
-    let unused = node.client.get_balance(in_drill(balance_of("ani"))).await.unwrap().into_inner().unused;
-    let orders = node.client.list_account_orders(in_drill(orders_of("ani"))).await.unwrap().into_inner().orders;
-    let stock = node.client.get_stock(in_drill(v1::GetStockRequest::default())).await.unwrap().into_inner().series;
-    assert_eq!((unused, orders.len(), &orders[0].order_id, stock.len(), stock[0].free), (4, 1, &id(2), 1, 95));
-    assert_eq!((balance(&mut node, "ani").await.0, page(&mut node, &orders_of("ani")).await.0), (1, vec![id(1)]));
+    let unused =
+        node.client.get_balance(in_drill(balance_of("ani"))).await.unwrap().into_inner().unused;
+    let orders = node
+        .client
+        .list_account_orders(in_drill(orders_of("ani")))
+        .await
+        .unwrap()
+        .into_inner()
+        .orders;
+    let stock = node
+        .client
+        .get_stock(in_drill(v1::GetStockRequest::default()))
+        .await
+        .unwrap()
+        .into_inner()
+        .series;
+    assert_eq!(
+        (unused, orders.len(), &orders[0].order_id, stock.len(), stock[0].free),
+        (4, 1, &id(2), 1, 95)
+    );
+    assert_eq!(
+        (balance(&mut node, "ani").await.0, page(&mut node, &orders_of("ani")).await.0),
+        (1, vec![id(1)])
+    );
     node.stop().await;
 }
 
@@ -207,21 +335,42 @@ async fn bad_input_names_its_field() {
     for (request, start) in [
         (orders_of(""), "account_id must have 1 to 64 characters"),
         (orders_of("ani/"), "account_id may contain only"),
-        (v1::ListAccountOrdersRequest { states: vec![0], ..orders_of("ani") }, "states must be OrderState values"),
-        (v1::ListAccountOrdersRequest { page_size: 1_001, ..orders_of("ani") }, "page_size must be 0 to 1000"),
-        (v1::ListAccountOrdersRequest { page_token: "next".into(), ..orders_of("ani") }, "page_token must be empty or"),
-        (v1::ListAccountOrdersRequest { consistency: 9, ..orders_of("ani") }, "consistency must be"),
+        (
+            v1::ListAccountOrdersRequest { states: vec![0], ..orders_of("ani") },
+            "states must be OrderState values",
+        ),
+        (
+            v1::ListAccountOrdersRequest { page_size: 1_001, ..orders_of("ani") },
+            "page_size must be 0 to 1000",
+        ),
+        (
+            v1::ListAccountOrdersRequest { page_token: "next".into(), ..orders_of("ani") },
+            "page_token must be empty or",
+        ),
+        (
+            v1::ListAccountOrdersRequest { consistency: 9, ..orders_of("ani") },
+            "consistency must be",
+        ),
     ] {
         check(node.client.list_account_orders(request).await.unwrap_err(), start);
     }
     for (request, start) in [
         (from("", 1), "account_id must have 1 to 64 characters"),
         (from("3171234567890123", 1), "account_id must not be 10 to 16 digits"),
-        (v1::StampFromAccountRequest { document_sha256: vec![1; 64], ..from("ani", 1) }, "document_sha256 must have 32 bytes"),
+        (
+            v1::StampFromAccountRequest { document_sha256: vec![1; 64], ..from("ani", 1) },
+            "document_sha256 must have 32 bytes",
+        ),
     ] {
         check(node.client.stamp_from_account(request).await.unwrap_err(), start);
     }
-    check(node.client.get_balance(balance_of("Budi Santoso")).await.unwrap_err(), "account_id may contain only");
-    check(node.client.get_stock(v1::GetStockRequest { consistency: 9 }).await.unwrap_err(), "consistency must be");
+    check(
+        node.client.get_balance(balance_of("Budi Santoso")).await.unwrap_err(),
+        "account_id may contain only",
+    );
+    check(
+        node.client.get_stock(v1::GetStockRequest { consistency: 9 }).await.unwrap_err(),
+        "consistency must be",
+    );
     node.stop().await;
 }

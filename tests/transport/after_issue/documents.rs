@@ -26,19 +26,39 @@ fn named(document: u8, reference: &str) -> StampFromAccountRequest {
     StampFromAccountRequest { document_ref: reference.into(), ..from("ani", document) }
 }
 
-async fn stamped(node: &mut TestNode, document: u8, reference: &str) -> v1::StampFromAccountResponse {
-    node.client.stamp_from_account(patiently(named(document, reference))).await.unwrap().into_inner()
+async fn stamped(
+    node: &mut TestNode,
+    document: u8,
+    reference: &str,
+) -> v1::StampFromAccountResponse {
+    node.client
+        .stamp_from_account(patiently(named(document, reference)))
+        .await
+        .unwrap()
+        .into_inner()
 }
 
-async fn seal(node: &TestNode, code: &str, document: u8, file: u8) -> Result<v1::RecordSealResponse, Status> {
-    let request =
-        v1::RecordSealRequest { code: code.into(), document_sha256: vec![document; 32], sealed_sha256: vec![file; 32] };
+async fn seal(
+    node: &TestNode,
+    code: &str,
+    document: u8,
+    file: u8,
+) -> Result<v1::RecordSealResponse, Status> {
+    let request = v1::RecordSealRequest {
+        code: code.into(),
+        document_sha256: vec![document; 32],
+        sealed_sha256: vec![file; 32],
+    };
     Ok(documents(node).await.record_seal(patiently(request)).await?.into_inner())
 }
 
 /// Returns `document_matches`, `seal_matches` and `seal_may_be_lost`.
 async fn compare(node: &mut TestNode, code: &str, digest: u8) -> [bool; 3] {
-    let request = v1::VerifySerialRequest { code: code.into(), document_sha256: vec![digest; 32], ..Default::default() };
+    let request = v1::VerifySerialRequest {
+        code: code.into(),
+        document_sha256: vec![digest; 32],
+        ..Default::default()
+    };
     let verified = node.client.verify_serial(patiently(request)).await.unwrap().into_inner();
     assert_eq!((verified.status(), verified.face_value_idr), (v1::SerialStatus::Stamped, 10_000));
     [verified.document_matches, verified.seal_matches, verified.seal_may_be_lost]
@@ -48,7 +68,10 @@ fn list(page_size: u32) -> ListAccountStampsRequest {
     ListAccountStampsRequest { account_id: "ani".into(), page_size, ..Default::default() }
 }
 
-async fn page(node: &TestNode, request: &ListAccountStampsRequest) -> Result<v1::ListAccountStampsResponse, Status> {
+async fn page(
+    node: &TestNode,
+    request: &ListAccountStampsRequest,
+) -> Result<v1::ListAccountStampsResponse, Status> {
     Ok(documents(node).await.list_account_stamps(patiently(request.clone())).await?.into_inner())
 }
 
@@ -73,7 +96,8 @@ fn assert_invalid(status: &Status, start: &str) {
 #[tokio::test]
 async fn reference_names_one_stamp_and_every_repeat_gets_the_first_response() {
     let mut node = start_with_series().await;
-    submit_all(&mut node, [buy(1, "ani", "AAA", 3), buy(2, "ani", "AAA", 1)].into_iter().flatten()).await;
+    submit_all(&mut node, [buy(1, "ani", "AAA", 3), buy(2, "ani", "AAA", 1)].into_iter().flatten())
+        .await;
     let first = stamped(&mut node, 1, "2024/09/000123").await;
     let request = v1::VerifySerialRequest { code: first.code.clone(), ..Default::default() };
     let verified = node.client.verify_serial(request).await.unwrap().into_inner();
@@ -81,21 +105,49 @@ async fn reference_names_one_stamp_and_every_repeat_gets_the_first_response() {
     let receipt = first.receipt.map(|receipt| v1::Receipt { replayed: true, ..receipt });
     let repeat = v1::StampFromAccountResponse { receipt, ..first };
     for reference in ["2024/09/000123", ""] {
-        assert_eq!(v1::StampFromAccountResponse { present: repeat.present, ..stamped(&mut node, 1, reference).await }, repeat);
+        assert_eq!(
+            v1::StampFromAccountResponse {
+                present: repeat.present,
+                ..stamped(&mut node, 1, reference).await
+            },
+            repeat
+        );
         let request = v1::StampDocumentRequest { document_ref: reference.into(), ..stamp(1, 1) };
         let it = node.client.stamp_document(request).await.unwrap().into_inner();
-        assert_eq!((it.receipt, &it.code, &it.recovery_receipt), (receipt, &repeat.code, &repeat.recovery_receipt));
+        assert_eq!(
+            (it.receipt, &it.code, &it.recovery_receipt),
+            (receipt, &repeat.code, &repeat.recovery_receipt)
+        );
         assert_eq!((it.stamped_at_ms, it.face_value_idr), (repeat.stamped_at_ms, 10_000));
     }
-    let rendered_again = node.client.stamp_from_account(named(2, "2024/09/000123")).await.unwrap_err();
-    assert_eq!(code_reason_effect(&rendered_again), refused(Code::AlreadyExists, "DOCUMENT_REF_REUSED"));
+    let rendered_again =
+        node.client.stamp_from_account(named(2, "2024/09/000123")).await.unwrap_err();
+    assert_eq!(
+        code_reason_effect(&rendered_again),
+        refused(Code::AlreadyExists, "DOCUMENT_REF_REUSED")
+    );
     assert_eq!(info(&rendered_again).metadata["field"], "document_sha256");
 
-    let of_other_order = Command::StampDocument(v1::StampDocumentRequest { document_ref: "copy".into(), ..stamp(2, 1) });
-    let [copy, personal] = ["copy", "0812-3456-7890"].map(|reference| Command::StampFromAccount(named(1, reference)));
-    let commands = [copy.clone(), copy, of_other_order, personal].map(|command| v1::Command { command: Some(command) }).into();
+    let of_other_order = Command::StampDocument(v1::StampDocumentRequest {
+        document_ref: "copy".into(),
+        ..stamp(2, 1)
+    });
+    let [copy, personal] =
+        ["copy", "0812-3456-7890"].map(|reference| Command::StampFromAccount(named(1, reference)));
+    let commands = [copy.clone(), copy, of_other_order, personal]
+        .map(|command| v1::Command { command: Some(command) })
+        .into();
     let batches = tokio_stream::iter([v1::SubmitBatchRequest { batch_id: 1, commands }]);
-    let batch = node.client.submit_stream(batches).await.unwrap().into_inner().message().await.unwrap().unwrap();
+    let batch = node
+        .client
+        .submit_stream(batches)
+        .await
+        .unwrap()
+        .into_inner()
+        .message()
+        .await
+        .unwrap()
+        .unwrap();
     let summarise = |result: v1::CommandResult| match result.result.unwrap() {
         CommandResponse::StampFromAccount(it) => {
             format!("{} {} {}", it.number, it.receipt.unwrap().replayed, it.face_value_idr)
@@ -103,7 +155,10 @@ async fn reference_names_one_stamp_and_every_repeat_gets_the_first_response() {
         CommandResponse::Error(error) => format!("{} {}", error.reason, error.field),
         other => panic!("{other:?}"),
     };
-    let refusals = ["DOCUMENT_REF_REUSED order_id", "INVALID_FIELD commands[3].stamp_from_account.document_ref"];
+    let refusals = [
+        "DOCUMENT_REF_REUSED order_id",
+        "INVALID_FIELD commands[3].stamp_from_account.document_ref",
+    ];
     assert_eq!(
         batch.results.into_iter().map(summarise).collect::<Vec<_>>(),
         [["2 false 10000", "2 true 10000"], refusals].concat()
@@ -122,11 +177,18 @@ async fn placeholder_or_bad_reference_uses_no_stamp() {
         ..from("ani", 1)
     };
     let contents = ["", "\n", "\r\n", "\u{feff}", "\u{feff}\r\n", "undefined", "null", "None"];
-    let contents = contents.into_iter().chain(["[object Object]", "[object File]", "[object Blob]"]);
+    let contents =
+        contents.into_iter().chain(["[object Object]", "[object File]", "[object Blob]"]);
     for digest in contents.map(|text| Sha256::digest(text).to_vec()).chain([vec![0; 32]]) {
-        assert_invalid(&node.client.stamp_from_account(of(&digest, false)).await.unwrap_err(), "document_sha256 stands for no");
+        assert_invalid(
+            &node.client.stamp_from_account(of(&digest, false)).await.unwrap_err(),
+            "document_sha256 stands for no",
+        );
     }
-    assert_invalid(&node.client.stamp_document(stamp(1, 0)).await.unwrap_err(), "document_sha256 stands for no");
+    assert_invalid(
+        &node.client.stamp_document(stamp(1, 0)).await.unwrap_err(),
+        "document_sha256 stands for no",
+    );
     for (request, start) in [
         (of(&b"stampref".repeat(4), true), "document_sha256 is a value that the ledger reserves"),
         (named(1, "letter 17"), "document_ref may contain only"),
@@ -135,7 +197,15 @@ async fn placeholder_or_bad_reference_uses_no_stamp() {
     ] {
         assert_invalid(&node.client.stamp_from_account(request).await.unwrap_err(), start);
     }
-    assert_eq!(node.client.stamp_from_account(of(&Sha256::digest(""), true)).await.unwrap().into_inner().number, 1);
+    assert_eq!(
+        node.client
+            .stamp_from_account(of(&Sha256::digest(""), true))
+            .await
+            .unwrap()
+            .into_inner()
+            .number,
+        1
+    );
     let allowed = v1::StampDocumentRequest { allow_placeholder: true, ..stamp(1, 0) };
     assert_eq!(node.client.stamp_document(allowed).await.unwrap().into_inner().number, 2);
     node.stop().await;
@@ -145,9 +215,15 @@ async fn placeholder_or_bad_reference_uses_no_stamp() {
 async fn sealed_file_verifies_only_with_its_own_genuine_stamp() {
     let mut node = start_with_series().await;
     submit_all(&mut node, buy(1, "ani", "AAA", 3)).await;
-    let [code, twin] = [stamped(&mut node, 1, "").await.code, stamped(&mut node, 1, "copy").await.code];
+    let [code, twin] =
+        [stamped(&mut node, 1, "").await.code, stamped(&mut node, 1, "copy").await.code];
     let code_of = |key: &SerialKey, series, number| {
-        serial_code::encode(key, SeriesCode::new(series).unwrap(), StampNumber::new(number).unwrap()).to_string()
+        serial_code::encode(
+            key,
+            SeriesCode::new(series).unwrap(),
+            StampNumber::new(number).unwrap(),
+        )
+        .to_string()
     };
     for (code, file, start) in [
         (&code[1..], 11, "code is mistyped"),
@@ -161,7 +237,10 @@ async fn sealed_file_verifies_only_with_its_own_genuine_stamp() {
     }
     for (code, document) in [(&code, 2), (&code_of(&key(), "AAA", 3), 1)] {
         let refusal = seal(&node, code, document, 11).await.unwrap_err();
-        assert_eq!(code_reason_effect(&refusal), refused(Code::FailedPrecondition, "STAMP_NOT_ON_DOCUMENT"));
+        assert_eq!(
+            code_reason_effect(&refusal),
+            refused(Code::FailedPrecondition, "STAMP_NOT_ON_DOCUMENT")
+        );
     }
     assert_eq!(compare(&mut node, &code, 11).await, [false; 3]);
 
@@ -175,19 +254,32 @@ async fn sealed_file_verifies_only_with_its_own_genuine_stamp() {
     );
     let receipt = first.receipt.map(|receipt| v1::Receipt { replayed: true, ..receipt });
     let again = seal(&node, &code, 1, 11).await.unwrap();
-    assert_eq!(again, v1::RecordSealResponse { receipt, seals_left: 7, present: again.present, ..first });
+    assert_eq!(
+        again,
+        v1::RecordSealResponse { receipt, seals_left: 7, present: again.present, ..first }
+    );
     assert_eq!(compare(&mut node, &code, 1).await, [true, false, false]);
     assert_eq!(compare(&mut node, &code, 18).await, [true, true, false]);
-    assert_eq!([compare(&mut node, &code, 19).await, compare(&mut node, &twin, 11).await], [[false; 3]; 2]);
+    assert_eq!(
+        [compare(&mut node, &code, 19).await, compare(&mut node, &twin, 11).await],
+        [[false; 3]; 2]
+    );
     node.stop().await;
 }
 
 #[tokio::test]
 async fn stamps_are_listed_in_stable_pages_and_found_by_digest_or_reference() {
     let mut node = start_with_series().await;
-    let bought = [buy(9, "ani", "AAA", 3), buy(2, "ani.b", "AAA", 1), buy(5, "ani", "AAA", 3)].into_iter().flatten();
-    let used = [from("ani.b", 7), named(7, ""), named(3, "a"), named(7, "b"), named(1, ""), named(7, "c")];
-    submit_all(&mut node, bought.chain([place(1, "ani", "AAA", 1)]).chain(used.map(Command::StampFromAccount))).await;
+    let bought = [buy(9, "ani", "AAA", 3), buy(2, "ani.b", "AAA", 1), buy(5, "ani", "AAA", 3)]
+        .into_iter()
+        .flatten();
+    let used =
+        [from("ani.b", 7), named(7, ""), named(3, "a"), named(7, "b"), named(1, ""), named(7, "c")];
+    submit_all(
+        &mut node,
+        bought.chain([place(1, "ani", "AAA", 1)]).chain(used.map(Command::StampFromAccount)),
+    )
+    .await;
     assert_eq!(pages(&node, list(2)).await, [&[6, 5][..], &[3, 2], &[1]]);
     assert_eq!(pages(&node, list(5)).await, [[6, 5, 3, 2, 1]]);
     let filtered = |document: &[u8], reference: &str| ListAccountStampsRequest {
@@ -196,16 +288,24 @@ async fn stamps_are_listed_in_stable_pages_and_found_by_digest_or_reference() {
         ..list(2)
     };
     assert_eq!(pages(&node, filtered(&[7], "")).await, [&[1, 3][..], &[6]]);
-    for (document, reference, numbers) in [(&[7][..], "b", &[3][..]), (&[3], "b", &[]), (&[], "d", &[]), (&[8], "", &[])] {
+    for (document, reference, numbers) in
+        [(&[7][..], "b", &[3][..]), (&[3], "b", &[]), (&[], "d", &[]), (&[8], "", &[])]
+    {
         assert_eq!(pages(&node, filtered(document, reference)).await, [numbers]);
     }
 
     let page_token = page(&node, &list(1)).await.unwrap().next_page_token;
     stamped(&mut node, 9, "").await;
-    assert_eq!(pages(&node, ListAccountStampsRequest { page_token: page_token.clone(), ..list(0) }).await, [[5, 3, 2, 1]]);
+    assert_eq!(
+        pages(&node, ListAccountStampsRequest { page_token: page_token.clone(), ..list(0) }).await,
+        [[5, 3, 2, 1]]
+    );
     for (request, start) in [
         (ListAccountStampsRequest { page_token, ..filtered(&[7], "") }, "page_token must be empty"),
-        (ListAccountStampsRequest { page_token: "7.0".into(), ..list(0) }, "page_token must be empty"),
+        (
+            ListAccountStampsRequest { page_token: "7.0".into(), ..list(0) },
+            "page_token must be empty",
+        ),
         (filtered(&[7, 7], ""), "document_sha256 must have 32 bytes"),
         (filtered(&[], "a b"), "document_ref may contain only"),
         (list(1_001), "page_size must be 0 to 1000"),
@@ -221,8 +321,16 @@ async fn stamps_are_listed_in_stable_pages_and_found_by_digest_or_reference() {
     let document_sha256 = vec![3; 32];
     let document_ref = "a".into();
     let sealed_sha256 = vec![vec![12; 32], vec![11; 32]];
-    let expected =
-        v1::UsedStamp { order_id, series_code, number, code, document_sha256, document_ref, stamped_at_ms, sealed_sha256 };
+    let expected = v1::UsedStamp {
+        order_id,
+        series_code,
+        number,
+        code,
+        document_sha256,
+        document_ref,
+        stamped_at_ms,
+        sealed_sha256,
+    };
     assert_eq!(page(&node, &filtered(&[], "a")).await.unwrap().stamps, [expected]);
     node.stop().await;
 }
@@ -230,36 +338,70 @@ async fn stamps_are_listed_in_stable_pages_and_found_by_digest_or_reference() {
 #[tokio::test]
 async fn page_ends_after_a_bounded_number_of_orders_without_stamps() {
     let mut node = start_with_series().await;
-    node.admin.open_series(OpenSeriesRequest { capacity: 1_000_000, ..series("BBB") }).await.unwrap();
+    node.admin
+        .open_series(OpenSeriesRequest { capacity: 1_000_000, ..series("BBB") })
+        .await
+        .unwrap();
     let unpaid = (1..=LIST_RECORDS_EXAMINED_MAX as u32).map(|order| place(order, "ani", "BBB", 1));
-    submit_all(&mut node, buy(0, "ani", "AAA", 1).into_iter().chain([Command::StampDocument(stamp(0, 1))]).chain(unpaid)).await;
+    submit_all(
+        &mut node,
+        buy(0, "ani", "AAA", 1)
+            .into_iter()
+            .chain([Command::StampDocument(stamp(0, 1))])
+            .chain(unpaid),
+    )
+    .await;
     assert_eq!(pages(&node, list(0)).await, [&[][..], &[1]]);
-    assert_eq!(pages(&node, ListAccountStampsRequest { document_sha256: vec![1; 32], ..list(0) }).await, [[1]]);
+    assert_eq!(
+        pages(&node, ListAccountStampsRequest { document_sha256: vec![1; 32], ..list(0) }).await,
+        [[1]]
+    );
     node.stop().await;
 }
 
 #[tokio::test]
 async fn drill_has_its_own_references_and_list_but_no_seals() {
     let mut node = start_with_series().await;
-    submit_all(&mut node, buy(1, "ani", "AAA", 1).into_iter().chain([Command::StampFromAccount(named(1, "a"))])).await;
+    submit_all(
+        &mut node,
+        buy(1, "ani", "AAA", 1).into_iter().chain([Command::StampFromAccount(named(1, "a"))]),
+    )
+    .await;
     node.admin.open_series(in_drill(series("AAA"))).await.unwrap();
-    let commands = buy(2, "ani", "AAA", 1).map(|command| v1::Command { command: Some(command) }).into();
-    node.client.submit_batch(in_drill(v1::SubmitBatchRequest { batch_id: 1, commands })).await.unwrap();
+    let commands =
+        buy(2, "ani", "AAA", 1).map(|command| v1::Command { command: Some(command) }).into();
+    node.client
+        .submit_batch(in_drill(v1::SubmitBatchRequest { batch_id: 1, commands }))
+        .await
+        .unwrap();
     let it = node.client.stamp_from_account(in_drill(named(2, "a"))).await.unwrap().into_inner();
     assert_eq!((&it.order_id, it.face_value_idr, &*it.recovery_receipt), (&id(2), 10_000, ""));
-    let listed = documents(&node).await.list_account_stamps(in_drill(list(0))).await.unwrap().into_inner().stamps;
+    let listed = documents(&node)
+        .await
+        .list_account_stamps(in_drill(list(0)))
+        .await
+        .unwrap()
+        .into_inner()
+        .stamps;
     assert_eq!(
         listed.iter().map(|stamp| (&stamp.code, stamp.stamped_at_ms)).collect::<Vec<_>>(),
         [(&it.code, it.stamped_at_ms)]
     );
-    let request = v1::RecordSealRequest { code: it.code, document_sha256: vec![2; 32], sealed_sha256: vec![12; 32] };
+    let request = v1::RecordSealRequest {
+        code: it.code,
+        document_sha256: vec![2; 32],
+        sealed_sha256: vec![12; 32],
+    };
     let refusal = documents(&node).await.record_seal(in_drill(request)).await.unwrap_err();
     assert_eq!(code_reason_effect(&refusal), refused(Code::PermissionDenied, "NOT_PERMITTED"));
     node.stop().await;
 }
 
 async fn redeem(node: &TestNode, recovery_receipt: &str) -> (String, bool) {
-    let request = v1::RedeemReceiptRequest { recovery_receipt: recovery_receipt.into(), ..Default::default() };
+    let request = v1::RedeemReceiptRequest {
+        recovery_receipt: recovery_receipt.into(),
+        ..Default::default()
+    };
     let mut client = ReceiptServiceClient::new(channel(&node.client_address).await);
     let redeemed = client.redeem_receipt(patiently(request)).await.unwrap().into_inner();
     (redeemed.code, redeemed.receipt.unwrap().replayed)
@@ -269,12 +411,19 @@ async fn redeem(node: &TestNode, recovery_receipt: &str) -> (String, bool) {
 async fn only_the_receipt_of_a_seal_puts_that_seal_back() {
     let [mut lost, mut node] = [start_with_series().await, start_with_series().await];
     for node in [&mut lost, &mut node] {
-        submit_all(node, buy(1, "ani", "AAA", 4).into_iter().chain([Command::StampFromAccount(named(1, ""))])).await;
+        submit_all(
+            node,
+            buy(1, "ani", "AAA", 4).into_iter().chain([Command::StampFromAccount(named(1, ""))]),
+        )
+        .await;
     }
     let mut seals = Vec::new();
     for (document, reference) in [(1, ""), (2, "b"), (3, "")] {
         let code = stamped(&mut lost, document, reference).await.code;
-        seals.push((seal(&lost, &code, document, 10 + document).await.unwrap().recovery_receipt, code));
+        seals.push((
+            seal(&lost, &code, document, 10 + document).await.unwrap().recovery_receipt,
+            code,
+        ));
     }
     let sealed_already = stamped(&mut lost, 2, "").await;
     let restore = domain::Command::RecordRestore { old_cluster: [1; 16], at_ms: 1 };
@@ -282,12 +431,18 @@ async fn only_the_receipt_of_a_seal_puts_that_seal_back() {
 
     let replacement = stamped(&mut node, 3, "").await.code;
     assert_eq!(compare(&mut node, &replacement, 13).await, [false; 3]);
-    assert_eq!(redeem(&node, &sealed_already.recovery_receipt).await, (sealed_already.code.clone(), false));
+    assert_eq!(
+        redeem(&node, &sealed_already.recovery_receipt).await,
+        (sealed_already.code.clone(), false)
+    );
     assert_eq!(stamped(&mut node, 2, "b").await.code, sealed_already.code);
     assert_eq!(compare(&mut node, &seals[0].1, 11).await, [false, false, true]);
     assert_eq!(compare(&mut node, &seals[1].1, 12).await, [false, false, true]);
     for ((receipt, code), file) in seals.iter().zip(11..) {
-        assert_eq!([redeem(&node, receipt).await, redeem(&node, receipt).await], [false, true].map(|it| (code.clone(), it)));
+        assert_eq!(
+            [redeem(&node, receipt).await, redeem(&node, receipt).await],
+            [false, true].map(|it| (code.clone(), it))
+        );
         assert_eq!(
             [compare(&mut node, code, file).await, compare(&mut node, code, 99).await],
             [[true, true, false], [false, false, true]]
@@ -296,7 +451,10 @@ async fn only_the_receipt_of_a_seal_puts_that_seal_back() {
 
     // The third document now has the replacement, number 5, and its lost serial.
     assert_eq!(pages(&node, list(2)).await, [[2, 5], [3, 1]]);
-    assert_eq!(pages(&node, ListAccountStampsRequest { document_sha256: vec![3; 32], ..list(1) }).await, [[5], [3]]);
+    assert_eq!(
+        pages(&node, ListAccountStampsRequest { document_sha256: vec![3; 32], ..list(1) }).await,
+        [[5], [3]]
+    );
     let moved = seal(&node, &seals[2].1, 3, 23).await.unwrap();
     assert_eq!(redeem(&node, &moved.recovery_receipt).await, (seals[2].1.clone(), true));
     lost.stop().await;

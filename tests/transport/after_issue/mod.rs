@@ -5,7 +5,9 @@ mod documents;
 mod order_payments;
 mod refunds;
 
-use stampede::proto::admin::{GetPolicyRequest, ListRefundsDueRequest, SetPolicyRequest, SettleRefundRequest};
+use stampede::proto::admin::{
+    GetPolicyRequest, ListRefundsDueRequest, SetPolicyRequest, SettleRefundRequest,
+};
 use stampede::proto::v1;
 use stampede::proto::v1::command::Command;
 use stampede::proto::v1::command_result::Result as CommandResponse;
@@ -22,16 +24,32 @@ async fn buy(node: &mut TestNode, number: u32) -> v1::SerialRange {
     let account_id = "portal-1".into();
     let series_code = "AAA".into();
     node.client
-        .place_order(v1::PlaceOrderRequest { order_id: id(number), account_id, series_code, quantity: 2 })
+        .place_order(v1::PlaceOrderRequest {
+            order_id: id(number),
+            account_id,
+            series_code,
+            quantity: 2,
+        })
         .await
         .unwrap();
     pay(node, &format!("p-{number}"), number, 20_000).await.serials.unwrap()
 }
 
-async fn pay(node: &mut TestNode, payment: &str, order: u32, amount_idr: i64) -> v1::RecordPaymentResponse {
+async fn pay(
+    node: &mut TestNode,
+    payment: &str,
+    order: u32,
+    amount_idr: i64,
+) -> v1::RecordPaymentResponse {
     let gateway = "midtrans".into();
     let payment_id = payment.into();
-    let notice = v1::RecordPaymentRequest { gateway, payment_id, order_id: id(order), amount_idr, ..Default::default() };
+    let notice = v1::RecordPaymentRequest {
+        gateway,
+        payment_id,
+        order_id: id(order),
+        amount_idr,
+        ..Default::default()
+    };
     node.client.record_payment(notice).await.unwrap().into_inner()
 }
 
@@ -40,7 +58,11 @@ fn void(order: u32) -> v1::VoidOrderRequest {
 }
 
 fn stamp(order: u32, document: u8) -> v1::StampDocumentRequest {
-    v1::StampDocumentRequest { order_id: id(order), document_sha256: vec![document; 32], ..Default::default() }
+    v1::StampDocumentRequest {
+        order_id: id(order),
+        document_sha256: vec![document; 32],
+        ..Default::default()
+    }
 }
 
 fn settle(payment: &str, amount_idr: i64, reference: &str) -> SettleRefundRequest {
@@ -71,13 +93,22 @@ fn payment(payment: u32, order: u32, amount_idr: i64) -> Command {
 }
 
 /// Submits the commands in as few batches as possible.
-async fn submit_all(node: &mut TestNode, commands: impl IntoIterator<Item = Command>) -> Vec<CommandResponse> {
+async fn submit_all(
+    node: &mut TestNode,
+    commands: impl IntoIterator<Item = Command>,
+) -> Vec<CommandResponse> {
     let commands = Vec::from_iter(commands);
     let mut results = Vec::new();
     for batch in commands.chunks(stampede::limits::BATCH_COMMANDS_MAX) {
-        let commands = batch.iter().map(|command| v1::Command { command: Some(command.clone()) }).collect();
-        let response = node.client.submit_batch(patiently(v1::SubmitBatchRequest { batch_id: 1, commands })).await.unwrap();
-        results.extend(response.into_inner().results.into_iter().map(|result| result.result.unwrap()));
+        let commands =
+            batch.iter().map(|command| v1::Command { command: Some(command.clone()) }).collect();
+        let response = node
+            .client
+            .submit_batch(patiently(v1::SubmitBatchRequest { batch_id: 1, commands }))
+            .await
+            .unwrap();
+        results
+            .extend(response.into_inner().results.into_iter().map(|result| result.result.unwrap()));
     }
     results
 }
@@ -110,19 +141,35 @@ async fn stamping_is_idempotent_and_verifiable() {
     );
 
     let verify = async |node: &mut TestNode, code: &str, document: &[u8]| {
-        let request = v1::VerifySerialRequest { code: code.into(), document_sha256: document.to_vec(), ..Default::default() };
+        let request = v1::VerifySerialRequest {
+            code: code.into(),
+            document_sha256: document.to_vec(),
+            ..Default::default()
+        };
         node.client.verify_serial(request).await.unwrap().into_inner()
     };
     let verified = verify(&mut node, &stamped.code, &[7; 32]).await;
-    assert_eq!((verified.status(), verified.document_matches, verified.order_id), (v1::SerialStatus::Stamped, true, id(1)));
+    assert_eq!(
+        (verified.status(), verified.document_matches, verified.order_id),
+        (v1::SerialStatus::Stamped, true, id(1))
+    );
     assert!(verified.issued_at_ms > 0 && verified.stamped_at_ms >= verified.issued_at_ms);
-    assert!(!verify(&mut node, &stamped.code, &[8; 32]).await.document_matches, "it is on another document");
-    assert!(!verify(&mut node, &stamped.code, &[]).await.document_matches, "no document was asked about");
+    assert!(
+        !verify(&mut node, &stamped.code, &[8; 32]).await.document_matches,
+        "it is on another document"
+    );
+    assert!(
+        !verify(&mut node, &stamped.code, &[]).await.document_matches,
+        "no document was asked about"
+    );
     assert_eq!(verify(&mut node, &serials.codes[1], &[]).await.status(), v1::SerialStatus::Issued);
 
     node.client.stamp_document(stamp(1, 8)).await.unwrap();
     let exhausted = node.client.stamp_document(stamp(1, 9)).await.unwrap_err();
-    assert_eq!(code_reason_effect(&exhausted), refused(Code::FailedPrecondition, "ORDER_EXHAUSTED"));
+    assert_eq!(
+        code_reason_effect(&exhausted),
+        refused(Code::FailedPrecondition, "ORDER_EXHAUSTED")
+    );
     let used = node.client.void_order(void(1)).await.unwrap_err();
     assert_eq!(code_reason_effect(&used), refused(Code::FailedPrecondition, "ORDER_STAMPED"));
     let get = v1::GetOrderRequest { order_id: id(1), consistency: 0 };
@@ -144,14 +191,25 @@ async fn void_creates_refund_due_and_voids_codes() {
     assert!(verified.voided_at_ms >= verified.issued_at_ms && verified.issued_at_ms > 0);
     let stamped = node.client.stamp_document(stamp(1, 7)).await.unwrap_err();
     assert_eq!(code_reason_effect(&stamped), refused(Code::FailedPrecondition, "ORDER_VOIDED"));
-    let cancelled = node.client.cancel_order(v1::CancelOrderRequest { order_id: id(1) }).await.unwrap_err();
+    let cancelled =
+        node.client.cancel_order(v1::CancelOrderRequest { order_id: id(1) }).await.unwrap_err();
     assert_eq!(code_reason_effect(&cancelled), refused(Code::FailedPrecondition, "ORDER_VOIDED"));
-    assert_eq!(pay(&mut node, "p-9", 1, 20_000).await.outcome(), v1::PaymentOutcome::RefundDueOrderVoided);
+    assert_eq!(
+        pay(&mut node, "p-9", 1, 20_000).await.outcome(),
+        v1::PaymentOutcome::RefundDueOrderVoided
+    );
 
     let get = v1::GetOrderRequest { order_id: id(1), consistency: 0 };
     let order = node.client.get_order(get).await.unwrap().into_inner().order.unwrap();
-    assert_eq!((order.state(), order.serials.unwrap().codes), (v1::OrderState::Voided, serials.codes.clone()));
-    let get = v1::GetPaymentRequest { gateway: "midtrans".into(), payment_id: "p-1".into(), consistency: 0 };
+    assert_eq!(
+        (order.state(), order.serials.unwrap().codes),
+        (v1::OrderState::Voided, serials.codes.clone())
+    );
+    let get = v1::GetPaymentRequest {
+        gateway: "midtrans".into(),
+        payment_id: "p-1".into(),
+        consistency: 0,
+    };
     let payment = node.client.get_payment(get).await.unwrap().into_inner().payment.unwrap();
     let refund = payment.refund.clone().unwrap();
     assert_eq!(
@@ -162,7 +220,13 @@ async fn void_creates_refund_due_and_voids_codes() {
     let next = buy(&mut node, 2).await;
     assert_eq!(next.first_number, serials.first_number + 2, "the void numbers are not sold again");
     let totals = node.status_when(|_| true).await.totals.unwrap();
-    let money = [totals.received_idr, totals.issued_value_idr, totals.held_idr, totals.refund_due_idr, totals.refunded_idr];
+    let money = [
+        totals.received_idr,
+        totals.issued_value_idr,
+        totals.held_idr,
+        totals.refund_due_idr,
+        totals.refunded_idr,
+    ];
     assert_eq!(money, [60_000, 20_000, 5_000, 35_000, 0]);
     assert_eq!((totals.orders_voided, totals.serials_voided, totals.serials_issued), (1, 2, 2));
     node.stop().await;
@@ -175,7 +239,11 @@ async fn refunds_due_are_paged_oldest_first_until_settled() {
         pay(&mut node, &format!("p-{number}"), 9, 10_000 + i64::from(number)).await;
     }
     let page = async |node: &mut TestNode, page_token: String| {
-        node.admin.list_refunds_due(ListRefundsDueRequest { page_size: 2, page_token }).await.unwrap().into_inner()
+        node.admin
+            .list_refunds_due(ListRefundsDueRequest { page_size: 2, page_token })
+            .await
+            .unwrap()
+            .into_inner()
     };
     let mut found = Vec::new();
     let mut token = String::new();
@@ -190,7 +258,8 @@ async fn refunds_due_are_paged_oldest_first_until_settled() {
     }
     assert_eq!(found, ["p-1", "p-2", "p-3", "p-4", "p-5"]);
 
-    let settled = node.admin.settle_refund(settle("p-1", 10_001, "t-1")).await.unwrap().into_inner();
+    let settled =
+        node.admin.settle_refund(settle("p-1", 10_001, "t-1")).await.unwrap().into_inner();
     let again = node.admin.settle_refund(settle("p-1", 10_001, "t-1")).await.unwrap().into_inner();
     assert_eq!((settled.receipt.unwrap().replayed, again.receipt.unwrap().replayed), (false, true));
     let rows = [
@@ -199,7 +268,10 @@ async fn refunds_due_are_paged_oldest_first_until_settled() {
         (settle("p-8", 1, "t-1"), refused(Code::NotFound, "REFUND_UNKNOWN")),
     ];
     for (request, expected) in rows {
-        assert_eq!(code_reason_effect(&node.admin.settle_refund(request).await.unwrap_err()), expected);
+        assert_eq!(
+            code_reason_effect(&node.admin.settle_refund(request).await.unwrap_err()),
+            expected
+        );
     }
     let left = page(&mut node, String::new()).await.refunds;
     assert_eq!(left[0].payment.clone().unwrap().payment_id, "p-2", "what is settled is not due");
@@ -210,11 +282,16 @@ async fn refunds_due_are_paged_oldest_first_until_settled() {
 async fn policy_is_set_once_per_version() {
     let mut node = start_with_series().await;
     let in_force = async |node: &mut TestNode| {
-        let policy = node.admin.get_policy(GetPolicyRequest {}).await.unwrap().into_inner().policy.unwrap();
+        let policy =
+            node.admin.get_policy(GetPolicyRequest {}).await.unwrap().into_inner().policy.unwrap();
         (policy.version, policy.void_refund_percent, policy.void_window_ms, policy.set.is_some())
     };
     assert_eq!(in_force(&mut node).await, (0, 75, 259_200_000, false));
-    let policy = |version, void_refund_percent| SetPolicyRequest { version, void_refund_percent, void_window_ms: 60_000 };
+    let policy = |version, void_refund_percent| SetPolicyRequest {
+        version,
+        void_refund_percent,
+        void_window_ms: 60_000,
+    };
     let set = node.admin.set_policy(policy(1, 50)).await.unwrap().into_inner();
     let again = node.admin.set_policy(policy(1, 50)).await.unwrap().into_inner();
     assert_eq!((set.receipt.unwrap().replayed, again.receipt.unwrap().replayed), (false, true));
@@ -223,7 +300,10 @@ async fn policy_is_set_once_per_version() {
     assert_eq!(code_reason_effect(&reused), refused(Code::AlreadyExists, "POLICY_VERSION_REUSED"));
     assert_eq!(info(&reused).metadata["field"], "void_refund_percent");
     let skipped = node.admin.set_policy(policy(3, 60)).await.unwrap_err();
-    assert_eq!(code_reason_effect(&skipped), refused(Code::FailedPrecondition, "POLICY_VERSION_SKIPPED"));
+    assert_eq!(
+        code_reason_effect(&skipped),
+        refused(Code::FailedPrecondition, "POLICY_VERSION_SKIPPED")
+    );
     buy(&mut node, 1).await;
     assert_eq!(node.client.void_order(void(1)).await.unwrap().into_inner().refund_idr, 10_000);
     node.stop().await;
@@ -240,9 +320,17 @@ async fn batches_carry_stamps_and_voids() {
         command(Command::StampDocument(stamp(1, 7))),
         command(Command::VoidOrder(void(1))),
         command(Command::VoidOrder(void(2))),
-        command(Command::StampDocument(v1::StampDocumentRequest { document_sha256: vec![1; 31], ..stamp(1, 7) })),
+        command(Command::StampDocument(v1::StampDocumentRequest {
+            document_sha256: vec![1; 31],
+            ..stamp(1, 7)
+        })),
     ];
-    let answer = node.client.submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands }).await.unwrap().into_inner();
+    let answer = node
+        .client
+        .submit_batch(v1::SubmitBatchRequest { batch_id: 1, commands })
+        .await
+        .unwrap()
+        .into_inner();
     let results: Vec<_> = answer.results.into_iter().map(|result| result.result.unwrap()).collect();
     let [
         CommandResponse::StampDocument(first),
@@ -254,9 +342,15 @@ async fn batches_carry_stamps_and_voids() {
     else {
         panic!("{results:?}")
     };
-    assert_eq!((&first.code, second.number, second.receipt.unwrap().replayed), (&serials.codes[0], serials.first_number, true));
+    assert_eq!(
+        (&first.code, second.number, second.receipt.unwrap().replayed),
+        (&serials.codes[0], serials.first_number, true)
+    );
     assert_eq!((used.reason.as_str(), voided.refund_idr), ("ORDER_STAMPED", 15_000));
-    assert_eq!((bad.reason.as_str(), bad.field.as_str()), ("INVALID_FIELD", "commands[4].stamp_document.document_sha256"));
+    assert_eq!(
+        (bad.reason.as_str(), bad.field.as_str()),
+        ("INVALID_FIELD", "commands[4].stamp_document.document_sha256")
+    );
     node.stop().await;
 }
 
@@ -265,15 +359,27 @@ async fn unpaid_order_cannot_stamp_and_old_order_cannot_be_voided() {
     let mut node = start_with_series().await;
     let account_id = "portal-1".into();
     let series_code = "AAA".into();
-    node.client.place_order(v1::PlaceOrderRequest { order_id: id(1), account_id, series_code, quantity: 1 }).await.unwrap();
+    node.client
+        .place_order(v1::PlaceOrderRequest {
+            order_id: id(1),
+            account_id,
+            series_code,
+            quantity: 1,
+        })
+        .await
+        .unwrap();
     let not_issued = refused(Code::FailedPrecondition, "ORDER_NOT_ISSUED");
-    assert_eq!(code_reason_effect(&node.client.stamp_document(stamp(1, 7)).await.unwrap_err()), not_issued);
+    assert_eq!(
+        code_reason_effect(&node.client.stamp_document(stamp(1, 7)).await.unwrap_err()),
+        not_issued
+    );
     assert_eq!(code_reason_effect(&node.client.void_order(void(1)).await.unwrap_err()), not_issued);
     buy(&mut node, 2).await;
     let shortest = SetPolicyRequest { version: 1, void_refund_percent: 50, void_window_ms: 1_000 };
     node.admin.set_policy(shortest).await.unwrap();
     let get = v1::GetOrderRequest { order_id: id(2), consistency: 0 };
-    let issued_at_ms = node.client.get_order(get).await.unwrap().into_inner().order.unwrap().issued_at_ms;
+    let issued_at_ms =
+        node.client.get_order(get).await.unwrap().into_inner().order.unwrap().issued_at_ms;
     // Any command moves the ledger's clock.
     while node.status_when(|_| true).await.totals.unwrap().ledger_time_ms <= issued_at_ms + 1_000 {
         pay(&mut node, "stray", 9, 1).await;

@@ -4,7 +4,8 @@ use stampede::limits::{LIST_RECORDS_EXAMINED_MAX, ORDER_PAYMENTS_SHOWN_MAX};
 use stampede::proto::admin::payment_service_client::PaymentServiceClient;
 use stampede::proto::admin::{CorrectEntryRequest, ListPaymentsRequest};
 use stampede::proto::v1::PaymentOutcome::{
-    Applied, RefundDueAlreadyPaid, RefundDueOrderUnknown, RefundDueOrderVoided, RefundDueWrongAmount,
+    Applied, RefundDueAlreadyPaid, RefundDueOrderUnknown, RefundDueOrderVoided,
+    RefundDueWrongAmount,
 };
 use stampede::proto::v1::{self, command::Command};
 
@@ -12,7 +13,11 @@ use super::{id, patiently, payment, place, submit_all, void};
 use crate::support::{TestNode, channel, start_with_series};
 
 async fn get(node: &mut TestNode, order: u32) -> v1::GetOrderResponse {
-    node.client.get_order(v1::GetOrderRequest { order_id: id(order), consistency: 0 }).await.unwrap().into_inner()
+    node.client
+        .get_order(v1::GetOrderRequest { order_id: id(order), consistency: 0 })
+        .await
+        .unwrap()
+        .into_inner()
 }
 
 fn ids(payments: &[v1::Payment]) -> Vec<&str> {
@@ -36,14 +41,30 @@ async fn list(node: &mut TestNode, order: u32, page_size: u32) -> Vec<v1::Paymen
 async fn order_shows_every_payment_that_names_it_until_one_is_corrected() {
     let mut node = start_with_series().await;
     let orders = [place(1, "ani", "AAA", 2), place(2, "ani", "AAA", 2)];
-    submit_all(&mut node, [payment(9, 1, 20_000)].into_iter().chain(orders).chain([payment(8, 1, 2_000)])).await;
+    submit_all(
+        &mut node,
+        [payment(9, 1, 20_000)].into_iter().chain(orders).chain([payment(8, 1, 2_000)]),
+    )
+    .await;
     let unpaid = get(&mut node, 1).await;
-    assert_eq!((unpaid.order.unwrap().state(), ids(&unpaid.payments)), (v1::OrderState::AwaitingPayment, vec!["p-9", "p-8"]));
+    assert_eq!(
+        (unpaid.order.unwrap().state(), ids(&unpaid.payments)),
+        (v1::OrderState::AwaitingPayment, vec!["p-9", "p-8"])
+    );
 
-    submit_all(&mut node, [payment(7, 1, 20_000), payment(6, 1, 20_000), Command::VoidOrder(void(1)), payment(5, 1, 20_000)])
-        .await;
+    submit_all(
+        &mut node,
+        [
+            payment(7, 1, 20_000),
+            payment(6, 1, 20_000),
+            Command::VoidOrder(void(1)),
+            payment(5, 1, 20_000),
+        ],
+    )
+    .await;
     let found = get(&mut node, 1).await;
-    let summarise = |payment: &v1::Payment| (payment.outcome(), payment.refund.as_ref().unwrap().amount_idr);
+    let summarise =
+        |payment: &v1::Payment| (payment.outcome(), payment.refund.as_ref().unwrap().amount_idr);
     let expected = [
         (RefundDueOrderUnknown, 20_000),
         (RefundDueWrongAmount, 2_000),
@@ -51,7 +72,10 @@ async fn order_shows_every_payment_that_names_it_until_one_is_corrected() {
         (RefundDueAlreadyPaid, 20_000),
         (RefundDueOrderVoided, 20_000),
     ];
-    assert_eq!((found.payments.iter().map(summarise).collect::<Vec<_>>(), found.has_more_payments), (expected.into(), false));
+    assert_eq!(
+        (found.payments.iter().map(summarise).collect::<Vec<_>>(), found.has_more_payments),
+        (expected.into(), false)
+    );
     assert_eq!(ids(&list(&mut node, 1, 2).await), ["p-5", "p-6", "p-7", "p-8", "p-9"]);
     assert_eq!(get(&mut node, 2).await.payments, []);
 
@@ -60,7 +84,12 @@ async fn order_shows_every_payment_that_names_it_until_one_is_corrected() {
     for wrong in &found.payments[1..3] {
         let v1::PaymentName { gateway, payment_id } = wrong.name.clone().unwrap();
         clerk
-            .correct_entry(CorrectEntryRequest { gateway, payment_id, entry: wrong.recorded, reason: "mistyped".into() })
+            .correct_entry(CorrectEntryRequest {
+                gateway,
+                payment_id,
+                entry: wrong.recorded,
+                reason: "mistyped".into(),
+            })
             .await
             .unwrap();
     }
@@ -77,7 +106,9 @@ async fn payments_beyond_the_limit_are_announced_and_can_be_listed() {
     let all = LIST_RECORDS_EXAMINED_MAX as u32 + 1;
     submit_all(
         &mut node,
-        [place(1, "ani", "AAA", 2), payment(all, 2, 1)].into_iter().chain((0..shown).map(|nth| payment(nth, 1, 1))),
+        [place(1, "ani", "AAA", 2), payment(all, 2, 1)]
+            .into_iter()
+            .chain((0..shown).map(|nth| payment(nth, 1, 1))),
     )
     .await;
     let full = get(&mut node, 1).await;

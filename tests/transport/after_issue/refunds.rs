@@ -1,18 +1,23 @@
 //! `RefundService`, and the status of a refund in every response that has one.
 
 use futures_util::TryStreamExt as _;
-use stampede::domain::{self, Gateway, OrderId, PaymentId, PaymentName, Rupiah, SettlementReference};
+use stampede::domain::{
+    self, Gateway, OrderId, PaymentId, PaymentName, Rupiah, SettlementReference,
+};
 use stampede::proto::admin::ledger_event::Event;
 use stampede::proto::admin::manual_entry::{self, Entry};
 use stampede::proto::admin::refund_service_client::RefundServiceClient;
 use stampede::proto::admin::scan_ledger_response::Item;
 use stampede::proto::admin::{
-    AbandonAttemptRequest, ApproveEntryRequest, ClaimRefundRequest, GetRefundPolicyRequest, ListPaymentsRequest,
-    ListRefundsDueRequest, ListRefundsRequest, ManualEntry, RefundPolicy, RetryRefundRequest, ScanLedgerRequest,
-    SetRefundPolicyRequest, SettleRefundRequest, TransferRequest, WatchLedgerRequest,
+    AbandonAttemptRequest, ApproveEntryRequest, ClaimRefundRequest, GetRefundPolicyRequest,
+    ListPaymentsRequest, ListRefundsDueRequest, ListRefundsRequest, ManualEntry, RefundPolicy,
+    RetryRefundRequest, ScanLedgerRequest, SetRefundPolicyRequest, SettleRefundRequest,
+    TransferRequest, WatchLedgerRequest,
 };
 use stampede::proto::v1::{self, RefundPayer as Payer, RefundState as State};
-use stampede::testing::{Channel, Obstacle, PaidOut, RefundStep, StepOf as _, link_key, refund_key};
+use stampede::testing::{
+    Channel, Obstacle, PaidOut, RefundStep, StepOf as _, link_key, refund_key,
+};
 use tonic::{Code, Request, Status};
 
 use super::{buy, id};
@@ -32,22 +37,40 @@ const AUTOMATIC: RefundPolicy = RefundPolicy {
 };
 
 fn name(id: &str) -> PaymentName {
-    PaymentName { gateway: Gateway::new("midtrans").unwrap(), payment_id: PaymentId::new(id).unwrap() }
+    PaymentName {
+        gateway: Gateway::new("midtrans").unwrap(),
+        payment_id: PaymentId::new(id).unwrap(),
+    }
 }
 
 fn payment(payment_id: &str) -> v1::RecordPaymentRequest {
     let gateway = "midtrans".into();
     let payment_id = payment_id.into();
     let method = "qris".into();
-    v1::RecordPaymentRequest { gateway, payment_id, order_id: id(1), amount_idr: 5_000, method, ..Default::default() }
+    v1::RecordPaymentRequest {
+        gateway,
+        payment_id,
+        order_id: id(1),
+        amount_idr: 5_000,
+        method,
+        ..Default::default()
+    }
 }
 
 fn claim(payment_id: &str, batch: &str) -> ClaimRefundRequest {
-    ClaimRefundRequest { gateway: "midtrans".into(), payment_id: payment_id.into(), batch: batch.into() }
+    ClaimRefundRequest {
+        gateway: "midtrans".into(),
+        payment_id: payment_id.into(),
+        batch: batch.into(),
+    }
 }
 
 fn transfer(payment_id: &str, reference: &str) -> TransferRequest {
-    TransferRequest { gateway: "midtrans".into(), payment_id: payment_id.into(), reference: reference.into() }
+    TransferRequest {
+        gateway: "midtrans".into(),
+        payment_id: payment_id.into(),
+        reference: reference.into(),
+    }
 }
 
 fn settlement(payment_id: &str, reference: &str) -> SettleRefundRequest {
@@ -76,15 +99,21 @@ fn reason<T: std::fmt::Debug>(result: Result<T, Status>) -> String {
     info(&result.unwrap_err()).reason
 }
 
-const EVERY_KIND: [&str; 8] = ["waiting", "sent", "no-api", "claimed", "disputed", "unconfirmed", "bounced", "paid"];
+const EVERY_KIND: [&str; 8] =
+    ["waiting", "sent", "no-api", "claimed", "disputed", "unconfirmed", "bounced", "paid"];
 
 async fn start_with_every_kind() -> (TestNode, Refunds) {
     let (mut node, mut refunds) = start(&EVERY_KIND).await;
     refunds.set_refund_policy(SetRefundPolicyRequest { policy: Some(AUTOMATIC) }).await.unwrap();
     let defer = |id, obstacle| RefundStep::Defer { attempts: 0, obstacle }.of(name(id));
-    let start = RefundStep::Start { number: 1, channel: Channel::Refund, amount: AMOUNT }.of(name("sent"));
-    node.execute(vec![start, defer("no-api", Obstacle::MethodNotRefundable), defer("unconfirmed", Obstacle::NotConfirmed)])
-        .await;
+    let start =
+        RefundStep::Start { number: 1, channel: Channel::Refund, amount: AMOUNT }.of(name("sent"));
+    node.execute(vec![
+        start,
+        defer("no-api", Obstacle::MethodNotRefundable),
+        defer("unconfirmed", Obstacle::NotConfirmed),
+    ])
+    .await;
     refunds.claim_refund(claim("claimed", "monday")).await.unwrap();
     refunds.open_dispute(transfer("disputed", "d-1")).await.unwrap();
     for payment_id in ["bounced", "paid"] {
@@ -111,23 +140,62 @@ async fn every_response_says_where_a_refund_is() {
         (State::Bounced, Payer::Clerk, "payout_bounced"),
         (State::Paid, Payer::Nobody, ""),
     ];
-    assert_eq!(refunds.iter().map(|it| (it.state(), it.payer(), it.obstacle.as_str())).collect::<Vec<_>>(), expected);
-    assert!(refunds.iter().all(|it| it.method == "qris" && it.explanation.is_empty() == it.obstacle.is_empty()));
-    assert_eq!(refunds[0].refundable_until_ms, payments[1].recorded_at_ms + 7 * 24 * 60 * 60 * 1_000);
+    assert_eq!(
+        refunds.iter().map(|it| (it.state(), it.payer(), it.obstacle.as_str())).collect::<Vec<_>>(),
+        expected
+    );
+    assert!(
+        refunds
+            .iter()
+            .all(|it| it.method == "qris" && it.explanation.is_empty() == it.obstacle.is_empty())
+    );
+    assert_eq!(
+        refunds[0].refundable_until_ms,
+        payments[1].recorded_at_ms + 7 * 24 * 60 * 60 * 1_000
+    );
     let attempt = refunds[1].attempt.clone().unwrap();
-    assert_eq!((attempt.state.as_str(), attempt.key.as_str()), ("open", refund_key(&name("sent"), 1).as_str()));
-    assert_eq!((payments[5].open_disputes.clone(), payments[7].failed_transfers[0].made_due_idr), (vec!["d-1".into()], 5_000));
+    assert_eq!(
+        (attempt.state.as_str(), attempt.key.as_str()),
+        ("open", refund_key(&name("sent"), 1).as_str())
+    );
+    assert_eq!(
+        (payments[5].open_disputes.clone(), payments[7].failed_transfers[0].made_due_idr),
+        (vec!["d-1".into()], 5_000)
+    );
 
-    let listed = node.admin.list_payments(ListPaymentsRequest::default()).await.unwrap().into_inner().payments;
-    let scan: Vec<_> = node.admin.scan_ledger(ScanLedgerRequest {}).await.unwrap().into_inner().try_collect().await.unwrap();
+    let listed = node
+        .admin
+        .list_payments(ListPaymentsRequest::default())
+        .await
+        .unwrap()
+        .into_inner()
+        .payments;
+    let scan: Vec<_> = node
+        .admin
+        .scan_ledger(ScanLedgerRequest {})
+        .await
+        .unwrap()
+        .into_inner()
+        .try_collect()
+        .await
+        .unwrap();
     for payment in &payments[1..] {
         let v1::PaymentName { gateway, payment_id } = payment.name.clone().unwrap();
-        let found = node.client.get_payment(v1::GetPaymentRequest { gateway, payment_id, ..Default::default() }).await;
+        let found = node
+            .client
+            .get_payment(v1::GetPaymentRequest { gateway, payment_id, ..Default::default() })
+            .await;
         assert_eq!(found.unwrap().into_inner().payment.as_ref(), Some(payment));
         assert!(listed.contains(payment), "{payment:?}");
-        assert!(scan.iter().any(|record| record.item == payment.refund.clone().map(Item::Refund)), "{payment:?}");
+        assert!(
+            scan.iter().any(|record| record.item == payment.refund.clone().map(Item::Refund)),
+            "{payment:?}"
+        );
     }
-    assert_eq!(service.list_refunds(ListRefundsRequest::default()).await.unwrap().into_inner().refunds, refunds[..7]);
+    assert_eq!(
+        service.list_refunds(ListRefundsRequest::default()).await.unwrap().into_inner().refunds,
+        refunds[..7]
+    );
     node.stop().await;
 }
 
@@ -135,20 +203,36 @@ async fn every_response_says_where_a_refund_is() {
 async fn list_to_pay_from_has_only_what_nobody_else_pays() {
     let (mut node, mut service) = start_with_every_kind().await;
     let mut page = async |page_token| {
-        node.admin.list_refunds_due(ListRefundsDueRequest { page_size: 1, page_token }).await.unwrap().into_inner()
+        node.admin
+            .list_refunds_due(ListRefundsDueRequest { page_size: 1, page_token })
+            .await
+            .unwrap()
+            .into_inner()
     };
     let first = page(String::new()).await;
-    assert_eq!((ids(&first.refunds), first.refunds_skipped, first.next_page_token.as_str()), (vec!["bounced"], 6, ""));
+    assert_eq!(
+        (ids(&first.refunds), first.refunds_skipped, first.next_page_token.as_str()),
+        (vec!["bounced"], 6, "")
+    );
 
     let of_clerks = ListRefundsRequest { payers: vec![Payer::Clerk.into()], ..Default::default() };
     let in_flight = vec![State::InFlight.into()];
     let off = RefundPolicy::default();
     for (request, expected) in [
-        (ListRefundsRequest { states: in_flight.clone(), ..Default::default() }, &["sent", "claimed"][..]),
+        (
+            ListRefundsRequest { states: in_flight.clone(), ..Default::default() },
+            &["sent", "claimed"][..],
+        ),
         (ListRefundsRequest { states: in_flight, ..of_clerks.clone() }, &["claimed"]),
-        (ListRefundsRequest { policy: Some(off), ..of_clerks }, &["waiting", "no-api", "claimed", "unconfirmed", "bounced"]),
+        (
+            ListRefundsRequest { policy: Some(off), ..of_clerks },
+            &["waiting", "no-api", "claimed", "unconfirmed", "bounced"],
+        ),
     ] {
-        assert_eq!(ids(&service.list_refunds(request).await.unwrap().into_inner().refunds), expected);
+        assert_eq!(
+            ids(&service.list_refunds(request).await.unwrap().into_inner().refunds),
+            expected
+        );
     }
     let policy = service.get_refund_policy(GetRefundPolicyRequest {}).await.unwrap().into_inner();
     assert_eq!(policy.policy, Some(AUTOMATIC), "assuming a policy does not set it");
@@ -161,26 +245,49 @@ async fn page_ends_after_bounded_work_and_the_list_goes_on() {
     let (mut node, mut service) = start(&[]).await;
     service.set_refund_policy(SetRefundPolicyRequest { policy: Some(AUTOMATIC) }).await.unwrap();
     let order = OrderId::parse(&id(1)).unwrap();
-    let pay = |number| domain::Command::RecordPayment { payment: name(&format!("auto-{number}")), order, amount: AMOUNT };
-    for commands in (0..SKIPPED).map(pay).collect::<Vec<_>>().chunks(stampede::limits::BATCH_COMMANDS_MAX) {
+    let pay = |number| domain::Command::RecordPayment {
+        payment: name(&format!("auto-{number}")),
+        order,
+        amount: AMOUNT,
+    };
+    for commands in
+        (0..SKIPPED).map(pay).collect::<Vec<_>>().chunks(stampede::limits::BATCH_COMMANDS_MAX)
+    {
         node.execute(commands.to_vec()).await;
     }
-    node.client.record_payment(v1::RecordPaymentRequest { gateway: "bank".into(), ..payment("by-hand") }).await.unwrap();
-    let first = node.admin.list_refunds_due(ListRefundsDueRequest::default()).await.unwrap().into_inner();
+    node.client
+        .record_payment(v1::RecordPaymentRequest { gateway: "bank".into(), ..payment("by-hand") })
+        .await
+        .unwrap();
+    let first =
+        node.admin.list_refunds_due(ListRefundsDueRequest::default()).await.unwrap().into_inner();
     assert!(first.refunds.is_empty() && first.refunds_skipped < SKIPPED, "{first:?}");
     let rest = ListRefundsDueRequest { page_size: 0, page_token: first.next_page_token };
     let rest = node.admin.list_refunds_due(rest).await.unwrap().into_inner();
-    assert_eq!((ids(&rest.refunds), first.refunds_skipped + rest.refunds_skipped), (vec!["by-hand"], SKIPPED));
+    assert_eq!(
+        (ids(&rest.refunds), first.refunds_skipped + rest.refunds_skipped),
+        (vec!["by-hand"], SKIPPED)
+    );
     node.stop().await;
 }
 
 #[tokio::test]
 async fn nobody_takes_a_refund_that_is_being_paid() {
     let (mut node, mut service) = start_with_every_kind().await;
-    let retry = |payment_id: &str| RetryRefundRequest { gateway: "midtrans".into(), payment_id: payment_id.into() };
-    let abandon = |number| AbandonAttemptRequest { gateway: "midtrans".into(), payment_id: "sent".into(), number };
+    let retry = |payment_id: &str| RetryRefundRequest {
+        gateway: "midtrans".into(),
+        payment_id: payment_id.into(),
+    };
+    let abandon = |number| AbandonAttemptRequest {
+        gateway: "midtrans".into(),
+        payment_id: "sent".into(),
+        number,
+    };
     assert_eq!(reason(node.admin.settle_refund(settlement("sent", "t-2")).await), "ATTEMPT_OPEN");
-    assert_eq!(reason(node.admin.settle_refund(settlement("bounced", "t-1")).await), "TRANSFER_FAILED");
+    assert_eq!(
+        reason(node.admin.settle_refund(settlement("bounced", "t-1")).await),
+        "TRANSFER_FAILED"
+    );
     for (payment_id, expected) in [
         ("sent", "ATTEMPT_OPEN"),
         ("claimed", "REFUND_CLAIMED"),
@@ -196,10 +303,14 @@ async fn nobody_takes_a_refund_that_is_being_paid() {
 
     let again = service.claim_refund(claim("claimed", "monday")).await.unwrap().into_inner();
     let held = again.refund.unwrap().claim.unwrap();
-    assert_eq!((again.receipt.unwrap().replayed, held.batch.as_str(), held.amount_idr), (true, "monday", 5_000));
+    assert_eq!(
+        (again.receipt.unwrap().replayed, held.batch.as_str(), held.amount_idr),
+        (true, "monday", 5_000)
+    );
     service.unclaim_refund(claim("claimed", "monday")).await.unwrap();
     service.retry_refund(retry("unconfirmed")).await.unwrap();
-    let automatic = ListRefundsRequest { payers: vec![Payer::Automatic.into()], ..Default::default() };
+    let automatic =
+        ListRefundsRequest { payers: vec![Payer::Automatic.into()], ..Default::default() };
     let automatic = service.list_refunds(automatic).await.unwrap().into_inner().refunds;
     assert_eq!(ids(&automatic), ["waiting", "sent", "claimed", "unconfirmed"]);
     node.stop().await;
@@ -208,7 +319,11 @@ async fn nobody_takes_a_refund_that_is_being_paid() {
 #[tokio::test]
 async fn payout_by_link_is_a_settlement_in_the_events() {
     let (mut node, mut service) = start(&["va"]).await;
-    let set = service.set_refund_policy(SetRefundPolicyRequest { policy: Some(AUTOMATIC) }).await.unwrap().into_inner();
+    let set = service
+        .set_refund_policy(SetRefundPolicyRequest { policy: Some(AUTOMATIC) })
+        .await
+        .unwrap()
+        .into_inner();
     let reference = SettlementReference::new("po-1").unwrap();
     let steps = [
         RefundStep::Defer { attempts: 0, obstacle: Obstacle::MethodNotRefundable },
@@ -216,19 +331,41 @@ async fn payout_by_link_is_a_settlement_in_the_events() {
         RefundStep::RecordPayout { number: 1, paid: PaidOut::Link(1, AMOUNT), reference },
     ];
     node.execute(steps.map(|step| step.of(name("va"))).to_vec()).await;
-    let failed = service.fail_transfer(transfer("va", "po-1")).await.unwrap().into_inner().failed.unwrap();
+    let failed =
+        service.fail_transfer(transfer("va", "po-1")).await.unwrap().into_inner().failed.unwrap();
 
     let from_index = set.receipt.unwrap().position.unwrap().log_index + 1;
-    let mut watch = node.admin.watch_ledger(WatchLedgerRequest { from_index, after: Vec::new() }).await.unwrap().into_inner();
+    let mut watch = node
+        .admin
+        .watch_ledger(WatchLedgerRequest { from_index, after: Vec::new() })
+        .await
+        .unwrap()
+        .into_inner();
     let mut events = Vec::new();
     while events.len() < 4 {
-        let answer = tokio::time::timeout(TEST_TIMEOUT, watch.message()).await.unwrap().unwrap().unwrap();
-        events.extend(answer.entry.into_iter().flat_map(|entry| entry.events).filter_map(|event| event.event));
+        let answer =
+            tokio::time::timeout(TEST_TIMEOUT, watch.message()).await.unwrap().unwrap().unwrap();
+        events.extend(
+            answer.entry.into_iter().flat_map(|entry| entry.events).filter_map(|event| event.event),
+        );
     }
     assert!(matches!(events[..2], [Event::RefundStep(_), Event::RefundStep(_)]), "{events:?}");
-    assert_eq!(events[2..], [Event::RefundSettled(settlement("va", "po-1")), Event::TransferFailed(failed)]);
-    let due = service.list_refunds(ListRefundsRequest::default()).await.unwrap().into_inner().refunds.remove(0);
-    assert_eq!((due.state(), due.obstacle.as_str()), (State::NeedsDestination, "link_failed"), "it needs a new link");
+    assert_eq!(
+        events[2..],
+        [Event::RefundSettled(settlement("va", "po-1")), Event::TransferFailed(failed)]
+    );
+    let due = service
+        .list_refunds(ListRefundsRequest::default())
+        .await
+        .unwrap()
+        .into_inner()
+        .refunds
+        .remove(0);
+    assert_eq!(
+        (due.state(), due.obstacle.as_str()),
+        (State::NeedsDestination, "link_failed"),
+        "it needs a new link"
+    );
     assert_eq!(due.attempt.unwrap().key, link_key(&name("va"), 1));
     node.stop().await;
 }
@@ -242,11 +379,37 @@ async fn drill_has_its_own_policy_and_claims() {
     }
     let (mut node, mut service) = start(&["same"]).await;
     node.client.record_payment(of_drill(payment("same"))).await.unwrap();
-    service.set_refund_policy(of_drill(SetRefundPolicyRequest { policy: Some(AUTOMATIC) })).await.unwrap();
-    let claimed = service.claim_refund(of_drill(claim("same", "drill"))).await.unwrap().into_inner().refund.unwrap();
-    assert_eq!((claimed.state(), claimed.reason()), (State::InFlight, v1::RefundReason::OrderUnknown));
-    assert_eq!(service.list_refunds(of_drill(ListRefundsRequest::default())).await.unwrap().into_inner().refunds, [claimed]);
-    let real = service.list_refunds(ListRefundsRequest::default()).await.unwrap().into_inner().refunds.remove(0);
+    service
+        .set_refund_policy(of_drill(SetRefundPolicyRequest { policy: Some(AUTOMATIC) }))
+        .await
+        .unwrap();
+    let claimed = service
+        .claim_refund(of_drill(claim("same", "drill")))
+        .await
+        .unwrap()
+        .into_inner()
+        .refund
+        .unwrap();
+    assert_eq!(
+        (claimed.state(), claimed.reason()),
+        (State::InFlight, v1::RefundReason::OrderUnknown)
+    );
+    assert_eq!(
+        service
+            .list_refunds(of_drill(ListRefundsRequest::default()))
+            .await
+            .unwrap()
+            .into_inner()
+            .refunds,
+        [claimed]
+    );
+    let real = service
+        .list_refunds(ListRefundsRequest::default())
+        .await
+        .unwrap()
+        .into_inner()
+        .refunds
+        .remove(0);
     assert_eq!((real.state(), real.obstacle.as_str()), (State::Due, "automatic_off"));
     node.stop().await;
 }
@@ -262,21 +425,45 @@ async fn invalid_request_names_its_field() {
     for (policy, expected) in [
         (None, "policy"),
         (Some(RefundPolicy { daily_cap_idr: 0, ..AUTOMATIC }), "policy.daily_cap_idr"),
-        (Some(RefundPolicy { daily_cap_idr: -1, midtrans: false, ..AUTOMATIC }), "policy.daily_cap_idr"),
-        (Some(RefundPolicy { second_clerk_above_idr: Some(-1), ..AUTOMATIC }), "policy.second_clerk_above_idr"),
+        (
+            Some(RefundPolicy { daily_cap_idr: -1, midtrans: false, ..AUTOMATIC }),
+            "policy.daily_cap_idr",
+        ),
+        (
+            Some(RefundPolicy { second_clerk_above_idr: Some(-1), ..AUTOMATIC }),
+            "policy.second_clerk_above_idr",
+        ),
     ] {
-        assert_eq!(field(service.set_refund_policy(SetRefundPolicyRequest { policy }).await), expected);
+        assert_eq!(
+            field(service.set_refund_policy(SetRefundPolicyRequest { policy }).await),
+            expected
+        );
     }
-    for (states, payers, expected) in [(vec![State::Paid.into()], vec![], "states"), (vec![], vec![4, 4], "payers")] {
-        assert_eq!(field(service.list_refunds(ListRefundsRequest { states, payers, ..Default::default() }).await), expected);
+    for (states, payers, expected) in
+        [(vec![State::Paid.into()], vec![], "states"), (vec![], vec![4, 4], "payers")]
+    {
+        assert_eq!(
+            field(
+                service
+                    .list_refunds(ListRefundsRequest { states, payers, ..Default::default() })
+                    .await
+            ),
+            expected
+        );
     }
-    let approval =
-        |entry| ApproveEntryRequest { gateway: "bank".into(), payment_id: "p".into(), entry: Some(ManualEntry { entry }) };
+    let approval = |entry| ApproveEntryRequest {
+        gateway: "bank".into(),
+        payment_id: "p".into(),
+        entry: Some(ManualEntry { entry }),
+    };
     let reversal = manual_entry::Reversal { reference: "r".into(), ..Default::default() };
     for (entry, expected) in [
         (None, "entry"),
         (Some(Entry::Payment(manual_entry::Payment::default())), "entry.payment.order_id"),
-        (Some(Entry::Settlement(manual_entry::Settlement::default())), "entry.settlement.amount_idr"),
+        (
+            Some(Entry::Settlement(manual_entry::Settlement::default())),
+            "entry.settlement.amount_idr",
+        ),
         (Some(Entry::Reversal(reversal)), "entry.reversal.kind"),
         (Some(Entry::AbandonedAttempt(0)), "entry.abandoned_attempt"),
     ] {
@@ -285,9 +472,16 @@ async fn invalid_request_names_its_field() {
     assert_eq!(field(service.claim_refund(claim("due", "")).await), "batch");
     assert_eq!(field(service.fail_transfer(transfer("due", "a b")).await), "reference");
     assert_eq!(
-        field(node.client.record_payment(v1::RecordPaymentRequest { method: "cash".into(), ..payment("p") }).await),
+        field(
+            node.client
+                .record_payment(v1::RecordPaymentRequest { method: "cash".into(), ..payment("p") })
+                .await
+        ),
         "method"
     );
-    assert_eq!(reason(service.approve_entry(approval(Some(Entry::AbandonedAttempt(1)))).await), "CALLER_UNKNOWN");
+    assert_eq!(
+        reason(service.approve_entry(approval(Some(Entry::AbandonedAttempt(1)))).await),
+        "CALLER_UNKNOWN"
+    );
     node.stop().await;
 }

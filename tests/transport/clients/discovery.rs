@@ -17,11 +17,18 @@ use crate::support::{TEST_TIMEOUT, channel, start};
 
 /// Sends the requests on one stream.
 async fn reflect(address: &str, requests: Vec<MessageRequest>) -> Vec<MessageResponse> {
-    let requests =
-        requests.into_iter().map(|asked| ServerReflectionRequest { host: String::new(), message_request: Some(asked) });
-    let responses =
-        ServerReflectionClient::new(channel(address).await).server_reflection_info(tokio_stream::iter(requests)).await;
-    responses.unwrap().into_inner().map(|response| response.unwrap().message_response.unwrap()).collect().await
+    let requests = requests
+        .into_iter()
+        .map(|asked| ServerReflectionRequest { host: String::new(), message_request: Some(asked) });
+    let responses = ServerReflectionClient::new(channel(address).await)
+        .server_reflection_info(tokio_stream::iter(requests))
+        .await;
+    responses
+        .unwrap()
+        .into_inner()
+        .map(|response| response.unwrap().message_response.unwrap())
+        .collect()
+        .await
 }
 
 fn of_service(name: &str) -> HealthCheckRequest {
@@ -31,15 +38,25 @@ fn of_service(name: &str) -> HealthCheckRequest {
 #[tokio::test]
 async fn client_port_lists_only_client_services_and_reports_their_health() {
     let node = start().await;
-    let responses = reflect(&node.client_address, vec![MessageRequest::ListServices(String::new())]).await;
-    let [MessageResponse::ListServicesResponse(list)] = &responses[..] else { panic!("{responses:?}") };
+    let responses =
+        reflect(&node.client_address, vec![MessageRequest::ListServices(String::new())]).await;
+    let [MessageResponse::ListServicesResponse(list)] = &responses[..] else {
+        panic!("{responses:?}")
+    };
     let names: Vec<_> = list.service.iter().map(|service| service.name.as_str()).collect();
-    assert!(names.contains(&"stampede.v1.IssuanceService") && names.contains(&"grpc.health.v1.Health"), "{names:?}");
+    assert!(
+        names.contains(&"stampede.v1.IssuanceService") && names.contains(&"grpc.health.v1.Health"),
+        "{names:?}"
+    );
     assert!(!names.iter().any(|name| name.contains("raft") || name.contains("admin")), "{names:?}");
 
     let mut health = HealthClient::new(channel(&node.client_address).await);
     for name in names.into_iter().chain([""]) {
-        assert_eq!(health.check(of_service(name)).await.unwrap().into_inner().status(), ServingStatus::Serving, "{name}");
+        assert_eq!(
+            health.check(of_service(name)).await.unwrap().into_inner().status(),
+            ServingStatus::Serving,
+            "{name}"
+        );
     }
     assert_eq!(health.check(of_service("other.Service")).await.unwrap_err().code(), Code::NotFound);
     node.stop().await;
@@ -55,14 +72,20 @@ async fn file_comes_with_its_imports_also_after_an_unknown_symbol() {
         (&node.admin_address, "stampede.admin.v1.AdminService", "stampede/admin/v1/admin.proto"),
     ];
     for (address, symbol, file) in rows {
-        let asked = ["no.Such", symbol].map(|symbol| MessageRequest::FileContainingSymbol(symbol.to_owned()));
+        let asked = ["no.Such", symbol]
+            .map(|symbol| MessageRequest::FileContainingSymbol(symbol.to_owned()));
         let responses = reflect(address, asked.into()).await;
-        let [MessageResponse::ErrorResponse(error), MessageResponse::FileDescriptorResponse(found)] = &responses[..] else {
+        let [MessageResponse::ErrorResponse(error), MessageResponse::FileDescriptorResponse(found)] =
+            &responses[..]
+        else {
             panic!("{responses:?}")
         };
         assert_eq!(error.error_code, Code::NotFound as i32);
-        let files: Vec<_> =
-            found.file_descriptor_proto.iter().map(|file| FileDescriptorProto::decode(&file[..]).unwrap()).collect();
+        let files: Vec<_> = found
+            .file_descriptor_proto
+            .iter()
+            .map(|file| FileDescriptorProto::decode(&file[..]).unwrap())
+            .collect();
         assert_eq!(files[0].name(), file);
         DescriptorPool::new().add_file_descriptor_protos(files).expect("no import is missing");
     }

@@ -16,7 +16,12 @@ use crate::support::{effect, info, start_with_series};
 const PLACE_ORDER: &str = "POST /stampede.v1.IssuanceService/PlaceOrder";
 
 fn order(number: u32) -> v1::PlaceOrderRequest {
-    v1::PlaceOrderRequest { order_id: order_id(number), account_id: "buyer".into(), series_code: "AAA".into(), quantity: 1 }
+    v1::PlaceOrderRequest {
+        order_id: order_id(number),
+        account_id: "buyer".into(),
+        series_code: "AAA".into(),
+        quantity: 1,
+    }
 }
 
 fn batch(order: v1::PlaceOrderRequest) -> v1::SubmitBatchRequest {
@@ -43,13 +48,23 @@ async fn compressed_requests_are_served() {
         let mut client = node.client.clone().send_compressed(encoding);
         client.place_order(order(first)).await.unwrap();
         client.submit_batch(batch(order(first + 1))).await.unwrap();
-        let mut responses = client.submit_stream(stream::iter([batch(order(first + 2))])).await.unwrap().into_inner();
+        let mut responses = client
+            .submit_stream(stream::iter([batch(order(first + 2))]))
+            .await
+            .unwrap()
+            .into_inner();
         responses.message().await.unwrap().unwrap();
         node.admin.clone().send_compressed(encoding).get_status(GetStatusRequest {}).await.unwrap();
     }
     let headers = [("content-type", "application/grpc"), ("grpc-encoding", "gzip")];
-    let left_plain =
-        send_in(true, &node.client_address, PLACE_ORDER, &headers, framed(false, &order(30).encode_to_vec())).await;
+    let left_plain = send_in(
+        true,
+        &node.client_address,
+        PLACE_ORDER,
+        &headers,
+        framed(false, &order(30).encode_to_vec()),
+    )
+    .await;
     assert!(!left_plain.headers.contains_key("grpc-status"), "{left_plain:?}");
     assert_eq!(node.status_when(|_| true).await.totals.unwrap().orders_awaiting_payment, 7);
     node.stop().await;
@@ -61,14 +76,24 @@ async fn size_limits_apply_after_decompression() {
     let mut client = node.client.clone().send_compressed(Gzip);
     let large = |bytes| v1::PlaceOrderRequest { account_id: "a".repeat(bytes), ..order(1) };
     let too_large = || batch(large(limits::CLIENT_MESSAGE_BYTES_MAX));
-    let mut responses = client.submit_stream(stream::iter([too_large()])).await.unwrap().into_inner();
+    let mut responses =
+        client.submit_stream(stream::iter([too_large()])).await.unwrap().into_inner();
     let rows = [
-        (client.place_order(large(limits::CALL_BYTES_MAX)).await.unwrap_err(), "INVALID_FIELD", "8192 bytes"),
+        (
+            client.place_order(large(limits::CALL_BYTES_MAX)).await.unwrap_err(),
+            "INVALID_FIELD",
+            "8192 bytes",
+        ),
         (client.submit_batch(too_large()).await.unwrap_err(), "INVALID_FIELD", "4194304 bytes"),
         (responses.message().await.unwrap_err(), "MESSAGE_TOO_LARGE", "4194304 bytes"),
     ];
     for (status, reason, limit) in rows {
-        assert!(info(&status).reason == reason && effect(&status) == "none" && status.message().contains(limit), "{status:?}");
+        assert!(
+            info(&status).reason == reason
+                && effect(&status) == "none"
+                && status.message().contains(limit),
+            "{status:?}"
+        );
     }
     node.stop().await;
 }
@@ -84,24 +109,74 @@ async fn request_that_can_never_succeed_is_a_refusal() {
     let malformed = (Code::Internal, "MALFORMED_REQUEST");
     let rows = [
         (&client, PLACE_ORDER, "snappy", framed(true, &message), unsupported),
-        (&client, "POST /stampede.v1.IssuanceService/SubmitStream", "snappy", Vec::new(), unsupported),
-        (&client, "POST /stampede.v1.IssuanceService/Refund", "identity", framed(false, &[]), unsupported),
-        (&client, "POST /stampede.admin.v1.AdminService/GetStatus", "identity", framed(false, &[]), unsupported),
+        (
+            &client,
+            "POST /stampede.v1.IssuanceService/SubmitStream",
+            "snappy",
+            Vec::new(),
+            unsupported,
+        ),
+        (
+            &client,
+            "POST /stampede.v1.IssuanceService/Refund",
+            "identity",
+            framed(false, &[]),
+            unsupported,
+        ),
+        (
+            &client,
+            "POST /stampede.admin.v1.AdminService/GetStatus",
+            "identity",
+            framed(false, &[]),
+            unsupported,
+        ),
         (&admin, PLACE_ORDER, "identity", framed(false, &message), unsupported),
         (&client, PLACE_ORDER, "identity", framed(false, &[0xff]), malformed),
-        (&client, "POST /stampede.v1.IssuanceService/SubmitBatch", "identity", framed(false, &[0xff]), malformed),
-        (&admin, "POST /stampede.admin.v1.AdminService/OpenSeries", "identity", framed(false, &[0xff]), malformed),
+        (
+            &client,
+            "POST /stampede.v1.IssuanceService/SubmitBatch",
+            "identity",
+            framed(false, &[0xff]),
+            malformed,
+        ),
+        (
+            &admin,
+            "POST /stampede.admin.v1.AdminService/OpenSeries",
+            "identity",
+            framed(false, &[0xff]),
+            malformed,
+        ),
         (&client, PLACE_ORDER, "identity", framed(true, &gzip(&message)), malformed),
         (&client, PLACE_ORDER, "gzip", framed(true, &message), malformed),
-        (&client, PLACE_ORDER, "gzip", [framed(false, &message), framed(true, &gzip(&message))].concat(), malformed),
+        (
+            &client,
+            PLACE_ORDER,
+            "gzip",
+            [framed(false, &message), framed(true, &gzip(&message))].concat(),
+            malformed,
+        ),
     ];
     for (address, route, encoding, body, expected) in rows {
-        let reply =
-            send_in(true, address, route, &[("content-type", "application/grpc"), ("grpc-encoding", encoding)], body).await;
-        let status = Status::from_header_map(&reply.headers).unwrap_or_else(|| panic!("{route} {encoding}: {reply:?}"));
-        assert_eq!(((status.code(), info(&status).reason.as_str()), effect(&status).as_str()), (expected, "none"), "{route}");
+        let reply = send_in(
+            true,
+            address,
+            route,
+            &[("content-type", "application/grpc"), ("grpc-encoding", encoding)],
+            body,
+        )
+        .await;
+        let status = Status::from_header_map(&reply.headers)
+            .unwrap_or_else(|| panic!("{route} {encoding}: {reply:?}"));
+        assert_eq!(
+            ((status.code(), info(&status).reason.as_str()), effect(&status).as_str()),
+            (expected, "none"),
+            "{route}"
+        );
         if encoding == "snappy" {
-            assert_eq!(reply.headers.get_all("grpc-accept-encoding").iter().collect::<Vec<_>>(), ["gzip,deflate,identity"]);
+            assert_eq!(
+                reply.headers.get_all("grpc-accept-encoding").iter().collect::<Vec<_>>(),
+                ["gzip,deflate,identity"]
+            );
         }
     }
     assert_eq!(last_index(&mut node).await, before);
@@ -114,7 +189,8 @@ async fn node_ends_a_stream_at_its_deadline() {
     let mut request = tonic::Request::new(stream::pending());
     // The client's own timer covers only the wait for the response's headers.
     request.metadata_mut().insert("grpc-timeout", "2S".parse().unwrap());
-    let status = node.client.submit_stream(request).await.unwrap().into_inner().message().await.unwrap_err();
+    let status =
+        node.client.submit_stream(request).await.unwrap().into_inner().message().await.unwrap_err();
     assert_eq!((status.code(), effect(&status).as_str()), (Code::DeadlineExceeded, "retry"));
     node.stop().await;
 }
@@ -123,7 +199,9 @@ async fn node_ends_a_stream_at_its_deadline() {
 async fn call_without_time_exceeds_its_deadline_and_blames_no_leader() {
     let mut node = start_with_series().await;
     let before = last_index(&mut node).await;
-    let stock = |consistency: v1::ReadConsistency| v1::GetStockRequest { consistency: consistency.into() }.encode_to_vec();
+    let stock = |consistency: v1::ReadConsistency| {
+        v1::GetStockRequest { consistency: consistency.into() }.encode_to_vec()
+    };
     let client = &node.client_address;
     let admin = &node.admin_address;
     let reads = [
@@ -139,20 +217,31 @@ async fn call_without_time_exceeds_its_deadline_and_blames_no_leader() {
     ];
     let failure = async |timeout, (address, method, message): &(&String, &str, Vec<u8>)| {
         let headers = [("content-type", "application/grpc"), ("grpc-timeout", timeout)];
-        let reply = send_in(true, address, &format!("POST /{method}"), &headers, framed(false, message)).await;
-        Status::from_header_map(&reply.headers).map(|status| (status.code(), info(&status).reason, effect(&status)))
+        let reply =
+            send_in(true, address, &format!("POST /{method}"), &headers, framed(false, message))
+                .await;
+        Status::from_header_map(&reply.headers)
+            .map(|status| (status.code(), info(&status).reason, effect(&status)))
     };
     let not_in_time = (Code::DeadlineExceeded, "NOT_IN_TIME".to_owned(), "retry".to_owned());
     for call in reads.iter().chain(&others) {
         for timeout in ["0S", "0n"] {
-            assert_eq!(failure(timeout, call).await.as_ref(), Some(&not_in_time), "{} within {timeout}", call.1);
+            assert_eq!(
+                failure(timeout, call).await.as_ref(),
+                Some(&not_in_time),
+                "{} within {timeout}",
+                call.1
+            );
         }
     }
     // With hardly any time a read may succeed, or run out of time at any step.
     for call in &reads {
         for timeout in ["1n", "1u", "30u", "100u", "300u", "1m"] {
             let failure = failure(timeout, call).await;
-            assert!(failure.as_ref().is_none_or(|failure| *failure == not_in_time), "within {timeout}: {failure:?}");
+            assert!(
+                failure.as_ref().is_none_or(|failure| *failure == not_in_time),
+                "within {timeout}: {failure:?}"
+            );
         }
     }
     assert_eq!(last_index(&mut node).await, before);

@@ -31,7 +31,11 @@ struct Reply {
 impl Reply {
     #[track_caller]
     fn ok(&self) -> Value {
-        assert_eq!((self.status, self.headers["content-type"].to_str().unwrap()), (200, JSON.1), "{self:?}");
+        assert_eq!(
+            (self.status, self.headers["content-type"].to_str().unwrap()),
+            (200, JSON.1),
+            "{self:?}"
+        );
         serde_json::from_slice(&self.body).unwrap()
     }
 
@@ -46,17 +50,34 @@ impl Reply {
     }
 }
 
-async fn send_in(is_http2: bool, address: &str, route: &str, headers: &[(&str, &str)], body: impl Into<Bytes>) -> Reply {
+async fn send_in(
+    is_http2: bool,
+    address: &str,
+    route: &str,
+    headers: &[(&str, &str)],
+    body: impl Into<Bytes>,
+) -> Reply {
     let (method, path) = route.split_once(' ').unwrap();
     let request = Request::builder().method(method).uri(format!("http://{address}{path}"));
-    let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+    let request =
+        headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
     let client = Client::builder(TokioExecutor::new()).http2_only(is_http2).build_http();
-    let (head, body) = client.request(request.body(Full::new(body.into())).unwrap()).await.unwrap().into_parts();
-    Reply { status: head.status.as_u16(), headers: head.headers, body: body.collect().await.unwrap().to_bytes() }
+    let (head, body) =
+        client.request(request.body(Full::new(body.into())).unwrap()).await.unwrap().into_parts();
+    Reply {
+        status: head.status.as_u16(),
+        headers: head.headers,
+        body: body.collect().await.unwrap().to_bytes(),
+    }
 }
 
 /// `route` is a method and a path, with a space between them.
-async fn send(node: &TestNode, route: &str, headers: &[(&str, &str)], body: impl Into<Bytes>) -> Reply {
+async fn send(
+    node: &TestNode,
+    route: &str,
+    headers: &[(&str, &str)],
+    body: impl Into<Bytes>,
+) -> Reply {
     send_in(false, &node.client_address, route, headers, body).await
 }
 
@@ -83,7 +104,10 @@ fn payment(number: u32) -> Value {
 /// Buys two stamps, and returns the code of the first.
 async fn buy(node: &TestNode, number: u32) -> String {
     post(node, "/v1/orders", &order(number)).await.ok();
-    post(node, "/v1/payments", &payment(number)).await.ok()["serials"]["codes"][0].as_str().unwrap().to_owned()
+    post(node, "/v1/payments", &payment(number)).await.ok()["serials"]["codes"][0]
+        .as_str()
+        .unwrap()
+        .to_owned()
 }
 
 /// Returns the index of the last log entry, once nothing is in flight.

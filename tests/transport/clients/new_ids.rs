@@ -39,19 +39,38 @@ async fn personal_number_after_a_prefix_never_reaches_the_log() {
         ("/v1/accounts/shop.buyer/stamps".to_owned(), referenced.clone(), "document_ref"),
         (format!("/v1/orders/{}/stamps", order_id(1)), referenced, "document_ref"),
     ];
-    let accounts = [PHONE, "shop.9999000000000001", "shop.62-800-0000-0001", "shop.01.234.567.8-901.000", ".", ".."];
-    rows.extend(accounts.map(|account| ("/v1/orders".to_owned(), order_of(account, 2), "account_id")));
+    let accounts = [
+        PHONE,
+        "shop.9999000000000001",
+        "shop.62-800-0000-0001",
+        "shop.01.234.567.8-901.000",
+        ".",
+        "..",
+    ];
+    rows.extend(
+        accounts.map(|account| ("/v1/orders".to_owned(), order_of(account, 2), "account_id")),
+    );
     for (path, body, field) in rows {
-        assert_eq!(post(&node, &path, &body).await.problem(400, "INVALID_FIELD", "none")["field"], field, "{body}");
+        assert_eq!(
+            post(&node, &path, &body).await.problem(400, "INVALID_FIELD", "none")["field"],
+            field,
+            "{body}"
+        );
     }
     assert_eq!(last_index(&mut node).await, before);
 
     let accounts = ["shop.1234567890", PHONE, "shop.08112233-4455-4677-8899-001122334455"];
-    let commands: Vec<_> = (3..).zip(accounts).map(|(number, it)| json!({ "place_order": order_of(it, number) })).collect();
+    let commands: Vec<_> = (3..)
+        .zip(accounts)
+        .map(|(number, it)| json!({ "place_order": order_of(it, number) }))
+        .collect();
     let batch = post(&node, "/v1/batches", &json!({ "commands": commands })).await.ok();
     let results = &batch["results"];
-    let found =
-        json!([results[0]["place_order"]["amount_idr"], results[1]["error"]["field"], results[2]["place_order"]["amount_idr"]]);
+    let found = json!([
+        results[0]["place_order"]["amount_idr"],
+        results[1]["error"]["field"],
+        results[2]["place_order"]["amount_idr"]
+    ]);
     assert_eq!(found, json!([20_000, "commands[1].place_order.account_id", 20_000]));
     node.stop().await;
 }
@@ -62,7 +81,12 @@ async fn receipt_does_not_bring_in_a_personal_number() {
     buy(&node, 1).await;
     let receipt = post(&node, "/v1/payments", &payment(1)).await.ok()["recovery_receipt"].clone();
     for account in [PHONE, "080000000001"] {
-        let refused = post(&node, "/v1/receipts", &json!({ "recovery_receipt": receipt, "account_id": account })).await;
+        let refused = post(
+            &node,
+            "/v1/receipts",
+            &json!({ "recovery_receipt": receipt, "account_id": account }),
+        )
+        .await;
         assert_eq!(refused.problem(400, "INVALID_FIELD", "none")["field"], "account_id");
     }
     node.stop().await;
@@ -73,10 +97,22 @@ async fn stored_account_stays_usable_and_its_order_is_replayed() {
     let node = start_with_series().await;
     for (number, account, in_path) in [(10, PHONE, PHONE), (20, "..", "~.."), (30, ".", "~.")] {
         store(&node, account, number).await;
-        assert_eq!(post(&node, "/v1/orders", &order_of(account, number)).await.ok()["receipt"]["replayed"], true);
-        assert_eq!(post(&node, "/v1/orders", &order_of(account, number + 1)).await.ok()["receipt"]["replayed"], false);
+        assert_eq!(
+            post(&node, "/v1/orders", &order_of(account, number)).await.ok()["receipt"]["replayed"],
+            true
+        );
+        assert_eq!(
+            post(&node, "/v1/orders", &order_of(account, number + 1)).await.ok()["receipt"]["replayed"],
+            false
+        );
         post(&node, "/v1/payments", &payment(number)).await.ok();
-        post(&node, &format!("/v1/accounts/{in_path}/stamps"), &json!({ "document_sha256": "ab".repeat(32) })).await.ok();
+        post(
+            &node,
+            &format!("/v1/accounts/{in_path}/stamps"),
+            &json!({ "document_sha256": "ab".repeat(32) }),
+        )
+        .await
+        .ok();
         assert_eq!(get(&node, &format!("/v1/accounts/{in_path}/balance")).await.ok()["unused"], 1);
     }
     node.stop().await;
@@ -88,7 +124,10 @@ async fn payment_whose_id_is_dots_is_recorded_and_reachable() {
     let mut dots = payment(1);
     dots["payment_id"] = "..".into();
     post(&node, "/v1/payments", &dots).await.ok();
-    assert_eq!(get(&node, "/v1/payments/manual/~..").await.ok()["payment"]["name"]["payment_id"], "..");
+    assert_eq!(
+        get(&node, "/v1/payments/manual/~..").await.ok()["payment"]["name"]["payment_id"],
+        ".."
+    );
     node.stop().await;
 }
 
@@ -99,20 +138,36 @@ async fn stream_keeps_its_order_while_an_account_is_looked_up() {
     let place = |number, account: &str| {
         let order_id = order_id(number);
         let account_id = account.to_owned();
-        Kind::PlaceOrder(v1::PlaceOrderRequest { order_id, account_id, series_code: "AAA".into(), quantity: 2 })
+        Kind::PlaceOrder(v1::PlaceOrderRequest {
+            order_id,
+            account_id,
+            series_code: "AAA".into(),
+            quantity: 2,
+        })
     };
     let cancel = Kind::CancelOrder(v1::CancelOrderRequest { order_id: order_id(2) });
-    let batches = (0..).zip([vec![place(2, PHONE), place(3, "shop.080000000002")], vec![cancel]]).map(|(batch_id, kinds)| {
-        v1::SubmitBatchRequest {
+    let batches = (0..)
+        .zip([vec![place(2, PHONE), place(3, "shop.080000000002")], vec![cancel]])
+        .map(|(batch_id, kinds)| v1::SubmitBatchRequest {
             batch_id,
             commands: kinds.into_iter().map(|kind| v1::Command { command: Some(kind) }).collect(),
-        }
-    });
-    let responses = node.client.submit_stream(tokio_stream::iter(batches.collect::<Vec<_>>())).await.unwrap().into_inner();
+        });
+    let responses = node
+        .client
+        .submit_stream(tokio_stream::iter(batches.collect::<Vec<_>>()))
+        .await
+        .unwrap()
+        .into_inner();
     let mut responses: Vec<_> = responses.map(Result::unwrap).collect().await;
     responses.sort_by_key(|response| response.batch_id);
-    let results: Vec<_> = responses.into_iter().flat_map(|it| it.results).filter_map(|it| it.result).collect();
-    let [CommandResponse::PlaceOrder(_), CommandResponse::Error(error), CommandResponse::CancelOrder(_)] = &results[..] else {
+    let results: Vec<_> =
+        responses.into_iter().flat_map(|it| it.results).filter_map(|it| it.result).collect();
+    let [
+        CommandResponse::PlaceOrder(_),
+        CommandResponse::Error(error),
+        CommandResponse::CancelOrder(_),
+    ] = &results[..]
+    else {
         panic!("{results:?}")
     };
     assert_eq!(error.field, "commands[1].place_order.account_id");

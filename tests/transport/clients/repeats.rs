@@ -29,7 +29,10 @@ async fn repeat_tells_that_the_order_is_dead_and_where_its_refund_is() {
     let cancel = format!("/v1/orders/{}/cancel", order_id(1));
     let cancelled = json!({ "state": "cancelled", "unused": 0 });
     let placed = post(&node, "/v1/orders", &order(1)).await.ok();
-    assert_eq!(placed["present"], json!({ "read_index": 0, "order": { "state": "awaiting_payment", "unused": 0 } }));
+    assert_eq!(
+        placed["present"],
+        json!({ "read_index": 0, "order": { "state": "awaiting_payment", "unused": 0 } })
+    );
     assert_eq!(post(&node, &cancel, &json!({})).await.ok()["present"]["order"], cancelled);
     assert_eq!(repeat(&mut node, "/v1/orders", &order(1)).await, json!({ "order": cancelled }));
     assert_eq!(repeat(&mut node, &cancel, &json!({})).await, json!({ "order": cancelled }));
@@ -39,7 +42,8 @@ async fn repeat_tells_that_the_order_is_dead_and_where_its_refund_is() {
     assert_eq!(repeat(&mut node, "/v1/payments", &payment(1)).await, expected("due"));
     let gateway = "manual".to_owned();
     let payment_id = "p-1".to_owned();
-    let settlement = SettleRefundRequest { gateway, payment_id, amount_idr: 20_000, reference: "t-1".into() };
+    let settlement =
+        SettleRefundRequest { gateway, payment_id, amount_idr: 20_000, reference: "t-1".into() };
     node.admin.settle_refund(settlement.clone()).await.unwrap();
     assert_eq!(repeat(&mut node, "/v1/payments", &payment(1)).await, expected("paid"));
     let present = node.admin.settle_refund(settlement).await.unwrap().into_inner().present.unwrap();
@@ -48,8 +52,11 @@ async fn repeat_tells_that_the_order_is_dead_and_where_its_refund_is() {
     buy(&node, 2).await;
     let void = format!("/v1/orders/{}/void", order_id(2));
     post(&node, &void, &json!({})).await.ok();
-    let voided = json!({ "order": { "state": "voided", "unused": 0 }, "payment": refunded("due", 15_000) });
-    for (path, body) in [(void.as_str(), json!({})), ("/v1/orders", order(2)), ("/v1/payments", payment(2))] {
+    let voided =
+        json!({ "order": { "state": "voided", "unused": 0 }, "payment": refunded("due", 15_000) });
+    for (path, body) in
+        [(void.as_str(), json!({})), ("/v1/orders", order(2)), ("/v1/payments", payment(2))]
+    {
         assert_eq!(repeat(&mut node, path, &body).await, voided, "{path}");
     }
     node.stop().await;
@@ -66,7 +73,10 @@ async fn repeat_tells_of_a_chargeback_and_of_seals() {
     let stamps = format!("/v1/orders/{}/stamps", order_id(1));
     let document = json!({ "document_sha256": "ab".repeat(32) });
     let stamped = post(&node, &stamps, &document).await.ok();
-    assert_eq!(stamped["present"], json!({ "read_index": 0, "stamp": { "status": "stamped", "seals": 0 } }));
+    assert_eq!(
+        stamped["present"],
+        json!({ "read_index": 0, "stamp": { "status": "stamped", "seals": 0 } })
+    );
     let seals = format!("/v1/stamps/{}/seals", stamped["code"].as_str().unwrap());
     let seal = |file: &str| json!({ "document_sha256": "ab".repeat(32), "sealed_sha256": file.repeat(32) });
     for (count, file) in [(1, "cd"), (2, "ef")] {
@@ -81,10 +91,12 @@ async fn repeat_tells_of_a_chargeback_and_of_seals() {
     let chargeback = ReversePaymentRequest { gateway, payment_id, reference, kind, amount };
     payments.reverse_payment(chargeback.clone()).await.unwrap();
     let present = payments.reverse_payment(chargeback).await.unwrap().into_inner().present.unwrap();
-    assert_eq!((present.order.unwrap().state(), present.payment.unwrap().reversed_idr), (OrderState::Issued, 10_000));
+    assert_eq!(
+        (present.order.unwrap().state(), present.payment.unwrap().reversed_idr),
+        (OrderState::Issued, 10_000)
+    );
 
-    let mut expected =
-        json!({ "order": { "state": "issued", "unused": 0 }, "payment": { "reversed_idr": 10_000, "disputed": false } });
+    let mut expected = json!({ "order": { "state": "issued", "unused": 0 }, "payment": { "reversed_idr": 10_000, "disputed": false } });
     detailed["payment_id"] = "another-name".into();
     assert_eq!(repeat(&mut node, "/v1/payments", &detailed).await, expected);
     expected["stamp"] = json!({ "status": "stamped", "seals": 2 });
@@ -107,8 +119,13 @@ async fn each_result_of_a_batch_has_its_own_state() {
     let cancel = json!({ "cancel_order": { "order_id": order_id(2) } });
     let commands = json!([place(2), {}, place(1), cancel, place(2), place(3)]);
     let batch = post(&node, "/v1/batches", &json!({ "commands": commands })).await.ok();
-    let state = |result: &Value| result.as_object().unwrap().values().next().unwrap()["present"]["order"]["state"].clone();
+    let state = |result: &Value| {
+        result.as_object().unwrap().values().next().unwrap()["present"]["order"]["state"].clone()
+    };
     let states: Value = batch["results"].as_array().unwrap().iter().map(state).collect();
-    assert_eq!(states, json!(["awaiting_payment", null, "issued", "cancelled", "cancelled", "awaiting_payment"]));
+    assert_eq!(
+        states,
+        json!(["awaiting_payment", null, "issued", "cancelled", "cancelled", "awaiting_payment"])
+    );
     node.stop().await;
 }

@@ -14,27 +14,42 @@ use crate::support::start_with_series;
 async fn every_response_has_an_id_of_its_own() {
     let mut node = start_with_series().await;
     let mut ids = Vec::new();
-    for (is_http2, address) in [false, true].into_iter().flat_map(|it| [(it, &node.client_address), (it, &node.admin_address)])
+    for (is_http2, address) in [false, true]
+        .into_iter()
+        .flat_map(|it| [(it, &node.client_address), (it, &node.admin_address)])
     {
-        for route in ["GET /v1/stock", "GET /v1/orders/1", "POST /v1/orders", "GET /", "GET /nowhere"] {
+        for route in
+            ["GET /v1/stock", "GET /v1/orders/1", "POST /v1/orders", "GET /", "GET /nowhere"]
+        {
             let reply = send_in(is_http2, address, route, &[("x-request-id", "mine")], "").await;
             assert!(reply.headers["date"].to_str().unwrap().ends_with(" GMT"), "{reply:?}");
             ids.push(reply.headers["x-request-id"].to_str().unwrap().to_owned());
             if reply.status >= 400 {
-                assert_eq!(serde_json::from_slice::<Value>(&reply.body).unwrap()["request_id"], *ids.last().unwrap());
+                assert_eq!(
+                    serde_json::from_slice::<Value>(&reply.body).unwrap()["request_id"],
+                    *ids.last().unwrap()
+                );
             }
         }
     }
-    let notified = send_in(false, &node.webhook_address, "POST /v1/webhooks/xendit", &[JSON], "{}").await;
+    let notified =
+        send_in(false, &node.webhook_address, "POST /v1/webhooks/xendit", &[JSON], "{}").await;
     ids.push(notified.headers["x-request-id"].to_str().unwrap().to_owned());
     let metadata = [
         node.client.get_stock(v1::GetStockRequest::default()).await.unwrap().metadata().clone(),
         node.client.get_order(v1::GetOrderRequest::default()).await.unwrap_err().metadata().clone(),
         node.client.submit_stream(tokio_stream::empty()).await.unwrap().metadata().clone(),
         node.admin.get_status(admin::GetStatusRequest {}).await.unwrap().metadata().clone(),
-        node.admin.settle_refund(admin::SettleRefundRequest::default()).await.unwrap_err().metadata().clone(),
+        node.admin
+            .settle_refund(admin::SettleRefundRequest::default())
+            .await
+            .unwrap_err()
+            .metadata()
+            .clone(),
     ];
-    ids.extend(metadata.iter().map(|it| it.get("x-request-id").unwrap().to_str().unwrap().to_owned()));
+    ids.extend(
+        metadata.iter().map(|it| it.get("x-request-id").unwrap().to_str().unwrap().to_owned()),
+    );
     assert!(ids.iter().all(|id| id.starts_with("req_")), "{ids:?}");
     assert_eq!(ids.iter().collect::<BTreeSet<_>>().len(), ids.len(), "{ids:?}");
     node.stop().await;
@@ -44,14 +59,26 @@ async fn every_response_has_an_id_of_its_own() {
 async fn http1_needs_exactly_one_host() {
     let node = start_with_series().await;
     for address in [&node.client_address, &node.admin_address, &node.webhook_address] {
-        for (rest, is_refused) in
-            [("1.1", true), ("1.1\r\nHost: a\r\nHost: b", true), ("1.1\r\nHost: a", false), ("1.0", false)]
-        {
+        for (rest, is_refused) in [
+            ("1.1", true),
+            ("1.1\r\nHost: a\r\nHost: b", true),
+            ("1.1\r\nHost: a", false),
+            ("1.0", false),
+        ] {
             let mut connection = TcpStream::connect(address).await.unwrap();
             let mut response = String::new();
-            connection.write_all(format!("GET /nowhere HTTP/{rest}\r\nConnection: close\r\n\r\n").as_bytes()).await.unwrap();
+            connection
+                .write_all(
+                    format!("GET /nowhere HTTP/{rest}\r\nConnection: close\r\n\r\n").as_bytes(),
+                )
+                .await
+                .unwrap();
             connection.read_to_string(&mut response).await.unwrap();
-            assert_eq!(&response[9..12], if is_refused { "400" } else { "404" }, "{rest}: {response}");
+            assert_eq!(
+                &response[9..12],
+                if is_refused { "400" } else { "404" },
+                "{rest}: {response}"
+            );
         }
     }
     node.stop().await;
@@ -62,8 +89,14 @@ async fn large_cookie_is_accepted_in_both_versions() {
     let node = start_with_series().await;
     let cookie = format!("a={}", "b".repeat(60_000));
     for is_http2 in [false, true] {
-        for (address, route) in [(&node.client_address, "GET /v1/stock"), (&node.admin_address, "GET /console/")] {
-            assert_eq!(send_in(is_http2, address, route, &[("cookie", &cookie)], "").await.status, 200, "{route}");
+        for (address, route) in
+            [(&node.client_address, "GET /v1/stock"), (&node.admin_address, "GET /console/")]
+        {
+            assert_eq!(
+                send_in(is_http2, address, route, &[("cookie", &cookie)], "").await.status,
+                200,
+                "{route}"
+            );
         }
     }
     node.stop().await;
@@ -72,9 +105,10 @@ async fn large_cookie_is_accepted_in_both_versions() {
 #[tokio::test]
 async fn only_a_compressed_body_is_answered_with_the_accepted_encoding() {
     let node = start_with_series().await;
-    for (headers, accepted) in
-        [([JSON, ("content-encoding", "gzip")], Some("identity")), ([("content-type", "text/plain"); 2], None)]
-    {
+    for (headers, accepted) in [
+        ([JSON, ("content-encoding", "gzip")], Some("identity")),
+        ([("content-type", "text/plain"); 2], None),
+    ] {
         let reply = send(&node, "POST /v1/orders", &headers, order(1).to_string()).await;
         reply.problem(415, "UNSUPPORTED", "none");
         assert_eq!(reply.headers.get("accept-encoding").map(|it| it.to_str().unwrap()), accepted);
@@ -86,11 +120,17 @@ async fn only_a_compressed_body_is_answered_with_the_accepted_encoding() {
 async fn blank_query_value_is_the_same_as_none() {
     let node = start_with_series().await;
     let code = buy(&node, 1).await;
-    for query in ["states=&page_size=&page_token=&consistency=", "states=issued&states=&consistency&consistency=stale"] {
+    for query in [
+        "states=&page_size=&page_token=&consistency=",
+        "states=issued&states=&consistency&consistency=stale",
+    ] {
         let listed = get(&node, &format!("/v1/accounts/shop.buyer/orders?{query}")).await.ok();
         assert_eq!(listed["orders"][0]["order_id"], order_id(1), "{query}");
     }
-    assert_eq!(get(&node, &format!("/v1/stamps/{code}/qr?format=")).await.headers["content-type"], "image/png");
+    assert_eq!(
+        get(&node, &format!("/v1/stamps/{code}/qr?format=")).await.headers["content-type"],
+        "image/png"
+    );
     get(&node, "/v1/stock?misspelt=").await.problem(400, "INVALID_FIELD", "none");
     node.stop().await;
 }
@@ -100,11 +140,21 @@ async fn qr_image_never_leads_to_the_name_that_a_proxy_uses() {
     let node = start_with_series().await;
     let code = buy(&node, 1).await;
     let route = format!("GET /v1/stamps/{code}/qr.json");
-    for headers in [&[("host", "stampede")][..], &[("host", "node1.internal:7700"), ("x-forwarded-host", "meterai.example")]] {
+    for headers in [
+        &[("host", "stampede")][..],
+        &[("host", "node1.internal:7700"), ("x-forwarded-host", "meterai.example")],
+    ] {
         let problem = send(&node, &route, headers, "").await.problem(400, "INVALID_FIELD", "none");
         assert!(problem["detail"].as_str().unwrap().contains("serials.public_url"), "{problem}");
     }
-    let kept = send(&node, &route, &[("host", "meterai.example"), ("x-forwarded-host", "meterai.example")], "").await.ok();
+    let kept = send(
+        &node,
+        &route,
+        &[("host", "meterai.example"), ("x-forwarded-host", "meterai.example")],
+        "",
+    )
+    .await
+    .ok();
     assert_eq!(
         json!([kept["url"], kept["content_type"]]),
         json!([format!("http://meterai.example/verify/{code}"), "image/png"])

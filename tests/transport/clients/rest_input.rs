@@ -26,7 +26,10 @@ async fn harmless_variants_are_the_same_request() {
         let reply = send(&node, "POST /v1/payments", &[("content-type", kind)], body.clone()).await;
         assert_eq!(reply.ok()["receipt"]["replayed"], true, "{body}");
     }
-    assert_eq!(get(&node, "/v1/payments/manual/%70%2D1?").await.ok()["payment"]["name"]["payment_id"], "p-1");
+    assert_eq!(
+        get(&node, "/v1/payments/manual/%70%2D1?").await.ok()["payment"]["name"]["payment_id"],
+        "p-1"
+    );
     node.stop().await;
 }
 
@@ -53,22 +56,59 @@ async fn doubtful_bodies_are_refused_and_change_nothing() {
         ("/v1/payments", "[".repeat(5_000), "body", "recursion"),
         ("/v1/payments", String::new(), "gateway", "must"),
         ("/v1/payments?fee_idr=500", plain.clone(), "fee_idr", "in the body"),
-        (&stamps, json!({ "document_sha256": "q".repeat(43) + "=" }).to_string(), "document_sha256", "hexadecimal"),
-        (&stamps, json!({ "document_sha256": "ab".repeat(20) }).to_string(), "document_sha256", "32"),
-        (&stamps, json!({ "order_id": order_id(2) }).to_string(), "order_id", "differs from the one in the path"),
+        (
+            &stamps,
+            json!({ "document_sha256": "q".repeat(43) + "=" }).to_string(),
+            "document_sha256",
+            "hexadecimal",
+        ),
+        (
+            &stamps,
+            json!({ "document_sha256": "ab".repeat(20) }).to_string(),
+            "document_sha256",
+            "32",
+        ),
+        (
+            &stamps,
+            json!({ "order_id": order_id(2) }).to_string(),
+            "order_id",
+            "differs from the one in the path",
+        ),
         (
             "/v1/batches",
             batch(json!({ "place_order": { "quantity": -1 } })),
             "commands[0].place_order.quantity",
             "out of range",
         ),
-        ("/v1/batches", batch(json!({ "place_order": order(1), "void_order": {} })), "commands[0].void_order", "together with"),
-        ("/v1/batches", json!({ "commands": vec![json!({}); 1_001] }).to_string(), "commands", "1000"),
-        ("/v1/batches", format!(r#"{{"commands":[{}0]}}"#, r#"{"":0},"#.repeat(500_000)), "body", "more than 32000 values"),
+        (
+            "/v1/batches",
+            batch(json!({ "place_order": order(1), "void_order": {} })),
+            "commands[0].void_order",
+            "together with",
+        ),
+        (
+            "/v1/batches",
+            json!({ "commands": vec![json!({}); 1_001] }).to_string(),
+            "commands",
+            "1000",
+        ),
+        (
+            "/v1/batches",
+            format!(r#"{{"commands":[{}0]}}"#, r#"{"":0},"#.repeat(500_000)),
+            "body",
+            "more than 32000 values",
+        ),
     ];
     for (path, body, field, cause) in rows {
-        let problem = send(&node, &format!("POST {path}"), &[JSON], body.clone()).await.problem(400, "INVALID_FIELD", "none");
-        assert!(problem["field"] == field && problem["detail"].as_str().unwrap().contains(cause), "{body:.200}: {problem}");
+        let problem = send(&node, &format!("POST {path}"), &[JSON], body.clone()).await.problem(
+            400,
+            "INVALID_FIELD",
+            "none",
+        );
+        assert!(
+            problem["field"] == field && problem["detail"].as_str().unwrap().contains(cause),
+            "{body:.200}: {problem}"
+        );
     }
     assert_eq!(last_index(&mut node).await, before);
     node.stop().await;
@@ -86,7 +126,8 @@ async fn doubtful_queries_and_headers_are_refused() {
         ("", "0", "Stampede-Timeout-Ms must"),
     ];
     for (query, timeout, cause) in rows {
-        let reply = send(&node, &format!("{route}{query}"), &[("Stampede-Timeout-Ms", timeout)], "").await;
+        let reply =
+            send(&node, &format!("{route}{query}"), &[("Stampede-Timeout-Ms", timeout)], "").await;
         let problem = reply.problem(400, "INVALID_FIELD", "none");
         assert!(problem["detail"].as_str().unwrap().contains(cause), "{problem}");
     }
@@ -101,10 +142,23 @@ async fn doubtful_queries_and_headers_are_refused() {
         reply.problem(405, "UNSUPPORTED", "none");
         assert_eq!(reply.headers["allow"], allowed);
     }
-    for (path, status) in [("accounts/a/documents?page=1", 404), ("orders/1/documents", 404), ("accounts/a/stamps", 415)] {
-        let reply = send(&node, &format!("POST /v1/{path}"), &[("content-type", "application/pdf")], "%PDF-1.7").await;
+    for (path, status) in [
+        ("accounts/a/documents?page=1", 404),
+        ("orders/1/documents", 404),
+        ("accounts/a/stamps", 415),
+    ] {
+        let reply = send(
+            &node,
+            &format!("POST /v1/{path}"),
+            &[("content-type", "application/pdf")],
+            "%PDF-1.7",
+        )
+        .await;
         assert!(
-            reply.problem(status, "UNSUPPORTED", "none")["detail"].as_str().unwrap().contains("`stampede sealer`"),
+            reply.problem(status, "UNSUPPORTED", "none")["detail"]
+                .as_str()
+                .unwrap()
+                .contains("`stampede sealer`"),
             "{path}"
         );
     }
@@ -121,21 +175,22 @@ async fn requests_that_another_site_can_make_a_browser_send_have_no_effect() {
     let cancel = [&[0, 0, 0, 0, 38, 0x0a, 36], order_id(1).as_bytes()].concat();
     for is_http2 in [false, true] {
         let from_a_page = async |path: &str, kind: Option<&str>, body: Vec<u8>| {
-            let headers: Vec<_> = [origin].into_iter().chain(kind.map(|kind| ("content-type", kind))).collect();
+            let headers: Vec<_> =
+                [origin].into_iter().chain(kind.map(|kind| ("content-type", kind))).collect();
             send_in(is_http2, &node.client_address, &format!("POST {path}"), &headers, body).await
         };
         for kind in [None, Some("text/plain"), Some("application/x-www-form-urlencoded")] {
-            from_a_page("/v1/payments", kind, payment(1).to_string().into()).await.problem(415, "UNSUPPORTED", "none");
-            from_a_page(&format!("/v1/orders/{}/cancel", order_id(1)), kind, Vec::new()).await.problem(
+            from_a_page("/v1/payments", kind, payment(1).to_string().into()).await.problem(
                 415,
                 "UNSUPPORTED",
                 "none",
             );
-            from_a_page("/stampede.v1.IssuanceService/CancelOrder", kind, cancel.clone()).await.problem(
-                404,
-                "UNSUPPORTED",
-                "none",
-            );
+            from_a_page(&format!("/v1/orders/{}/cancel", order_id(1)), kind, Vec::new())
+                .await
+                .problem(415, "UNSUPPORTED", "none");
+            from_a_page("/stampede.v1.IssuanceService/CancelOrder", kind, cancel.clone())
+                .await
+                .problem(404, "UNSUPPORTED", "none");
         }
     }
     assert_eq!(last_index(&mut node).await, before);
@@ -148,7 +203,11 @@ async fn response_to_the_start(address: &str, start: &[u8]) -> String {
     connection.write_all(start).await.unwrap();
     let mut response = Vec::new();
     while !response.ends_with(b"}\n") {
-        assert_ne!(timeout(TEST_TIMEOUT, connection.read_buf(&mut response)).await.unwrap().unwrap(), 0, "{response:?}");
+        assert_ne!(
+            timeout(TEST_TIMEOUT, connection.read_buf(&mut response)).await.unwrap().unwrap(),
+            0,
+            "{response:?}"
+        );
     }
     String::from_utf8(response).unwrap()
 }
@@ -156,25 +215,40 @@ async fn response_to_the_start(address: &str, start: &[u8]) -> String {
 #[tokio::test]
 async fn oversized_body_is_refused_before_it_has_arrived() {
     let node = start_with_series().await;
-    for (path, bytes_max) in [("/v1/orders", limits::CALL_BYTES_MAX), ("/v1/batches", limits::CLIENT_MESSAGE_BYTES_MAX)] {
-        let head = format!("POST {path} HTTP/1.1\r\nHost: node\r\nContent-Type: application/json\r\n");
+    for (path, bytes_max) in
+        [("/v1/orders", limits::CALL_BYTES_MAX), ("/v1/batches", limits::CLIENT_MESSAGE_BYTES_MAX)]
+    {
+        let head =
+            format!("POST {path} HTTP/1.1\r\nHost: node\r\nContent-Type: application/json\r\n");
         let starts = [
             format!("{head}Content-Length: 1000000000\r\n\r\n"),
             format!("{head}Content-Length: 1000000000\r\nExpect: 100-continue\r\n\r\n"),
-            format!("{head}Transfer-Encoding: chunked\r\n\r\n10000000\r\n{}", " ".repeat(bytes_max + 100)),
+            format!(
+                "{head}Transfer-Encoding: chunked\r\n\r\n10000000\r\n{}",
+                " ".repeat(bytes_max + 100)
+            ),
             // A client that sends everything before it reads.
-            format!("{head}Content-Length: {0}\r\n\r\n{1}", bytes_max + 1_000_000, " ".repeat(bytes_max + 1_000_000)),
+            format!(
+                "{head}Content-Length: {0}\r\n\r\n{1}",
+                bytes_max + 1_000_000,
+                " ".repeat(bytes_max + 1_000_000)
+            ),
         ];
         for start in starts {
             let response = response_to_the_start(&node.client_address, start.as_bytes()).await;
             assert!(
-                response.starts_with("HTTP/1.1 413") && response.contains(&format!("at most {bytes_max} bytes")),
+                response.starts_with("HTTP/1.1 413")
+                    && response.contains(&format!("at most {bytes_max} bytes")),
                 "{response}"
             );
         }
     }
     let padded = |bytes: usize| format!("{:<bytes$}", order(1).to_string());
-    send(&node, "POST /v1/orders", &[JSON], padded(limits::CALL_BYTES_MAX + 1)).await.problem(413, "INVALID_FIELD", "none");
+    send(&node, "POST /v1/orders", &[JSON], padded(limits::CALL_BYTES_MAX + 1)).await.problem(
+        413,
+        "INVALID_FIELD",
+        "none",
+    );
     send(&node, "POST /v1/orders", &[JSON], padded(limits::CALL_BYTES_MAX)).await.ok();
     node.stop().await;
 }

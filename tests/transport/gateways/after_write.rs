@@ -18,7 +18,10 @@ async fn read_that_fails_after_the_write_is_an_unknown_outcome() {
         let paid = transaction("t-1", "settlement", json!({}));
         shop.set(&paid);
         shop.port.loses_leader.store(true, SeqCst);
-        assert_eq!(reason_and_effect(shop.send("midtrans", &paid).await), r#"503 "OUTCOME_UNKNOWN" "unknown""#);
+        assert_eq!(
+            reason_and_effect(shop.send("midtrans", &paid).await),
+            r#"503 "OUTCOME_UNKNOWN" "unknown""#
+        );
         assert_eq!(shop.payment("midtrans", ORDER).await.amount_idr, 20_000);
 
         shop.port.fails_reads.store(false, SeqCst);
@@ -32,7 +35,10 @@ async fn read_that_fails_before_the_write_is_not_done() {
     let paid = transaction("t-1", "settlement", json!({}));
     shop.set(&paid);
     shop.port.fails_reads.store(true, SeqCst);
-    assert_eq!(reason_and_effect(shop.send("midtrans", &paid).await), r#"503 "NOT_IN_TIME" "retry""#);
+    assert_eq!(
+        reason_and_effect(shop.send("midtrans", &paid).await),
+        r#"503 "NOT_IN_TIME" "retry""#
+    );
 
     shop.port.fails_reads.store(false, SeqCst);
     assert_eq!(shop.notify(&paid).await, "200 recorded");

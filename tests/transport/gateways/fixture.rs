@@ -11,10 +11,14 @@ use axum::{Json, Router};
 use serde_json::{Value, json};
 use stampede::consensus::{Consistency, Read, ReadError, RetryReason, SubmitError, Submitted};
 use stampede::domain::serial_keys::KeyRing;
-use stampede::domain::{Command, FeatureLevel, Gateway, PaymentId, PaymentName, Rupiah, SettlementReference};
+use stampede::domain::{
+    Command, FeatureLevel, Gateway, PaymentId, PaymentName, Rupiah, SettlementReference,
+};
 use stampede::proto::v1;
 use stampede::testing::serve_with_snap_keys;
-use stampede::transport::gateways::{MidtransSettings, Outcome, SharedSecrets, Source, StatusClient};
+use stampede::transport::gateways::{
+    MidtransSettings, Outcome, SharedSecrets, Source, StatusClient,
+};
 use stampede::transport::{ClusterNode, Handler, LedgerNode};
 use tokio::net::TcpListener;
 use tokio::sync::{Barrier, watch};
@@ -40,9 +44,17 @@ pub(super) struct Observed {
 impl LedgerNode for Observed {
     type View = <ClusterNode as LedgerNode>::View;
 
-    async fn submit(&self, commands: Vec<Command>, within: Duration) -> Result<Submitted, SubmitError> {
+    async fn submit(
+        &self,
+        commands: Vec<Command>,
+        within: Duration,
+    ) -> Result<Submitted, SubmitError> {
         assert!(commands.iter().all(|command| command.level() <= self.level()), "{commands:?}");
-        if self.racing.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1)).is_ok() {
+        if self
+            .racing
+            .fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1))
+            .is_ok()
+        {
             self.start.wait().await;
         }
         if self.loses_leader.swap(false, Ordering::SeqCst) {
@@ -52,7 +64,11 @@ impl LedgerNode for Observed {
         LedgerNode::submit(&self.node, commands, within).await
     }
 
-    async fn read(&self, consistency: Consistency, within: Duration) -> Result<Read<Self::View>, ReadError> {
+    async fn read(
+        &self,
+        consistency: Consistency,
+        within: Duration,
+    ) -> Result<Read<Self::View>, ReadError> {
         if self.fails_reads.load(Ordering::SeqCst) {
             return Err(ReadError::Retry { leader: None, reason: RetryReason::NotInTime });
         }
@@ -91,7 +107,12 @@ async fn answer(State(midtrans): State<Arc<Mutex<Midtrans>>>, uri: Uri) -> Json<
 
 /// A transaction of the order, as a notification and as a status.
 pub(super) fn transaction(id: &str, status: &str, more: Value) -> Value {
-    notice(ORDER, 20_000, status, merged(json!({"transaction_id": id, "payment_type": "gopay"}), more))
+    notice(
+        ORDER,
+        20_000,
+        status,
+        merged(json!({"transaction_id": id, "payment_type": "gopay"}), more),
+    )
 }
 
 pub(super) fn name(gateway: &str, id: &str) -> PaymentName {
@@ -114,26 +135,45 @@ impl Shop {
         place(&mut node, ORDER).await;
         let api = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let midtrans = Arc::<Mutex<Midtrans>>::default();
-        let status = has_status_check.then(|| StatusClient::through_proxy(&api.local_addr().unwrap().to_string()));
-        tokio::spawn(axum::serve(api, Router::new().fallback(answer).with_state(midtrans.clone())).into_future());
+        let status = has_status_check
+            .then(|| StatusClient::through_proxy(&api.local_addr().unwrap().to_string()));
+        tokio::spawn(
+            axum::serve(api, Router::new().fallback(answer).with_state(midtrans.clone()))
+                .into_future(),
+        );
 
         let level = Arc::new(AtomicU32::new(FeatureLevel::LATEST.0));
         let (racing, loses_leader, fails_reads) = Default::default();
         let start = Arc::new(Barrier::new(2));
-        let port = Observed { node: node.node.clone(), level, racing, start, loses_leader, fails_reads };
-        let handler = Handler::start_with_keys(port.clone(), KeyRing::new(key()), Arc::new(|error| panic!("{error}"))).unwrap();
+        let port =
+            Observed { node: node.node.clone(), level, racing, start, loses_leader, fails_reads };
+        let handler = Handler::start_with_keys(
+            port.clone(),
+            KeyRing::new(key()),
+            Arc::new(|error| panic!("{error}")),
+        )
+        .unwrap();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let (stop, stopped) = watch::channel(false);
         node.webhook_address = listener.local_addr().unwrap().to_string();
         let keys = (SharedSecrets::new(Arc::new(secrets()).into()), snap::PUBLIC_KEYS.to_owned());
-        let settings = MidtransSettings { status, unconfirmed_fee_max: Rupiah::ZERO, polling: None };
-        tokio::spawn(serve_with_snap_keys(listener, handler, keys, settings, node.notices.clone(), stopped));
+        let settings =
+            MidtransSettings { status, unconfirmed_fee_max: Rupiah::ZERO, polling: None };
+        tokio::spawn(serve_with_snap_keys(
+            listener,
+            handler,
+            keys,
+            settings,
+            node.notices.clone(),
+            stopped,
+        ));
         Self { node, port, midtrans, _stop: stop }
     }
 
     /// Makes this the status of its transaction, and the latest of its order.
     pub(super) fn set(&self, status: &Value) {
-        let ids = ["transaction_id", "order_id"].map(|id| (status[id].as_str().unwrap().to_owned(), status.clone()));
+        let ids = ["transaction_id", "order_id"]
+            .map(|id| (status[id].as_str().unwrap().to_owned(), status.clone()));
         self.midtrans.lock().unwrap().statuses.extend(ids);
     }
 
@@ -176,7 +216,10 @@ impl Shop {
     /// Counts the notifications that raise the alert about unrecorded ones.
     pub(super) fn alerts(&self) -> u64 {
         let outcomes = [Outcome::Reversed, Outcome::Unknown, Outcome::Unusable, Outcome::Conflict];
-        Source::ALL.into_iter().flat_map(|source| outcomes.map(|outcome| self.node.notices.of(source, outcome).get())).sum()
+        Source::ALL
+            .into_iter()
+            .flat_map(|source| outcomes.map(|outcome| self.node.notices.of(source, outcome).get()))
+            .sum()
     }
 
     pub(super) async fn stop(self) {

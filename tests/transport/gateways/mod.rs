@@ -22,14 +22,19 @@ use serde_json::{Value, json};
 use sha2::{Digest, Sha512};
 use stampede::limits;
 use stampede::proto::admin::ListRefundsDueRequest;
-use stampede::proto::v1::{GetPaymentRequest, GetPaymentResponse, PaymentOutcome, PlaceOrderRequest};
+use stampede::proto::v1::{
+    GetPaymentRequest, GetPaymentResponse, PaymentOutcome, PlaceOrderRequest,
+};
 use stampede::transport::gateways::{Gateways, Outcome, Secret, Secrets, Source};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tonic::{Code, Status};
 
-use crate::support::{NEW_KEY, OLD_KEY, TEST_TIMEOUT, TOKEN, TestNode, info, start, start_with_gateways, start_with_series};
+use crate::support::{
+    NEW_KEY, OLD_KEY, TEST_TIMEOUT, TOKEN, TestNode, info, start, start_with_gateways,
+    start_with_series,
+};
 
 pub(crate) const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
 /// Midtrans' own id of a charge.
@@ -38,23 +43,43 @@ pub(crate) const TRANSACTION: &str = "9aed5972-5b6a-401e-894b-a32c91ed1a3a";
 /// not the delay that a machine adds.
 const _: () = assert!(limits::WEBHOOK_RESPONSE_TIMEOUT.as_secs() < 2);
 
-async fn send(node: &TestNode, gateway: &str, token: &str, body: impl Into<Bytes>) -> Response<Bytes> {
+async fn send(
+    node: &TestNode,
+    gateway: &str,
+    token: &str,
+    body: impl Into<Bytes>,
+) -> Response<Bytes> {
     send_to(&node.webhook_address, gateway, token, body).await
 }
 
-pub(crate) async fn send_to(address: &str, gateway: &str, token: &str, body: impl Into<Bytes>) -> Response<Bytes> {
+pub(crate) async fn send_to(
+    address: &str,
+    gateway: &str,
+    token: &str,
+    body: impl Into<Bytes>,
+) -> Response<Bytes> {
     post(address, &format!("/v1/webhooks/{gateway}"), &[("x-callback-token", token)], body).await
 }
 
-async fn post(address: &str, path: &str, headers: &[(&str, &str)], body: impl Into<Bytes>) -> Response<Bytes> {
+async fn post(
+    address: &str,
+    path: &str,
+    headers: &[(&str, &str)],
+    body: impl Into<Bytes>,
+) -> Response<Bytes> {
     let stream = TcpStream::connect(address).await.unwrap();
-    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.unwrap();
+    let (mut sender, connection) =
+        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.unwrap();
     tokio::spawn(connection);
     let request = Request::post(path).header("host", "node");
-    let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
+    let request =
+        headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
     let answer = sender.send_request(request.body(Full::new(body.into())).unwrap());
-    let (head, body) =
-        timeout(TEST_TIMEOUT, answer).await.expect("it is answered, whatever it waits for").unwrap().into_parts();
+    let (head, body) = timeout(TEST_TIMEOUT, answer)
+        .await
+        .expect("it is answered, whatever it waits for")
+        .unwrap()
+        .into_parts();
     Response::from_parts(head, body.collect().await.unwrap().to_bytes())
 }
 
@@ -78,7 +103,8 @@ pub(crate) fn midtrans_notice(
     gross_amount: &str,
     transaction_status: &str,
 ) -> String {
-    let signature = hex::encode(Sha512::digest(format!("{order_id}{status_code}{gross_amount}{key}")));
+    let signature =
+        hex::encode(Sha512::digest(format!("{order_id}{status_code}{gross_amount}{key}")));
     json!({
         "order_id": order_id, "status_code": status_code, "gross_amount": gross_amount, "signature_key": signature,
         "transaction_status": transaction_status, "transaction_id": TRANSACTION,
@@ -101,9 +127,16 @@ pub(crate) async fn place(node: &mut TestNode, order_id: &str) {
     node.client.place_order(order(order_id)).await.unwrap();
 }
 
-pub(crate) async fn payment(node: &mut TestNode, gateway: &str, payment_id: &str) -> Result<GetPaymentResponse, Status> {
-    let request =
-        GetPaymentRequest { gateway: gateway.to_owned(), payment_id: payment_id.to_owned(), ..GetPaymentRequest::default() };
+pub(crate) async fn payment(
+    node: &mut TestNode,
+    gateway: &str,
+    payment_id: &str,
+) -> Result<GetPaymentResponse, Status> {
+    let request = GetPaymentRequest {
+        gateway: gateway.to_owned(),
+        payment_id: payment_id.to_owned(),
+        ..GetPaymentRequest::default()
+    };
     node.client.get_payment(request).await.map(tonic::Response::into_inner)
 }
 
@@ -124,9 +157,17 @@ async fn duplicate_and_reordered_notifications_issue_once() {
         assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, (200, "replayed".to_owned()));
     }
     let with_old_key = midtrans_notice(OLD_KEY, ORDER, "200", "20000.00", "settlement");
-    assert_eq!(midtrans(&node, with_old_key).await, (200, "replayed".to_owned()), "two keys are active");
+    assert_eq!(
+        midtrans(&node, with_old_key).await,
+        (200, "replayed".to_owned()),
+        "two keys are active"
+    );
     let late = midtrans_notice(NEW_KEY, ORDER, "201", "20000.00", "pending");
-    assert_eq!(midtrans(&node, late).await, (200, "ignored".to_owned()), "it was sent before the payment, and comes after it");
+    assert_eq!(
+        midtrans(&node, late).await,
+        (200, "ignored".to_owned()),
+        "it was sent before the payment, and comes after it"
+    );
     assert_eq!(outcome(&mut node, "midtrans", ORDER).await, PaymentOutcome::Applied);
     assert_eq!(node.notices.of(Source::Midtrans, Outcome::Recorded).get(), 1);
     assert_eq!(node.notices.of(Source::Midtrans, Outcome::Replayed).get(), 3);
@@ -159,11 +200,26 @@ async fn unmatched_payment_becomes_refund_due() {
     assert_eq!(outcome(&mut node, "midtrans", ORDER).await, PaymentOutcome::RefundDueWrongAmount);
     let foreign: Value = serde_json::from_slice(foreign.body()).unwrap();
     let foreign = foreign["about"]["payment"].as_str().unwrap().strip_prefix("midtrans/").unwrap();
-    assert!(foreign.starts_with("foreign-"), "another system's id is nowhere in the ledger: {foreign}");
-    assert_eq!(outcome(&mut node, "midtrans", foreign).await, PaymentOutcome::RefundDueOrderUnknown);
+    assert!(
+        foreign.starts_with("foreign-"),
+        "another system's id is nowhere in the ledger: {foreign}"
+    );
+    assert_eq!(
+        outcome(&mut node, "midtrans", foreign).await,
+        PaymentOutcome::RefundDueOrderUnknown
+    );
     assert_eq!(payment(&mut node, "midtrans", "shop-17").await.unwrap_err().code(), Code::NotFound);
-    let due = node.admin.list_refunds_due(ListRefundsDueRequest::default()).await.unwrap().into_inner().refunds;
-    assert_eq!(due.iter().map(|refund| refund.amount_idr).collect::<Vec<_>>(), [15_000, 20_000, 20_000]);
+    let due = node
+        .admin
+        .list_refunds_due(ListRefundsDueRequest::default())
+        .await
+        .unwrap()
+        .into_inner()
+        .refunds;
+    assert_eq!(
+        due.iter().map(|refund| refund.amount_idr).collect::<Vec<_>>(),
+        [15_000, 20_000, 20_000]
+    );
     // A second charge of the same order, in time and of the right amount.
     assert_eq!(midtrans(&node, paid(&format!("{ORDER}-2"), "20000.00")).await, recorded());
     node.stop().await;
@@ -172,13 +228,22 @@ async fn unmatched_payment_becomes_refund_due() {
 #[tokio::test]
 async fn order_cannot_claim_a_foreign_payment_id() {
     let mut node = start_with_series().await;
-    let invoice = |id: &str| json!({ "id": id, "external_id": "shop-17", "status": "PAID", "amount": 20_000 }).to_string();
+    let invoice = |id: &str| {
+        json!({ "id": id, "external_id": "shop-17", "status": "PAID", "amount": 20_000 })
+            .to_string()
+    };
     let first = send(&node, "xendit", TOKEN, invoice("inv-1")).await;
     let shown = serde_json::from_slice::<Value>(first.body()).unwrap()["about"]["order"].clone();
     let refused = node.client.place_order(order(shown.as_str().unwrap())).await.unwrap_err();
-    assert_eq!((refused.code(), info(&refused).reason.as_str()), (Code::InvalidArgument, "INVALID_FIELD"));
+    assert_eq!(
+        (refused.code(), info(&refused).reason.as_str()),
+        (Code::InvalidArgument, "INVALID_FIELD")
+    );
     // The stranger pays once more.
-    assert_eq!(status_and_outcome(&send(&node, "xendit", TOKEN, invoice("inv-2")).await), (200, "refund_due".to_owned()));
+    assert_eq!(
+        status_and_outcome(&send(&node, "xendit", TOKEN, invoice("inv-2")).await),
+        (200, "refund_due".to_owned())
+    );
     node.stop().await;
 }
 
@@ -187,7 +252,13 @@ async fn midtrans_dashboard_test_is_ignored() {
     let mut node = start_with_series().await;
     let test = paid("payment_notif_test_G141532850_a40b3f0d", "105000.00");
     assert_eq!(midtrans(&node, test).await, (200, "ignored".to_owned()));
-    let due = node.admin.list_refunds_due(ListRefundsDueRequest::default()).await.unwrap().into_inner().refunds;
+    let due = node
+        .admin
+        .list_refunds_due(ListRefundsDueRequest::default())
+        .await
+        .unwrap()
+        .into_inner()
+        .refunds;
     assert_eq!(due, []);
     node.stop().await;
 }
@@ -199,11 +270,20 @@ async fn invalid_midtrans_notifications_change_nothing() {
     let genuine = paid(ORDER, "20000.00");
     for (body, answer) in [
         (genuine.replace("20000.00", "20000"), (401, "forged")),
-        (midtrans_notice("server-key-of-april", ORDER, "200", "20000.00", "settlement"), (401, "forged")),
+        (
+            midtrans_notice("server-key-of-april", ORDER, "200", "20000.00", "settlement"),
+            (401, "forged"),
+        ),
         (genuine[..genuine.len() / 2].to_owned(), (400, "malformed")),
         (String::new(), (400, "malformed")),
         (paid(ORDER, "20000.50"), (400, "unusable")),
-        (genuine.replace('}', &format!(r#","more":"{}"}}"#, "x".repeat(limits::WEBHOOK_BODY_BYTES_MAX))), (413, "oversized")),
+        (
+            genuine.replace(
+                '}',
+                &format!(r#","more":"{}"}}"#, "x".repeat(limits::WEBHOOK_BODY_BYTES_MAX)),
+            ),
+            (413, "oversized"),
+        ),
     ] {
         assert_eq!(midtrans(&node, body).await, (answer.0, answer.1.to_owned()));
     }
@@ -216,7 +296,9 @@ async fn invalid_midtrans_notifications_change_nothing() {
 async fn invalid_xendit_notifications_change_nothing() {
     let mut node = start_with_series().await;
     place(&mut node, ORDER).await;
-    let genuine = json!({ "id": "inv-1", "external_id": ORDER, "status": "PAID", "amount": 20_000 }).to_string();
+    let genuine =
+        json!({ "id": "inv-1", "external_id": ORDER, "status": "PAID", "amount": 20_000 })
+            .to_string();
     for (token, body, answer) in [
         ("guessed", genuine.clone(), (401, "forged")),
         ("", genuine.clone(), (401, "forged")),
@@ -226,14 +308,24 @@ async fn invalid_xendit_notifications_change_nothing() {
         (TOKEN, genuine.replace("20000", "20000.5"), (400, "unusable")),
         (
             TOKEN,
-            genuine.replace('}', &format!(r#","more":"{}"}}"#, "x".repeat(limits::WEBHOOK_BODY_BYTES_MAX))),
+            genuine.replace(
+                '}',
+                &format!(r#","more":"{}"}}"#, "x".repeat(limits::WEBHOOK_BODY_BYTES_MAX)),
+            ),
             (413, "oversized"),
         ),
     ] {
-        assert_eq!(status_and_outcome(&send(&node, "xendit", token, body).await), (answer.0, answer.1.to_owned()));
+        assert_eq!(
+            status_and_outcome(&send(&node, "xendit", token, body).await),
+            (answer.0, answer.1.to_owned())
+        );
     }
     assert_eq!(payment(&mut node, "xendit", "inv-1").await.unwrap_err().code(), Code::NotFound);
-    assert_eq!(status_and_outcome(&send(&node, "xendit", TOKEN, genuine).await), recorded(), "the genuine one still counts");
+    assert_eq!(
+        status_and_outcome(&send(&node, "xendit", TOKEN, genuine).await),
+        recorded(),
+        "the genuine one still counts"
+    );
     node.stop().await;
 }
 
@@ -258,7 +350,10 @@ async fn reversal_is_reported_in_any_arrival_order() {
     type Case = (&'static [(&'static str, &'static str)], &'static [&'static str]);
     let cases: [Case; 11] = [
         // A card's charge is cancelled after its capture; Midtrans' samples have both codes.
-        (&[("capture", "200"), ("cancel", "200"), ("capture", "200")], &["recorded", "reversed", "replayed"]),
+        (
+            &[("capture", "200"), ("cancel", "200"), ("capture", "200")],
+            &["recorded", "reversed", "replayed"],
+        ),
         (&[("capture", "200"), ("cancel", "202")], &["recorded", "reversed"]),
         (&[("settlement", "200"), ("deny", "202")], &["recorded", "reversed"]),
         (&[("settlement", "200"), ("expire", "407")], &["recorded", "reversed"]),
@@ -270,9 +365,15 @@ async fn reversal_is_reported_in_any_arrival_order() {
         // A refund proves its payment, so both are recorded at once.
         (&[("refund", "200"), ("settlement", "200")], &["reversed", "replayed"]),
         // Nothing was taken.
-        (&[("pending", "201"), ("expire", "407"), ("expire", "407")], &["ignored", "ignored", "ignored"]),
+        (
+            &[("pending", "201"), ("expire", "407"), ("expire", "407")],
+            &["ignored", "ignored", "ignored"],
+        ),
         (&[("cancel", "202"), ("settlement", "200")], &["ignored", "recorded"]),
-        (&[("settlement", "200"), ("pending", "201"), ("authorize", "200")], &["recorded", "ignored", "ignored"]),
+        (
+            &[("settlement", "200"), ("pending", "201"), ("authorize", "200")],
+            &["recorded", "ignored", "ignored"],
+        ),
     ];
     for (nth, (notices, answers)) in (0..).zip(cases) {
         assert_eq!(outcomes_of(&mut node, nth, notices).await, answers, "{notices:?}");
@@ -286,7 +387,11 @@ async fn reversal_is_reported_in_any_arrival_order() {
         (invoice("inv-1", "SETTLED"), "replayed"),
         (invoice("inv-2", "EXPIRED"), "ignored"),
     ] {
-        assert_eq!(xendit(&node, TOKEN, notice.clone()).await, (200, outcome.to_owned()), "{notice}");
+        assert_eq!(
+            xendit(&node, TOKEN, notice.clone()).await,
+            (200, outcome.to_owned()),
+            "{notice}"
+        );
     }
     node.stop().await;
 }
@@ -295,7 +400,11 @@ async fn reversal_is_reported_in_any_arrival_order() {
 async fn cancelled_charge_yields_503_without_a_leader() {
     let node = start().await;
     let cancelled = midtrans_notice(NEW_KEY, ORDER, "202", "20000.00", "cancel");
-    assert_eq!(midtrans(&node, cancelled).await, (503, "unavailable".to_owned()), "it may have been paid");
+    assert_eq!(
+        midtrans(&node, cancelled).await,
+        (503, "unavailable".to_owned()),
+        "it may have been paid"
+    );
 }
 
 /// Log output of all tests in this process. It is global because `tracing` decides once for all
@@ -306,7 +415,10 @@ struct Log(Arc<Mutex<Vec<u8>>>);
 static LOG: LazyLock<Log> = LazyLock::new(|| {
     let log = Log::default();
     let written = log.clone();
-    let subscriber = tracing_subscriber::fmt().json().with_max_level(tracing::Level::WARN).with_writer(move || written.clone());
+    let subscriber = tracing_subscriber::fmt()
+        .json()
+        .with_max_level(tracing::Level::WARN)
+        .with_writer(move || written.clone());
     tracing::subscriber::set_global_default(subscriber.finish()).unwrap();
     log
 });
@@ -324,14 +436,18 @@ impl Write for Log {
 impl Log {
     fn notices(&self) -> Vec<Value> {
         let text = String::from_utf8(self.0.lock().unwrap().clone()).unwrap();
-        let lines = text.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["fields"].clone());
+        let lines =
+            text.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()["fields"].clone());
         lines.filter(|fields| fields["event"] == "webhook_notice").collect()
     }
 
     /// Returns the latest line about a payment.
     fn notice_of(&self, payment: &str) -> Value {
         let of_payment = |line: &Value| line["payment"] == payment;
-        self.notices().into_iter().rfind(of_payment).unwrap_or_else(|| panic!("no line of {payment}"))
+        self.notices()
+            .into_iter()
+            .rfind(of_payment)
+            .unwrap_or_else(|| panic!("no line of {payment}"))
     }
 }
 
@@ -352,7 +468,11 @@ async fn review_log_line_has_ids_and_no_personal_number() {
         assert_eq!(midtrans(&node, body).await.1, outcome);
         let line = log.notice_of(&format!("midtrans/{LOGGED}"));
         assert_eq!((&line["gateway"], &line["outcome"]), (&json!("midtrans"), &json!(outcome)));
-        assert_eq!((&line["order"], &line["transaction"]), (&json!(LOGGED), &json!(TRANSACTION)), "{line}");
+        assert_eq!(
+            (&line["order"], &line["transaction"]),
+            (&json!(LOGGED), &json!(TRANSACTION)),
+            "{line}"
+        );
     }
     let event = json!({ "event": "payment.of_next_year", "data": { "payment_id": "py-log", "reference_id": LOGGED } });
     assert_eq!(xendit(&node, TOKEN, event).await, (422, "unknown".to_owned()));
@@ -360,12 +480,16 @@ async fn review_log_line_has_ids_and_no_personal_number() {
 
     let phone = "081234567890";
     let foreign = send(&node, "midtrans", "", paid(phone, "20000.00")).await;
-    let foreign = serde_json::from_slice::<Value>(foreign.body()).unwrap()["about"]["payment"].clone();
+    let foreign =
+        serde_json::from_slice::<Value>(foreign.body()).unwrap()["about"]["payment"].clone();
     assert_eq!(log.notice_of(foreign.as_str().unwrap())["outcome"], json!("refund_due"));
     let wordy = json!({ "id": "inv-log", "external_id": phone, "status": "x".repeat(10_000) });
     assert_eq!(xendit(&node, TOKEN, wordy).await, (422, "unknown".to_owned()));
     let wordy = log.notice_of("xendit/inv-log");
-    assert!(wordy["message"].as_str().unwrap().len() < 2 * limits::WEBHOOK_MESSAGE_CHARS_MAX, "what is quoted has an end");
+    assert!(
+        wordy["message"].as_str().unwrap().len() < 2 * limits::WEBHOOK_MESSAGE_CHARS_MAX,
+        "what is quoted has an end"
+    );
     let misshapen = json!({ "event": "payment.capture", "data": phone });
     assert_eq!(xendit(&node, TOKEN, misshapen).await, (400, "unusable".to_owned()));
     assert_eq!(xendit(&node, "guessed", json!({})).await.0, 401);
@@ -395,7 +519,10 @@ async fn reused_id_with_different_amount_is_a_conflict() {
     place(&mut node, ORDER).await;
     assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
     assert_eq!(midtrans(&node, paid(ORDER, "30000.00")).await, (409, "conflict".to_owned()));
-    assert_eq!(payment(&mut node, "midtrans", ORDER).await.unwrap().payment.unwrap().amount_idr, 20_000);
+    assert_eq!(
+        payment(&mut node, "midtrans", ORDER).await.unwrap().payment.unwrap().amount_idr,
+        20_000
+    );
     node.stop().await;
 }
 
@@ -408,28 +535,45 @@ async fn response_carries_receipt_or_error_info() {
         let answer = send(&node, "midtrans", "", paid(ORDER, amount)).await;
         body.push(serde_json::from_slice::<Value>(answer.body()).unwrap());
     }
-    let receipt = payment(&mut node, "midtrans", ORDER).await.unwrap().payment.unwrap().recorded.unwrap();
+    let receipt =
+        payment(&mut node, "midtrans", ORDER).await.unwrap().payment.unwrap().recorded.unwrap();
     for (body, replayed) in body.iter().zip([false, true]) {
         let body = &body["payment"];
-        assert_eq!((&body["outcome"], &body["replayed"]), (&json!("PAYMENT_OUTCOME_APPLIED"), &json!(replayed)));
-        assert_eq!((&body["log_index"], &body["offset"]), (&json!(receipt.log_index), &json!(receipt.offset)));
+        assert_eq!(
+            (&body["outcome"], &body["replayed"]),
+            (&json!("PAYMENT_OUTCOME_APPLIED"), &json!(replayed))
+        );
+        assert_eq!(
+            (&body["log_index"], &body["offset"]),
+            (&json!(receipt.log_index), &json!(receipt.offset))
+        );
     }
     let error = &body[2]["error"];
-    assert_eq!((&error["reason"], &error["domain"]), (&json!("PAYMENT_ID_REUSED"), &json!("stampede")));
-    assert_eq!((&error["metadata"]["effect"], &error["metadata"]["field"]), (&json!("none"), &json!("amount_idr")));
+    assert_eq!(
+        (&error["reason"], &error["domain"]),
+        (&json!("PAYMENT_ID_REUSED"), &json!("stampede"))
+    );
+    assert_eq!(
+        (&error["metadata"]["effect"], &error["metadata"]["field"]),
+        (&json!("none"), &json!("amount_idr"))
+    );
     node.stop().await;
 
     let lonely = start().await;
     let answer = send(&lonely, "midtrans", "", paid(ORDER, "20000.00")).await;
     let body: Value = serde_json::from_slice(answer.body()).unwrap();
-    assert_eq!((&body["error"]["reason"], &body["error"]["metadata"]["effect"]), (&json!("NO_LEADER"), &json!("retry")));
+    assert_eq!(
+        (&body["error"]["reason"], &body["error"]["metadata"]["effect"]),
+        (&json!("NO_LEADER"), &json!("retry"))
+    );
 }
 
 #[tokio::test]
 async fn unconfigured_gateway_yields_404() {
     let secrets = Secrets { midtrans: vec![Secret::new(NEW_KEY)], xendit: Vec::new() };
     let node = start_with_gateways(Gateways { secrets, midtrans_status: None }).await;
-    let notice = json!({"id": "inv-1", "external_id": ORDER, "status": "PAID", "amount": 20_000}).to_string();
+    let notice = json!({"id": "inv-1", "external_id": ORDER, "status": "PAID", "amount": 20_000})
+        .to_string();
     for gateway in ["xendit", "doku", "midtrans/"] {
         let answer = send(&node, gateway, "", notice.clone()).await;
         assert_eq!(status_and_outcome(&answer), (404, "not_configured".to_owned()), "{gateway}");
@@ -440,7 +584,8 @@ async fn unconfigured_gateway_yields_404() {
 #[tokio::test]
 async fn authentic_notification_without_effect_reports_why() {
     let node = start_with_series().await;
-    let notification = |transaction_status| midtrans_notice(NEW_KEY, ORDER, "200", "20000.00", transaction_status);
+    let notification =
+        |transaction_status| midtrans_notice(NEW_KEY, ORDER, "200", "20000.00", transaction_status);
     for (body, status, outcome) in [
         (notification("cancel"), 200, "reversed"),
         (notification("a_word_of_next_year"), 422, "unknown"),
@@ -456,7 +601,10 @@ async fn authentic_notification_without_effect_reports_why() {
 async fn payment_yields_503_without_a_leader() {
     let node = start().await;
     let answer = send(&node, "midtrans", "", paid(ORDER, "20000.00")).await;
-    assert_eq!((answer.status(), status_and_outcome(&answer).1.as_str()), (StatusCode::SERVICE_UNAVAILABLE, "unavailable"));
+    assert_eq!(
+        (answer.status(), status_and_outcome(&answer).1.as_str()),
+        (StatusCode::SERVICE_UNAVAILABLE, "unavailable")
+    );
     assert_eq!(answer.headers()[RETRY_AFTER], "1");
     assert_eq!(node.notices.of(Source::Midtrans, Outcome::Unavailable).get(), 1);
 }
@@ -466,7 +614,8 @@ async fn replay(node: &TestNode, notices: &[(&str, &str)]) -> (i32, Value) {
     let lines: Vec<String> = notices
         .iter()
         .map(|(gateway, body)| {
-            json!({ "gateway": gateway, "headers": { "x-callback-token": TOKEN }, "body": body }).to_string()
+            json!({ "gateway": gateway, "headers": { "x-callback-token": TOKEN }, "body": body })
+                .to_string()
         })
         .collect();
     replay_lines(node, &lines).await
@@ -476,7 +625,9 @@ async fn replay_lines(node: &TestNode, lines: &[String]) -> (i32, Value) {
     let file = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(file.path(), lines.join("\n")).unwrap();
     let mut command = tokio::process::Command::new(env!("CARGO_BIN_EXE_stampede"));
-    command.args(["webhook", "replay", "--output", "json", "--webhook", &node.webhook_address]).arg(file.path());
+    command
+        .args(["webhook", "replay", "--output", "json", "--webhook", &node.webhook_address])
+        .arg(file.path());
     let output = command.kill_on_drop(true).output().await.unwrap();
     (output.status.code().unwrap(), serde_json::from_slice(&output.stdout).unwrap_or_default())
 }
@@ -488,7 +639,11 @@ async fn saved_notifications_can_be_replayed() {
     let genuine = paid(ORDER, "20000.00");
     let forged = genuine.replace("20000.00", "90000.00");
     let (code, rows) = replay(&node, &[("midtrans", &genuine), ("midtrans", &forged)]).await;
-    assert_eq!((code, &rows[0]["outcome"], &rows[1]["status"]), (12, &json!("recorded"), &json!(401)), "{rows}");
+    assert_eq!(
+        (code, &rows[0]["outcome"], &rows[1]["status"]),
+        (12, &json!("recorded"), &json!(401)),
+        "{rows}"
+    );
     let (code, rows) = replay(&node, &[("midtrans", &genuine)]).await;
     assert_eq!((code, &rows[0]["outcome"]), (0, &json!("replayed")), "{rows}");
     let pending = json!({ "id": "inv-1", "external_id": ORDER, "status": "PENDING" }).to_string();
@@ -514,6 +669,9 @@ async fn replay_rejects_invalid_request_without_showing_secrets() {
         let output = command.kill_on_drop(true).output().await.unwrap();
         let stderr = String::from_utf8(output.stderr).unwrap();
         assert_eq!(output.status.code(), Some(2), "{stderr}");
-        assert!(stderr.contains("line 1") && stderr.contains(named) && !stderr.contains("hush"), "{stderr}");
+        assert!(
+            stderr.contains("line 1") && stderr.contains(named) && !stderr.contains("hush"),
+            "{stderr}"
+        );
     }
 }

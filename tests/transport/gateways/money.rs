@@ -8,12 +8,16 @@ use axum::http::Uri;
 use axum::{Json, Router};
 use serde_json::{Value, json};
 use stampede::proto::admin::GetStatusRequest;
-use stampede::proto::v1::{GetOrderRequest, RecordPaymentRequest, SerialStatus, VerifySerialRequest, VoidOrderRequest};
+use stampede::proto::v1::{
+    GetOrderRequest, RecordPaymentRequest, SerialStatus, VerifySerialRequest, VoidOrderRequest,
+};
 use stampede::transport::gateways::{Gateways, Outcome, Source};
 use tokio::net::TcpListener;
 
 use super::{ORDER, midtrans, midtrans_notice, place, recorded, xendit};
-use crate::support::{NEW_KEY, TOKEN, TestNode, info, secrets, start_with_series, start_with_series_and_gateways};
+use crate::support::{
+    NEW_KEY, TOKEN, TestNode, info, secrets, start_with_series, start_with_series_and_gateways,
+};
 
 const OTHER_ORDER: &str = "0192f8c0-0000-7000-8000-000000000002";
 const UUID: &str = "5b0c1d52-7f3e-4c11-9a55-0e6f2a41c001";
@@ -35,8 +39,12 @@ async fn start(has_status_api: bool) -> (TestNode, Charges) {
                 .unwrap_or(json!({"status_code": "404"})),
         )
     };
-    tokio::spawn(axum::serve(listener, Router::new().fallback(answer).with_state(charges.clone())).into_future());
-    let mut node = start_with_series_and_gateways(Gateways { secrets: secrets(), midtrans_status }).await;
+    tokio::spawn(
+        axum::serve(listener, Router::new().fallback(answer).with_state(charges.clone()))
+            .into_future(),
+    );
+    let mut node =
+        start_with_series_and_gateways(Gateways { secrets: secrets(), midtrans_status }).await;
     place(&mut node, ORDER).await;
     place(&mut node, OTHER_ORDER).await;
     (node, charges)
@@ -48,12 +56,22 @@ pub(super) fn merged(mut base: Value, more: Value) -> Value {
 }
 
 pub(super) fn notice(order: &str, idr: u64, status: &str, more: Value) -> Value {
-    merged(serde_json::from_str(&midtrans_notice(NEW_KEY, order, "200", &format!("{idr}.00"), status)).unwrap(), more)
+    merged(
+        serde_json::from_str(&midtrans_notice(NEW_KEY, order, "200", &format!("{idr}.00"), status))
+            .unwrap(),
+        more,
+    )
 }
 
 fn with_fee(order: &str, fee_idr: u64) -> Value {
-    let breakdown = json!({"original_amount": "20000", "customer_imposed_payment_fee": fee_idr.to_string()});
-    notice(order, 20_000 + fee_idr, "settlement", json!({"metadata": {"extra_info": {"gross_amount_info": breakdown}}}))
+    let breakdown =
+        json!({"original_amount": "20000", "customer_imposed_payment_fee": fee_idr.to_string()});
+    notice(
+        order,
+        20_000 + fee_idr,
+        "settlement",
+        json!({"metadata": {"extra_info": {"gross_amount_info": breakdown}}}),
+    )
 }
 
 fn answer(status: u16, outcome: &str) -> (u16, String) {
@@ -62,8 +80,16 @@ fn answer(status: u16, outcome: &str) -> (u16, String) {
 
 /// Issued value, fees, refunds due, refunded, reversed and lost.
 pub(super) async fn sums(node: &mut TestNode) -> [i64; 6] {
-    let all = node.admin.get_status(GetStatusRequest {}).await.unwrap().into_inner().totals.unwrap();
-    [all.issued_value_idr, all.fees_idr, all.refund_due_idr, all.refunded_idr, all.reversed_idr, all.lost_idr]
+    let all =
+        node.admin.get_status(GetStatusRequest {}).await.unwrap().into_inner().totals.unwrap();
+    [
+        all.issued_value_idr,
+        all.fees_idr,
+        all.refund_due_idr,
+        all.refunded_idr,
+        all.reversed_idr,
+        all.lost_idr,
+    ]
 }
 
 #[tokio::test]
@@ -71,7 +97,10 @@ async fn unconfirmed_fee_is_bounded() {
     let (mut node, _) = start(false).await;
     assert_eq!(midtrans(&node, with_fee(ORDER, 141).to_string()).await, recorded());
     assert_eq!(midtrans(&node, with_fee(ORDER, 141).to_string()).await, answer(200, "replayed"));
-    assert_eq!(midtrans(&node, with_fee(OTHER_ORDER, 10_000).to_string()).await, answer(200, "refund_due"));
+    assert_eq!(
+        midtrans(&node, with_fee(OTHER_ORDER, 10_000).to_string()).await,
+        answer(200, "refund_due")
+    );
     assert_eq!(sums(&mut node).await, [20_000, 141, 30_000, 0, 0, 0]);
     node.stop().await;
 }
@@ -91,8 +120,7 @@ async fn invoice_fees_are_the_sum_of_its_items() {
     let (mut node, _) = start(false).await;
     let fees = json!([{"type": "ADMIN", "value": 5_000}, {"type": "DISCOUNT", "value": -500}]);
     for (order, amount) in [(ORDER, 24_500), (OTHER_ORDER, 20_000)] {
-        let invoice =
-            json!({"id": format!("inv-{amount}"), "external_id": order, "status": "PAID", "amount": amount, "fees": fees});
+        let invoice = json!({"id": format!("inv-{amount}"), "external_id": order, "status": "PAID", "amount": amount, "fees": fees});
         assert_eq!(xendit(&node, TOKEN, invoice).await, recorded(), "{amount}");
     }
     assert_eq!(sums(&mut node).await, [40_000, 4_500, 0, 0, 0, 0]);
@@ -102,9 +130,13 @@ async fn invoice_fees_are_the_sum_of_its_items() {
 #[tokio::test]
 async fn one_dana_transaction_confirms_one_notification() {
     let (mut node, charges) = start(true).await;
-    let dana =
-        |order: &str, id: &str| notice(order, 20_000, "settlement", json!({"payment_type": "dana", "transaction_id": id}));
-    charges.lock().unwrap().extend([("A1ID".to_owned(), dana("A1ID", "A1ID")), ("T2".to_owned(), dana("another-order", "T2"))]);
+    let dana = |order: &str, id: &str| {
+        notice(order, 20_000, "settlement", json!({"payment_type": "dana", "transaction_id": id}))
+    };
+    charges.lock().unwrap().extend([
+        ("A1ID".to_owned(), dana("A1ID", "A1ID")),
+        ("T2".to_owned(), dana("another-order", "T2")),
+    ]);
     assert_eq!(midtrans(&node, dana(ORDER, "A1ID").to_string()).await, recorded());
     for (order, id, expected) in [
         (ORDER, "A1ID", answer(200, "replayed")),
@@ -122,9 +154,19 @@ async fn one_dana_transaction_confirms_one_notification() {
 #[tokio::test]
 async fn denied_card_attempt_neither_hides_nor_reverses_a_later_dana_payment() {
     let (mut node, charges) = start(true).await;
-    let card = notice(ORDER, 20_000, "deny", json!({"payment_type": "credit_card", "transaction_id": "T1"}));
-    let dana = |order| notice(order, 20_000, "settlement", json!({"payment_type": "dana", "transaction_id": "T2"}));
-    charges.lock().unwrap().extend([(ORDER.to_owned(), card.clone()), ("T2".to_owned(), dana("T2"))]);
+    let card = notice(
+        ORDER,
+        20_000,
+        "deny",
+        json!({"payment_type": "credit_card", "transaction_id": "T1"}),
+    );
+    let dana = |order| {
+        notice(order, 20_000, "settlement", json!({"payment_type": "dana", "transaction_id": "T2"}))
+    };
+    charges
+        .lock()
+        .unwrap()
+        .extend([(ORDER.to_owned(), card.clone()), ("T2".to_owned(), dana("T2"))]);
     assert_eq!(midtrans(&node, dana(ORDER).to_string()).await, recorded());
     assert_eq!(midtrans(&node, card.to_string()).await, answer(200, "ignored"));
     assert_eq!(sums(&mut node).await, [20_000, 0, 0, 0, 0, 0]);
@@ -136,24 +178,44 @@ async fn chargeback_voids_the_stamps_and_nothing_more_is_owed() {
     let (mut node, _) = start(false).await;
     let notification = |status, more| notice(ORDER, 20_000, status, more).to_string();
     assert_eq!(midtrans(&node, notification("settlement", json!({}))).await, recorded());
-    assert_eq!(midtrans(&node, notification("partial_refund", json!({}))).await, answer(200, "reversed"));
-    assert_eq!(node.notices.of(Source::Midtrans, Outcome::Reversed).get(), 1, "without an amount it needs an operator");
+    assert_eq!(
+        midtrans(&node, notification("partial_refund", json!({}))).await,
+        answer(200, "reversed")
+    );
+    assert_eq!(
+        node.notices.of(Source::Midtrans, Outcome::Reversed).get(),
+        1,
+        "without an amount it needs an operator"
+    );
     for total in ["10000.00", "4000.00", "10000.00"] {
         assert_eq!(
             midtrans(&node, notification("partial_refund", json!({"refund_amount": total}))).await,
             answer(200, "reversed")
         );
     }
-    let order = node.client.get_order(GetOrderRequest { order_id: ORDER.to_owned(), ..Default::default() }).await.unwrap();
+    let order = node
+        .client
+        .get_order(GetOrderRequest { order_id: ORDER.to_owned(), ..Default::default() })
+        .await
+        .unwrap();
     let codes = order.into_inner().order.unwrap().serials.unwrap().codes;
     for (code, status) in codes.into_iter().zip([SerialStatus::Issued, SerialStatus::Voided]) {
         assert_eq!(
-            node.client.verify_serial(VerifySerialRequest { code, ..Default::default() }).await.unwrap().get_ref().status(),
+            node.client
+                .verify_serial(VerifySerialRequest { code, ..Default::default() })
+                .await
+                .unwrap()
+                .get_ref()
+                .status(),
             status
         );
     }
-    assert_eq!(midtrans(&node, notification("chargeback", json!({}))).await, answer(200, "reversed"));
-    let refused = node.client.void_order(VoidOrderRequest { order_id: ORDER.to_owned() }).await.unwrap_err();
+    assert_eq!(
+        midtrans(&node, notification("chargeback", json!({}))).await,
+        answer(200, "reversed")
+    );
+    let refused =
+        node.client.void_order(VoidOrderRequest { order_id: ORDER.to_owned() }).await.unwrap_err();
     assert_eq!(info(&refused).reason, "ORDER_VOIDED");
     assert_eq!(sums(&mut node).await, [0, 0, 0, 0, 20_000, 0]);
     assert_eq!(node.notices.of(Source::Midtrans, Outcome::ReversalRecorded).get(), 4);
@@ -164,13 +226,20 @@ async fn chargeback_voids_the_stamps_and_nothing_more_is_owed() {
 async fn payment_that_arrives_after_its_refund_leaves_no_valid_stamp() {
     let (mut node, _) = start(false).await;
     let pending_as_refund = merged(
-        serde_json::from_str(&midtrans_notice(NEW_KEY, ORDER, "201", "20000.00", "partial_refund")).unwrap(),
+        serde_json::from_str(&midtrans_notice(NEW_KEY, ORDER, "201", "20000.00", "partial_refund"))
+            .unwrap(),
         json!({"refund_amount": "1"}),
     );
     assert_eq!(midtrans(&node, pending_as_refund.to_string()).await, answer(200, "reversed"));
     assert_eq!(sums(&mut node).await, [0; 6], "only a paid charge is signed with 200");
-    assert_eq!(midtrans(&node, notice(ORDER, 20_000, "refund", json!({})).to_string()).await, answer(200, "reversed"));
-    assert_eq!(midtrans(&node, notice(ORDER, 20_000, "settlement", json!({})).to_string()).await, answer(200, "replayed"));
+    assert_eq!(
+        midtrans(&node, notice(ORDER, 20_000, "refund", json!({})).to_string()).await,
+        answer(200, "reversed")
+    );
+    assert_eq!(
+        midtrans(&node, notice(ORDER, 20_000, "settlement", json!({})).to_string()).await,
+        answer(200, "replayed")
+    );
     assert_eq!(sums(&mut node).await, [0, 0, 0, 0, 20_000, 0]);
     node.stop().await;
 }
@@ -178,12 +247,19 @@ async fn payment_that_arrives_after_its_refund_leaves_no_valid_stamp() {
 #[tokio::test]
 async fn status_decides_a_reversal_and_its_amount() {
     let (mut node, charges) = start(true).await;
-    let set = |status, more| charges.lock().unwrap().insert(ORDER.to_owned(), notice(ORDER, 20_000, status, more));
-    let notification = |status| notice(ORDER, 20_000, status, json!({"payment_type": "credit_card"})).to_string();
+    let set = |status, more| {
+        charges.lock().unwrap().insert(ORDER.to_owned(), notice(ORDER, 20_000, status, more))
+    };
+    let notification =
+        |status| notice(ORDER, 20_000, status, json!({"payment_type": "credit_card"})).to_string();
     set("settlement", json!({}));
     assert_eq!(midtrans(&node, notification("settlement")).await, recorded());
     assert_eq!(midtrans(&node, notification("refund")).await, answer(422, "unknown"));
-    assert_eq!(midtrans(&node, notification("cancel")).await, answer(200, "ignored"), "an earlier attempt");
+    assert_eq!(
+        midtrans(&node, notification("cancel")).await,
+        answer(200, "ignored"),
+        "an earlier attempt"
+    );
     set("partial_refund", json!({"refund_amount": "10000.00"}));
     assert_eq!(midtrans(&node, notification("refund")).await, answer(200, "reversed"));
     assert_eq!(sums(&mut node).await, [10_000, 0, 0, 0, 10_000, 0]);
@@ -196,10 +272,17 @@ async fn status_decides_a_reversal_and_its_amount() {
 #[tokio::test]
 async fn cancelled_transfer_is_an_abandoned_attempt() {
     let (mut node, _) = start(false).await;
-    assert_eq!(midtrans(&node, notice(ORDER, 20_000, "settlement", json!({})).to_string()).await, recorded());
+    assert_eq!(
+        midtrans(&node, notice(ORDER, 20_000, "settlement", json!({})).to_string()).await,
+        recorded()
+    );
     for (order, status) in [(ORDER, "cancel"), (OTHER_ORDER, "cancel"), (OTHER_ORDER, "deny")] {
         let ended = notice(order, 20_000, status, json!({"payment_type": "bank_transfer"}));
-        assert_eq!(midtrans(&node, ended.to_string()).await, answer(200, "ignored"), "{order} {status}");
+        assert_eq!(
+            midtrans(&node, ended.to_string()).await,
+            answer(200, "ignored"),
+            "{order} {status}"
+        );
     }
     assert_eq!(sums(&mut node).await, [20_000, 0, 0, 0, 0, 0]);
     node.stop().await;
@@ -208,15 +291,29 @@ async fn cancelled_transfer_is_an_abandoned_attempt() {
 #[tokio::test]
 async fn every_xendit_refund_finds_its_payment() {
     let event = |event: &str, data: Value| json!({"event": event, "data": merged(json!({"status": "SUCCEEDED"}), data)});
-    let wallet = event("ewallet.capture", json!({"id": "ewc_1", "reference_id": ORDER, "capture_amount": 20_000}));
+    let wallet = event(
+        "ewallet.capture",
+        json!({"id": "ewc_1", "reference_id": ORDER, "capture_amount": 20_000}),
+    );
     let capture = event(
         "payment.capture",
         json!({"payment_id": "py-1", "payment_request_id": "pr-1", "reference_id": ORDER, "amount": 20_000}),
     );
     let invoice = json!({"id": "inv-1", "external_id": ORDER, "status": "PAID", "amount": 20_000});
-    let refund = |ids| event("refund.succeeded", merged(json!({"id": "rfd-1", "reference_id": "own", "amount": 20_000}), ids));
+    let refund = |ids| {
+        event(
+            "refund.succeeded",
+            merged(json!({"id": "rfd-1", "reference_id": "own", "amount": 20_000}), ids),
+        )
+    };
     for (paid, returned) in [
-        (&wallet, event("ewallet.refund", json!({"id": "ewr_1", "charge_id": "ewc_1", "refund_amount": 20_000}))),
+        (
+            &wallet,
+            event(
+                "ewallet.refund",
+                json!({"id": "ewr_1", "charge_id": "ewc_1", "refund_amount": 20_000}),
+            ),
+        ),
         (
             &wallet,
             event(
@@ -231,7 +328,11 @@ async fn every_xendit_refund_finds_its_payment() {
     ] {
         let mut node = start_with_series().await;
         place(&mut node, ORDER).await;
-        assert_eq!(xendit(&node, TOKEN, returned.clone()).await, answer(422, "unknown"), "it is resent after its payment");
+        assert_eq!(
+            xendit(&node, TOKEN, returned.clone()).await,
+            answer(422, "unknown"),
+            "it is resent after its payment"
+        );
         assert_eq!(xendit(&node, TOKEN, paid.clone()).await, recorded());
         for _ in 0..2 {
             assert_eq!(xendit(&node, TOKEN, returned.clone()).await, answer(200, "reversed"));
@@ -246,14 +347,21 @@ async fn payment_recorded_under_its_id_in_a_report_is_the_notified_one() {
     let (mut node, _) = start(false).await;
     let wallet = json!({"id": format!("ewc_{UUID}"), "reference_id": ORDER, "status": "SUCCEEDED", "capture_amount": 20_000});
     let account = json!({"id": "57fb", "payment_id": "1476", "callback_virtual_account_id": "v", "external_id": OTHER_ORDER, "amount": 20_000});
-    for (order, id, notified) in
-        [(ORDER, UUID, json!({"event": "ewallet.capture", "data": wallet})), (OTHER_ORDER, "57fb", account)]
-    {
+    for (order, id, notified) in [
+        (ORDER, UUID, json!({"event": "ewallet.capture", "data": wallet})),
+        (OTHER_ORDER, "57fb", account),
+    ] {
         let gateway = "xendit".to_owned();
         let payment_id = id.to_owned();
         let order_id = order.to_owned();
         node.client
-            .record_payment(RecordPaymentRequest { gateway, payment_id, order_id, amount_idr: 20_000, ..Default::default() })
+            .record_payment(RecordPaymentRequest {
+                gateway,
+                payment_id,
+                order_id,
+                amount_idr: 20_000,
+                ..Default::default()
+            })
             .await
             .unwrap();
         assert_eq!(xendit(&node, TOKEN, notified).await, answer(200, "replayed"));

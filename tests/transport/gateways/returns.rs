@@ -20,7 +20,8 @@ fn refunded(refunds: &[(&str, u64, bool)]) -> Value {
         let confirmed_at = is_confirmed.then_some("2026-12-28 10:00:00");
         json!({"refund_key": key, "refund_amount": format!("{idr}.00"), "bank_confirmed_at": confirmed_at})
     });
-    let more = json!({"refund_amount": format!("{total}.00"), "refunds": listed.collect::<Value>()});
+    let more =
+        json!({"refund_amount": format!("{total}.00"), "refunds": listed.collect::<Value>()});
     transaction("T1", if total == 20_000 { "refund" } else { "partial_refund" }, more)
 }
 
@@ -38,7 +39,12 @@ async fn due(has_status_check: bool) -> Shop {
 }
 
 async fn references(shop: &mut Shop) -> Vec<String> {
-    shop.payment("midtrans", ORDER).await.reversals.into_iter().map(|reversal| reversal.reference).collect()
+    shop.payment("midtrans", ORDER)
+        .await
+        .reversals
+        .into_iter()
+        .map(|reversal| reversal.reference)
+        .collect()
 }
 
 #[tokio::test]
@@ -46,7 +52,11 @@ async fn chargeback_that_is_gone_is_due_and_a_later_one_counts() {
     let mut shop = paid().await;
     for reference in ["chargeback-all", "chargeback-all.2", "chargeback-all.3"] {
         assert_eq!(shop.change(&status("chargeback")).await, "200 reversal");
-        assert_eq!(shop.notify(&status("settlement")).await, "200 reversal", "a late notification undoes nothing");
+        assert_eq!(
+            shop.notify(&status("settlement")).await,
+            "200 reversal",
+            "a late notification undoes nothing"
+        );
         assert_eq!(references(&mut shop).await, [reference]);
         assert_eq!(shop.books().await[..2], [0, 0]);
         assert_eq!(shop.change(&status("settlement")).await, "200 refund_due");
@@ -79,10 +89,17 @@ async fn only_the_refund_that_is_gone_is_undone() {
     assert_eq!(shop.change(&refunded(&[first, second])).await, "200 reversal");
     assert_eq!(references(&mut shop).await, ["midtrans.k1", "midtrans.k2"]);
     shop.set(&refunded(&[second]));
-    assert_eq!(shop.notify(&refunded(&[first, second])).await, "200 reversal", "the status may lag behind it");
+    assert_eq!(
+        shop.notify(&refunded(&[first, second])).await,
+        "200 reversal",
+        "the status may lag behind it"
+    );
     assert_eq!(shop.books().await, [0, 0, 0, 20_000]);
     assert_eq!(shop.notify(&refunded(&[second])).await, "200 refund_due");
-    assert_eq!((references(&mut shop).await, shop.books().await), (vec!["midtrans.k2".to_owned()], [0, 10_000, 0, 10_000]));
+    assert_eq!(
+        (references(&mut shop).await, shop.books().await),
+        (vec!["midtrans.k2".to_owned()], [0, 10_000, 0, 10_000])
+    );
     assert_eq!(shop.change(&refunded(&[second, ("k3", 10_000, true)])).await, "200 reversal");
     assert_eq!(shop.books().await, [0, 0, 10_000, 10_000]);
     shop.stop().await;
@@ -94,14 +111,21 @@ async fn entries_of_a_clerk_are_not_overruled() {
     let payment = name("midtrans", ORDER);
     let kind = ReversalKind::Chargeback;
     let amount = ReversedAmount::Whole;
-    shop.enter(Command::ReversePayment { payment: payment.clone(), reference: reference("chargeback-7"), kind, amount }).await;
+    shop.enter(Command::ReversePayment {
+        payment: payment.clone(),
+        reference: reference("chargeback-7"),
+        kind,
+        amount,
+    })
+    .await;
     assert_eq!(shop.notify(&status("settlement")).await, "200 reversed");
     assert_eq!((shop.books().await, shop.alerts()), ([0, 0, 0, 20_000], 1));
     shop.stop().await;
 
     let mut shop = paid().await;
     assert_eq!(shop.change(&status("chargeback")).await, "200 reversal");
-    shop.enter(RefundStep::FailTransfer { reference: reference("chargeback-all") }.of(payment)).await;
+    shop.enter(RefundStep::FailTransfer { reference: reference("chargeback-all") }.of(payment))
+        .await;
     assert_eq!(shop.notify(&status("chargeback")).await, "409 conflict");
     assert_eq!(shop.books().await, [0, 20_000, 0, 0]);
     shop.stop().await;
@@ -112,10 +136,18 @@ async fn refund_is_held_until_its_bank_confirms_it() {
     for has_status_check in [true, false] {
         let mut shop = due(has_status_check).await;
         assert_eq!(shop.change(&refunded(&[("k1", 20_000, false)])).await, "200 recorded");
-        assert_eq!(shop.payment("midtrans", ORDER).await.refund.unwrap().obstacle, "disputed", "no clerk pays it meanwhile");
+        assert_eq!(
+            shop.payment("midtrans", ORDER).await.refund.unwrap().obstacle,
+            "disputed",
+            "no clerk pays it meanwhile"
+        );
         assert_eq!(shop.books().await, [0, 20_000, 0, 0]);
         assert_eq!(shop.change(&refunded(&[("k1", 20_000, true)])).await, "200 reversal");
-        assert_eq!(shop.notify(&refunded(&[("k1", 20_000, false)])).await, "200 reversal", "the first one came late");
+        assert_eq!(
+            shop.notify(&refunded(&[("k1", 20_000, false)])).await,
+            "200 reversal",
+            "the first one came late"
+        );
         assert!(shop.payment("midtrans", ORDER).await.open_disputes.is_empty());
         assert_eq!((shop.books().await, shop.alerts()), ([0, 0, 20_000, 0], 0));
         shop.stop().await;
@@ -124,7 +156,11 @@ async fn refund_is_held_until_its_bank_confirms_it() {
 
 #[tokio::test]
 async fn unconfirmed_refund_with_any_key_is_held_or_needs_review() {
-    for (key, first) in [("salah bayar #2", "200 recorded"), (&"k".repeat(64), "200 recorded"), ("", "200 reversed")] {
+    for (key, first) in [
+        ("salah bayar #2", "200 recorded"),
+        (&"k".repeat(64), "200 recorded"),
+        ("", "200 reversed"),
+    ] {
         let mut shop = due(true).await;
         assert_eq!(shop.change(&refunded(&[(key, 20_000, false)])).await, first);
         assert_eq!(shop.payment("midtrans", ORDER).await.open_disputes.is_empty(), key.is_empty());
@@ -169,7 +205,11 @@ async fn bounced_refund_that_is_still_listed_counts_in_no_total() {
     let mut shop = due(true).await;
     let first = ("k1", 5_000, true);
     assert_eq!(shop.change(&refunded(&[first])).await, "200 reversal");
-    shop.enter(RefundStep::FailTransfer { reference: reference("midtrans.k1") }.of(name("midtrans", ORDER))).await;
+    shop.enter(
+        RefundStep::FailTransfer { reference: reference("midtrans.k1") }
+            .of(name("midtrans", ORDER)),
+    )
+    .await;
     assert_eq!(shop.notify(&refunded(&[first])).await, "200 ignored");
     assert_eq!(shop.change(&refunded(&[first, ("k2", 8_000, true)])).await, "200 reversal");
     assert_eq!(shop.books().await, [0, 12_000, 8_000, 0]);
@@ -183,12 +223,26 @@ async fn refund_recorded_at_level_one_is_not_counted_again() {
     assert_eq!(shop.change(&refunded(&[("k1", 5_000, false)])).await, "200 reversal");
     assert_eq!(shop.change(&status("settlement")).await, "200 replayed");
     shop.port.level.store(2, Ordering::SeqCst);
-    assert_eq!(shop.change(&refunded(&[("k1", 5_000, true), ("k2", 8_000, true)])).await, "200 reversal");
+    assert_eq!(
+        shop.change(&refunded(&[("k1", 5_000, true), ("k2", 8_000, true)])).await,
+        "200 reversal"
+    );
     assert_eq!(references(&mut shop).await, ["refund-5000", "midtrans.k2"]);
     assert_eq!(shop.books().await, [0, 7_000, 13_000, 0]);
-    shop.enter(RefundStep::FailTransfer { reference: reference("midtrans.k2") }.of(name("midtrans", ORDER))).await;
-    shop.enter(RefundStep::FailTransfer { reference: reference("refund-5000") }.of(name("midtrans", ORDER))).await;
-    assert_eq!(shop.notify(&refunded(&[("k1", 5_000, true), ("k2", 8_000, true)])).await, "409 conflict");
+    shop.enter(
+        RefundStep::FailTransfer { reference: reference("midtrans.k2") }
+            .of(name("midtrans", ORDER)),
+    )
+    .await;
+    shop.enter(
+        RefundStep::FailTransfer { reference: reference("refund-5000") }
+            .of(name("midtrans", ORDER)),
+    )
+    .await;
+    assert_eq!(
+        shop.notify(&refunded(&[("k1", 5_000, true), ("k2", 8_000, true)])).await,
+        "409 conflict"
+    );
     assert_eq!(shop.books().await, [0, 20_000, 0, 0]);
     shop.stop().await;
 }

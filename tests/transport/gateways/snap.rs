@@ -61,13 +61,25 @@ fn sign(path: &str, body: &Value) -> String {
     let key = RsaKeyPair::from_pkcs8(&BASE64_STANDARD.decode(SIGNING_KEY).unwrap()).unwrap();
     let text = format!("POST:{path}:{}:{TIME}", hex::encode(Sha256::digest(body.to_string())));
     let mut signature = vec![0; key.public().modulus_len()];
-    key.sign(&RSA_PKCS1_SHA256, &ring::rand::SystemRandom::new(), text.as_bytes(), &mut signature).unwrap();
+    key.sign(&RSA_PKCS1_SHA256, &ring::rand::SystemRandom::new(), text.as_bytes(), &mut signature)
+        .unwrap();
     BASE64_STANDARD.encode(signature)
 }
 
 /// Sends the body with the white space that the signature leaves out.
-async fn send_signed(address: &str, path: &str, [signature, time]: [&str; 2], body: &Value) -> (u16, Value) {
-    let response = post(address, path, &[("x-signature", signature), ("x-timestamp", time)], format!("{body:#}")).await;
+async fn send_signed(
+    address: &str,
+    path: &str,
+    [signature, time]: [&str; 2],
+    body: &Value,
+) -> (u16, Value) {
+    let response = post(
+        address,
+        path,
+        &[("x-signature", signature), ("x-timestamp", time)],
+        format!("{body:#}"),
+    )
+    .await;
     assert!(response.headers().contains_key("x-timestamp"));
     (response.status().as_u16(), serde_json::from_slice(response.body()).unwrap())
 }
@@ -97,7 +109,10 @@ fn account(status: &str) -> Value {
 
 fn refunded(refunds: &[(&str, u64, &str)]) -> Value {
     let listed = |(key, amount, status): &(&str, u64, &str)| json!({"partnerRefundNo": key, "refundAmount": idr(*amount), "refundStatus": status});
-    merged(charge("T1", "04"), json!({"additionalInfo": {"refundHistory": refunds.iter().map(listed).collect::<Value>()}}))
+    merged(
+        charge("T1", "04"),
+        json!({"additionalInfo": {"refundHistory": refunds.iter().map(listed).collect::<Value>()}}),
+    )
 }
 
 #[tokio::test]
@@ -111,9 +126,15 @@ async fn each_service_records_its_payment_and_answers_with_its_code() {
         let mut shop = Shop::start(true).await;
         for (body, outcome) in [(&pending, "ignored"), (&paid, "recorded"), (&paid, "replayed")] {
             let (status, response) = send(&shop, path, body).await;
-            assert_eq!((status, &response["responseCode"], &response["outcome"]), (200, &json!(code), &json!(outcome)));
+            assert_eq!(
+                (status, &response["responseCode"], &response["outcome"]),
+                (200, &json!(code), &json!(outcome))
+            );
             assert_eq!(response["responseMessage"], "Successful");
-            assert_eq!(response["virtualAccountData"]["virtualAccountNo"], body["virtualAccountNo"]);
+            assert_eq!(
+                response["virtualAccountData"]["virtualAccountNo"],
+                body["virtualAccountNo"]
+            );
         }
         assert_eq!(shop.payment("midtrans", ORDER).await.method, method);
         assert_eq!(shop.books().await, [20_000, 0, 0, 0]);
@@ -136,7 +157,10 @@ async fn signature_covers_the_path_the_time_and_every_value() {
         ["", TIME],
     ] {
         let (status, response) = send_signed(&address, DEBIT, [signature, time], &paid).await;
-        assert_eq!((status, &response["responseCode"], &response["outcome"]), (401, &json!("4015600"), &json!("forged")));
+        assert_eq!(
+            (status, &response["responseCode"], &response["outcome"]),
+            (401, &json!("4015600"), &json!("forged"))
+        );
     }
     for (more, expected) in [
         (json!({"amount": {"value": "20000.00", "currency": "USD"}}), "400 unusable"),
@@ -151,18 +175,33 @@ async fn signature_covers_the_path_the_time_and_every_value() {
     shop.stop().await;
 
     let without_key = start_with_series().await;
-    let (status, response) = send_signed(&without_key.webhook_address, DEBIT, [&genuine, TIME], &paid).await;
-    assert!(status == 404 && response["message"].as_str().unwrap().contains("midtrans_snap_key_file"), "{response}");
+    let (status, response) =
+        send_signed(&without_key.webhook_address, DEBIT, [&genuine, TIME], &paid).await;
+    assert!(
+        status == 404 && response["message"].as_str().unwrap().contains("midtrans_snap_key_file"),
+        "{response}"
+    );
     without_key.stop().await;
 }
 
 #[tokio::test]
 async fn classic_notification_of_the_charge_is_the_same_payment() {
-    for (has_status_check, is_snap_first) in [(true, true), (true, false), (false, true), (false, false)] {
+    for (has_status_check, is_snap_first) in
+        [(true, true), (true, false), (false, true), (false, false)]
+    {
         let mut shop = Shop::start(has_status_check).await;
-        for (is_snap, expected) in [(is_snap_first, "200 recorded"), (!is_snap_first, "200 replayed")] {
+        for (is_snap, expected) in
+            [(is_snap_first, "200 recorded"), (!is_snap_first, "200 replayed")]
+        {
             let classic = transaction("T1", "settlement", json!({}));
-            assert_eq!(if is_snap { notify(&shop, &charge("T1", "00")).await } else { shop.change(&classic).await }, expected);
+            assert_eq!(
+                if is_snap {
+                    notify(&shop, &charge("T1", "00")).await
+                } else {
+                    shop.change(&classic).await
+                },
+                expected
+            );
         }
         assert_eq!(shop.books().await, [20_000, 0, 0, 0]);
         shop.stop().await;
@@ -190,7 +229,11 @@ async fn only_the_transaction_that_ends_is_reversed() {
 async fn refunds_count_once_in_any_order() {
     let first = ("k1", 10_000, "00");
     let failed = ("k2", 5_000, "06");
-    let mut bodies = [charge("T1", "00"), refunded(&[first, failed]), refunded(&[first, failed, ("k3", 10_000, "00")])];
+    let mut bodies = [
+        charge("T1", "00"),
+        refunded(&[first, failed]),
+        refunded(&[first, failed, ("k3", 10_000, "00")]),
+    ];
     for _ in 0..bodies.len() {
         let mut shop = Shop::start(false).await;
         for body in bodies.iter().chain(&bodies) {
@@ -242,9 +285,12 @@ async fn refund_that_fails_is_undone_or_no_longer_held() {
         if is_cancelled {
             shop.enter(Command::CancelOrder { order: OrderId::parse(ORDER).unwrap() }).await;
         }
-        for body in
-            [&charge("T1", "00"), &pending, &merged(failed.clone(), json!({"latestTransactionStatus": status})), &pending]
-        {
+        for body in [
+            &charge("T1", "00"),
+            &pending,
+            &merged(failed.clone(), json!({"latestTransactionStatus": status})),
+            &pending,
+        ] {
             assert_eq!(send(&shop, DEBIT, body).await.0, 200);
         }
         assert!(shop.payment("midtrans", ORDER).await.open_disputes.is_empty());
@@ -264,8 +310,14 @@ async fn saved_notification_can_be_replayed() {
     let shop = Shop::start(false).await;
     let paid = charge("T1", "00");
     let headers = json!({"X-SIGNATURE": sign(QRIS, &paid), "X-TIMESTAMP": TIME});
-    let saved = json!({"gateway": "midtrans", "path": QRIS, "headers": headers, "body": paid.to_string()}).to_string();
+    let saved =
+        json!({"gateway": "midtrans", "path": QRIS, "headers": headers, "body": paid.to_string()})
+            .to_string();
     let (code, rows) = replay_lines(&shop.node, &[saved.clone(), saved]).await;
-    assert_eq!((code, &rows[0]["outcome"], &rows[1]["outcome"]), (0, &json!("recorded"), &json!("replayed")), "{rows}");
+    assert_eq!(
+        (code, &rows[0]["outcome"], &rows[1]["outcome"]),
+        (0, &json!("recorded"), &json!("replayed")),
+        "{rows}"
+    );
     shop.stop().await;
 }

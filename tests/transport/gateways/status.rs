@@ -46,7 +46,11 @@ impl Drop for Midtrans {
 
 type Shared = (Arc<Mutex<MockResponse>>, Arc<Mutex<Vec<(String, String)>>>);
 
-async fn answer(State((says, asked)): State<Shared>, uri: Uri, headers: HeaderMap) -> (StatusCode, Json<Value>) {
+async fn answer(
+    State((says, asked)): State<Shared>,
+    uri: Uri,
+    headers: HeaderMap,
+) -> (StatusCode, Json<Value>) {
     let given = headers["authorization"].to_str().unwrap().to_owned();
     let is_known = given == basic(NEW_KEY);
     asked.lock().unwrap().push((uri.path().to_owned(), given));
@@ -55,7 +59,9 @@ async fn answer(State((says, asked)): State<Shared>, uri: Uri, headers: HeaderMa
         // Midtrans reports its own code only in the body.
         MockResponse::Status(_) if !is_known => (StatusCode::OK, Json(code("401"))),
         MockResponse::OfANewAccount(_) if !is_known => (StatusCode::OK, Json(code("404"))),
-        MockResponse::Status(status) | MockResponse::OfANewAccount(status) => (StatusCode::OK, Json(status)),
+        MockResponse::Status(status) | MockResponse::OfANewAccount(status) => {
+            (StatusCode::OK, Json(status))
+        }
         MockResponse::Failure(status) => (status, Json(json!({}))),
         MockResponse::Slow(status) => {
             tokio::time::sleep(stampede::limits::WEBHOOK_RESPONSE_TIMEOUT).await;
@@ -89,7 +95,11 @@ async fn start(says: MockResponse) -> (TestNode, Midtrans) {
     let asked = Arc::default();
     let router = Router::new().fallback(answer).with_state((Arc::clone(&says), Arc::clone(&asked)));
     let served = tokio::spawn(async move { axum::serve(listener, router).await.unwrap() });
-    let mut node = start_with_series_and_gateways(Gateways { secrets: secrets(), midtrans_status: Some(address) }).await;
+    let mut node = start_with_series_and_gateways(Gateways {
+        secrets: secrets(),
+        midtrans_status: Some(address),
+    })
+    .await;
     place(&mut node, ORDER).await;
     (node, Midtrans { says, asked, served })
 }
@@ -139,9 +149,18 @@ async fn unconfirmed_notification_pays_nothing() {
     if let MockResponse::Status(status) = &mut other_amount {
         status["gross_amount"] = json!("10000.00");
     }
-    for says in [status("authorize", "200"), status("pending", "201"), other_amount, MockResponse::Status(code("404"))] {
+    for says in [
+        status("authorize", "200"),
+        status("pending", "201"),
+        other_amount,
+        MockResponse::Status(code("404")),
+    ] {
         *asked.says.lock().unwrap() = says;
-        assert_eq!(midtrans(&node, notification()).await, (422, "unknown".to_owned()), "it is resent and needs review");
+        assert_eq!(
+            midtrans(&node, notification()).await,
+            (422, "unknown".to_owned()),
+            "it is resent and needs review"
+        );
     }
     assert!(!is_recorded(&mut node).await);
     *asked.says.lock().unwrap() = status("settlement", "200");
@@ -154,7 +173,11 @@ async fn partial_reversal_is_not_dropped() {
     let (mut node, asked) = start(MockResponse::Nothing).await;
     for word in ["partial_refund", "partial_chargeback"] {
         *asked.says.lock().unwrap() = status(word, "200");
-        assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, (422, "unknown".to_owned()), "{word}");
+        assert_eq!(
+            midtrans(&node, paid(ORDER, "20000.00")).await,
+            (422, "unknown".to_owned()),
+            "{word}"
+        );
     }
     assert!(!is_recorded(&mut node).await);
     node.stop().await;
@@ -164,7 +187,9 @@ async fn partial_reversal_is_not_dropped() {
 async fn recorded_payment_is_replayed_without_confirmation() {
     let (node, asked) = start(status("settlement", "200")).await;
     assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
-    let MockResponse::Status(mut other_amount) = status("settlement", "200") else { unreachable!() };
+    let MockResponse::Status(mut other_amount) = status("settlement", "200") else {
+        unreachable!()
+    };
     other_amount["gross_amount"] = json!("10000.00");
     for says in [
         MockResponse::Status(code("404")),
@@ -192,8 +217,10 @@ async fn get_status_failure_yields_503() {
         MockResponse::Status(code("401")),
         MockResponse::Status(code("429")),
         MockResponse::Status(code("500")),
-        MockResponse::Status(json!({ "order_id": "another", "gross_amount": "20000.00", "status_code": "200",
-                             "transaction_status": "settlement" })),
+        MockResponse::Status(
+            json!({ "order_id": "another", "gross_amount": "20000.00", "status_code": "200",
+                             "transaction_status": "settlement" }),
+        ),
     ];
     let count = cases.len() as u64;
     for says in cases {
@@ -205,7 +232,11 @@ async fn get_status_failure_yields_503() {
     assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
     drop(asked);
     assert_eq!(node.notices.of(Source::Midtrans, Outcome::Unavailable).get(), count);
-    assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, (200, "replayed".to_owned()), "the ledger has it");
+    assert_eq!(
+        midtrans(&node, paid(ORDER, "20000.00")).await,
+        (200, "replayed".to_owned()),
+        "the ledger has it"
+    );
     node.stop().await;
 }
 
@@ -232,7 +263,11 @@ async fn charge_matches_by_transaction_id_if_order_id_differs() {
 #[tokio::test]
 async fn foreign_id_is_escaped_in_the_path() {
     let (node, asked) = start(status("settlement", "200")).await;
-    assert_eq!(midtrans(&node, paid("../v2/x?y#z", "20000.00")).await.0, 503, "it is the status of another charge");
+    assert_eq!(
+        midtrans(&node, paid("../v2/x?y#z", "20000.00")).await.0,
+        503,
+        "it is the status of another charge"
+    );
     assert_eq!(asked.asked.lock().unwrap()[0].0, "/v2/..%2Fv2%2Fx%3Fy%23z/status");
     node.stop().await;
 }
@@ -250,7 +285,9 @@ async fn earlier_attempt_that_ends_late_is_no_reversal() {
     let (node, asked) = start(status("settlement", "200")).await;
     assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
     let ended = |word, method: &str| {
-        let mut notice: Value = serde_json::from_str(&midtrans_notice(NEW_KEY, ORDER, "202", "20000.00", word)).unwrap();
+        let mut notice: Value =
+            serde_json::from_str(&midtrans_notice(NEW_KEY, ORDER, "202", "20000.00", word))
+                .unwrap();
         notice["payment_type"] = json!(method);
         notice.to_string()
     };

@@ -12,22 +12,37 @@ fn replayed() -> (u16, String) {
 }
 
 async fn refunds_due(node: &mut TestNode) -> usize {
-    node.admin.list_refunds_due(ListRefundsDueRequest::default()).await.unwrap().into_inner().refunds.len()
+    node.admin
+        .list_refunds_due(ListRefundsDueRequest::default())
+        .await
+        .unwrap()
+        .into_inner()
+        .refunds
+        .len()
 }
 
 #[tokio::test]
 async fn any_suffix_pays_the_order_once_and_is_not_stored() {
     let mut node = start_with_series().await;
     for (nth, suffix) in
-        ["_Qm4-x_7TbK", "-1727384951", "-20261229", ".retry", "~081234567891", "x", " #2", "/é"].into_iter().enumerate()
+        ["_Qm4-x_7TbK", "-1727384951", "-20261229", ".retry", "~081234567891", "x", " #2", "/é"]
+            .into_iter()
+            .enumerate()
     {
         let order = format!("{}{nth}", &ORDER[..35]);
         place(&mut node, &order).await;
         let notice = || paid(&format!("{order}{suffix}"), "20000.00");
         let response = send_to(&node.webhook_address, "midtrans", "", notice()).await;
         let body: Value = serde_json::from_slice(response.body()).unwrap();
-        assert_eq!([&body["outcome"], &body["about"]["order"]], ["recorded", order.as_str()], "{suffix}");
-        assert!(body["about"]["payment"].as_str().unwrap().starts_with("midtrans/foreign-"), "{body}");
+        assert_eq!(
+            [&body["outcome"], &body["about"]["order"]],
+            ["recorded", order.as_str()],
+            "{suffix}"
+        );
+        assert!(
+            body["about"]["payment"].as_str().unwrap().starts_with("midtrans/foreign-"),
+            "{body}"
+        );
         assert_eq!(midtrans(&node, notice()).await, replayed());
     }
     assert_eq!(refunds_due(&mut node).await, 0);
@@ -41,11 +56,19 @@ async fn session_and_its_capture_are_one_payment_in_either_order() {
         let order = format!("{}{nth}", &ORDER[..35]);
         let id = format!("py-{nth}");
         place(&mut node, &order).await;
-        let mut events = [("payment.capture", "_Qm4-x_7TbK", "SUCCEEDED"), ("payment_session.completed", "", "COMPLETED")];
+        let mut events = [
+            ("payment.capture", "_Qm4-x_7TbK", "SUCCEEDED"),
+            ("payment_session.completed", "", "COMPLETED"),
+        ];
         events.rotate_left(nth);
-        for ((event, suffix, status), expected) in events.into_iter().zip([recorded(), replayed()]) {
+        for ((event, suffix, status), expected) in events.into_iter().zip([recorded(), replayed()])
+        {
             let data = json!({"payment_id": id, "reference_id": format!("{order}{suffix}"), "status": status, "amount": 20_000, "session_type": "PAY"});
-            assert_eq!(xendit(&node, TOKEN, json!({"event": event, "data": data})).await, expected, "{event}");
+            assert_eq!(
+                xendit(&node, TOKEN, json!({"event": event, "data": data})).await,
+                expected,
+                "{event}"
+            );
         }
     }
     assert_eq!(refunds_due(&mut node).await, 0);
@@ -58,10 +81,16 @@ async fn payment_that_is_owed_back_does_not_also_issue_stamps() {
     let mut node = start_with_series().await;
     let notice = || paid(&format!("{ORDER}_a"), "20000.00");
     let response = send_to(&node.webhook_address, "midtrans", "", notice()).await;
-    assert!(String::from_utf8_lossy(response.body()).contains("no stamps were issued: order_unknown"));
+    assert!(
+        String::from_utf8_lossy(response.body()).contains("no stamps were issued: order_unknown")
+    );
     place(&mut node, ORDER).await;
     assert_eq!(midtrans(&node, notice()).await, replayed());
-    assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded(), "the order was still unpaid");
+    assert_eq!(
+        midtrans(&node, paid(ORDER, "20000.00")).await,
+        recorded(),
+        "the order was still unpaid"
+    );
     assert_eq!(refunds_due(&mut node).await, 1);
     node.stop().await;
 }
@@ -71,7 +100,10 @@ async fn resplit_pending_notification_pays_nothing_and_needs_review() {
     let mut node = start_with_series().await;
     place(&mut node, ORDER).await;
     // Its signature is that of the charge `-2`, pending (201), of Rp20,020,000.
-    assert_eq!(midtrans(&node, paid(&format!("{ORDER}-2201"), "20000.00")).await, (422, "unknown".to_owned()));
+    assert_eq!(
+        midtrans(&node, paid(&format!("{ORDER}-2201"), "20000.00")).await,
+        (422, "unknown".to_owned())
+    );
     assert_eq!(refunds_due(&mut node).await, 0);
     assert_eq!(midtrans(&node, paid(ORDER, "20000.00")).await, recorded());
     node.stop().await;

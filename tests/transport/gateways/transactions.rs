@@ -3,7 +3,9 @@
 use std::sync::atomic::Ordering;
 
 use serde_json::{Value, json};
-use stampede::domain::{Command, OrderId, PaymentDetails, PaymentId, ReversalKind, ReversedAmount, Rupiah};
+use stampede::domain::{
+    Command, OrderId, PaymentDetails, PaymentId, ReversalKind, ReversedAmount, Rupiah,
+};
 
 use super::ORDER;
 use super::fixture::{Shop, name, reference, transaction};
@@ -19,7 +21,12 @@ fn denied(id: &str) -> Value {
 pub(super) fn by_hand(other_ids: &[&str]) -> Command {
     let other_ids = other_ids.iter().map(|id| PaymentId::new(id).unwrap()).collect();
     let details = PaymentDetails { other_ids, ..PaymentDetails::default() };
-    Command::record_payment(name("midtrans", ORDER), OrderId::parse(ORDER).unwrap(), Rupiah::from_idr(20_000), details)
+    Command::record_payment(
+        name("midtrans", ORDER),
+        OrderId::parse(ORDER).unwrap(),
+        Rupiah::from_idr(20_000),
+        details,
+    )
 }
 
 #[tokio::test]
@@ -30,13 +37,19 @@ async fn payment_after_a_denied_one_is_due() {
     let second = transaction("T2", "settlement", json!({"payment_type": "qris"}));
     shop.set(&second);
     let (_, response) = shop.send("midtrans", &second).await;
-    assert_eq!([&response["outcome"], &response["about"]["payment"]], ["refund_due", "midtrans/T2"]);
+    assert_eq!(
+        [&response["outcome"], &response["about"]["payment"]],
+        ["refund_due", "midtrans/T2"]
+    );
     assert_eq!(shop.notify(&second).await, "200 replayed");
     for late in [settled("T1"), denied("T1")] {
         assert_eq!(shop.notify(&late).await, "200 reversal", "it repeats the denial");
     }
     assert_eq!((shop.books().await, shop.alerts()), ([0, 20_000, 0, 20_000], 0));
-    assert_eq!([shop.payment("midtrans", ORDER).await.method, shop.payment("midtrans", "T2").await.method], ["gopay", "qris"]);
+    assert_eq!(
+        [shop.payment("midtrans", ORDER).await.method, shop.payment("midtrans", "T2").await.method],
+        ["gopay", "qris"]
+    );
     shop.stop().await;
 }
 
@@ -55,7 +68,9 @@ async fn second_transaction_issues_stamps_if_the_first_had_the_wrong_amount() {
 async fn each_transaction_is_reversed_alone_whichever_the_order_id_finds() {
     for shown in ["T1", "T2"] {
         for status in ["refund", "chargeback", "deny"] {
-            for (reversed, books) in [("T1", [0, 20_000, 0, 20_000]), ("T2", [20_000, 0, 20_000, 0])] {
+            for (reversed, books) in
+                [("T1", [0, 20_000, 0, 20_000]), ("T2", [20_000, 0, 20_000, 0])]
+            {
                 let mut shop = Shop::start(true).await;
                 let show = |shop: &Shop| {
                     let statuses = &mut shop.midtrans.lock().unwrap().statuses;
@@ -70,7 +85,11 @@ async fn each_transaction_is_reversed_alone_whichever_the_order_id_finds() {
                 shop.set(&ended);
                 show(&shop);
                 assert_eq!(shop.notify(&ended).await, "200 reversal");
-                assert_eq!(shop.books().await, books, "{status} of {reversed}, while the order id finds {shown}");
+                assert_eq!(
+                    shop.books().await,
+                    books,
+                    "{status} of {reversed}, while the order id finds {shown}"
+                );
                 shop.stop().await;
             }
         }
@@ -84,9 +103,13 @@ async fn loser_of_a_race_for_the_name_is_recorded_under_its_own_id() {
         let notifications = [settled("T1"), settled(second)];
         notifications.iter().for_each(|status| shop.set(status));
         shop.port.racing.store(2, Ordering::SeqCst);
-        let mut outcomes: [String; 2] = tokio::join!(shop.notify(&notifications[0]), shop.notify(&notifications[1])).into();
+        let mut outcomes: [String; 2] =
+            tokio::join!(shop.notify(&notifications[0]), shop.notify(&notifications[1])).into();
         outcomes.sort();
-        assert_eq!(outcomes, ["200 recorded", if due > 0 { "200 refund_due" } else { "200 replayed" }]);
+        assert_eq!(
+            outcomes,
+            ["200 recorded", if due > 0 { "200 refund_due" } else { "200 replayed" }]
+        );
         assert_eq!(shop.books().await, [20_000, due, 0, 0]);
         shop.stop().await;
     }
@@ -98,11 +121,15 @@ async fn altered_transaction_id_makes_no_second_payment() {
     shop.set(&settled("T1"));
     // Midtrans does not show the order of a DANA transaction.
     let others = [("DANA9", "DANA9"), ("T9", "another-order")];
-    let others = others.map(|(id, order)| (id.to_owned(), transaction(id, "settlement", json!({"order_id": order}))));
+    let others = others.map(|(id, order)| {
+        (id.to_owned(), transaction(id, "settlement", json!({"order_id": order})))
+    });
     shop.midtrans.lock().unwrap().statuses.extend(others);
     assert_eq!(shop.notify(&settled("DANA9")).await, "422 unknown");
     assert_eq!(shop.notify(&settled("T1")).await, "200 recorded");
-    for (id, expected) in [("invented", "200 replayed"), ("T9", "200 replayed"), ("DANA9", "422 unknown")] {
+    for (id, expected) in
+        [("invented", "200 replayed"), ("T9", "200 replayed"), ("DANA9", "422 unknown")]
+    {
         assert_eq!(shop.notify(&settled(id)).await, expected, "{id}");
     }
     assert_eq!(shop.books().await, [20_000, 0, 0, 0]);
@@ -111,9 +138,10 @@ async fn altered_transaction_id_makes_no_second_payment() {
 
 #[tokio::test]
 async fn payment_recorded_without_its_transaction_is_not_doubled() {
-    for (aliases, alone, with_twin) in
-        [(&[][..], "200 replayed", "200 reversed"), (&["invoice-7"], "200 reversed", "200 reversed")]
-    {
+    for (aliases, alone, with_twin) in [
+        (&[][..], "200 replayed", "200 reversed"),
+        (&["invoice-7"], "200 reversed", "200 reversed"),
+    ] {
         let mut shop = Shop::start(true).await;
         shop.enter(by_hand(aliases)).await;
         assert_eq!(shop.change(&settled("T1")).await, alone);
@@ -121,7 +149,11 @@ async fn payment_recorded_without_its_transaction_is_not_doubled() {
         assert_eq!(shop.notify(&settled("T1")).await, with_twin);
         let refunded = transaction("T1", "refund", json!({}));
         shop.midtrans.lock().unwrap().statuses.insert("T1".to_owned(), refunded.clone());
-        assert_eq!(shop.notify(&refunded).await, "200 reversed", "the other one may have paid for the stamps");
+        assert_eq!(
+            shop.notify(&refunded).await,
+            "200 reversed",
+            "the other one may have paid for the stamps"
+        );
         assert_eq!(shop.books().await, [20_000, 0, 0, 0]);
         shop.stop().await;
     }
@@ -134,7 +166,13 @@ async fn transaction_that_hides_its_order_undoes_no_reversal() {
     let payment = name("midtrans", ORDER);
     let kind = ReversalKind::Refund;
     let amount = ReversedAmount::Whole;
-    shop.enter(Command::ReversePayment { payment, reference: reference("refund-all"), kind, amount }).await;
+    shop.enter(Command::ReversePayment {
+        payment,
+        reference: reference("refund-all"),
+        kind,
+        amount,
+    })
+    .await;
     shop.set(&transaction("DANA9", "settlement", json!({"order_id": "DANA9"})));
     assert_eq!(shop.notify(&settled("DANA9")).await, "200 reversed");
     assert_eq!(shop.books().await, [0, 0, 0, 20_000]);
@@ -163,11 +201,19 @@ async fn possible_second_transaction_needs_review_without_the_status_check() {
 
     let mut shop = Shop::start(false).await;
     assert_eq!(shop.notify(&settled("T1")).await, "200 recorded");
-    assert_eq!(shop.notify(&transaction("T2", "settlement", json!({"payment_type": "qris"}))).await, "200 reversed");
+    assert_eq!(
+        shop.notify(&transaction("T2", "settlement", json!({"payment_type": "qris"}))).await,
+        "200 reversed"
+    );
     let kind = ReversalKind::Refund;
     let amount = ReversedAmount::Whole;
-    shop.enter(Command::ReversePayment { payment: name("midtrans", ORDER), reference: reference("denied"), kind, amount })
-        .await;
+    shop.enter(Command::ReversePayment {
+        payment: name("midtrans", ORDER),
+        reference: reference("denied"),
+        kind,
+        amount,
+    })
+    .await;
     assert_eq!(shop.notify(&settled("T2")).await, "200 reversed");
     assert_eq!((shop.books().await, shop.alerts()), ([0, 0, 0, 20_000], 2));
     shop.stop().await;
@@ -181,15 +227,25 @@ async fn method_and_second_transaction_wait_for_level_two() {
     assert_eq!(shop.change(&settled("T2")).await, "422 unknown");
     shop.port.level.store(2, Ordering::SeqCst);
     assert_eq!(shop.notify(&settled("T2")).await, "200 refund_due");
-    assert_eq!([shop.payment("midtrans", ORDER).await.method, shop.payment("midtrans", "T2").await.method], ["", "gopay"]);
+    assert_eq!(
+        [shop.payment("midtrans", ORDER).await.method, shop.payment("midtrans", "T2").await.method],
+        ["", "gopay"]
+    );
     shop.stop().await;
 }
 
 #[tokio::test]
 async fn status_decides_the_method_and_a_capture_needs_no_fraud_status() {
     let mut shop = Shop::start(true).await;
-    shop.set(&transaction("T1", "capture", json!({"payment_type": "credit_card", "fraud_status": null})));
-    assert_eq!(shop.notify(&transaction("T1", "capture", json!({"fraud_status": null}))).await, "200 recorded");
+    shop.set(&transaction(
+        "T1",
+        "capture",
+        json!({"payment_type": "credit_card", "fraud_status": null}),
+    ));
+    assert_eq!(
+        shop.notify(&transaction("T1", "capture", json!({"fraud_status": null}))).await,
+        "200 recorded"
+    );
     assert_eq!(shop.payment("midtrans", ORDER).await.method, "card");
     shop.stop().await;
 }

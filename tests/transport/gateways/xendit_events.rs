@@ -15,7 +15,13 @@ fn event(event: &str, data: Value) -> Value {
 }
 
 fn capture(more: Value) -> Value {
-    event("payment.capture", merged(json!({"payment_id": "py-1", "reference_id": ORDER, "request_amount": 20_000}), more))
+    event(
+        "payment.capture",
+        merged(
+            json!({"payment_id": "py-1", "reference_id": ORDER, "request_amount": 20_000}),
+            more,
+        ),
+    )
 }
 
 fn dispute(stage: &str) -> Value {
@@ -41,18 +47,35 @@ async fn cancelled() -> Shop {
 async fn every_form_records_its_method() {
     let mut shop = Shop::start(false).await;
     let flat = |more| merged(json!({"external_id": ORDER, "amount": 20_000}), more);
-    let data =
-        |id: &str, more| merged(json!({"id": id, "reference_id": ORDER, "amount": 20_000, "capture_amount": 20_000}), more);
-    let wallet = json!({"payment_method": {"type": "EWALLET", "ewallet": {"channel_code": "SHOPEEPAY"}}});
+    let data = |id: &str, more| {
+        merged(
+            json!({"id": id, "reference_id": ORDER, "amount": 20_000, "capture_amount": 20_000}),
+            more,
+        )
+    };
+    let wallet =
+        json!({"payment_method": {"type": "EWALLET", "ewallet": {"channel_code": "SHOPEEPAY"}}});
     for (id, body, method) in [
         (
             "a",
-            flat(json!({"id": "a", "status": "PAID", "payment_method": "BANK_TRANSFER", "payment_channel": "BRI"})),
+            flat(
+                json!({"id": "a", "status": "PAID", "payment_method": "BANK_TRANSFER", "payment_channel": "BRI"}),
+            ),
             "virtual_account",
         ),
-        ("b", flat(json!({"id": "b", "status": "PAID", "payment_method": "EWALLET", "payment_channel": "OVO"})), "ovo"),
+        (
+            "b",
+            flat(
+                json!({"id": "b", "status": "PAID", "payment_method": "EWALLET", "payment_channel": "OVO"}),
+            ),
+            "ovo",
+        ),
         ("c", flat(json!({"id": "c", "status": "PAID"})), ""),
-        ("d", flat(json!({"payment_id": "d", "callback_virtual_account_id": "v"})), "virtual_account"),
+        (
+            "d",
+            flat(json!({"payment_id": "d", "callback_virtual_account_id": "v"})),
+            "virtual_account",
+        ),
         ("e", event("qr.payment", data("e", json!({"channel_code": "ID_DANA"}))), "qris"),
         ("f", event("ewallet.capture", data("f", json!({"channel_code": "ID_DANA"}))), "dana"),
         ("g", event("payment.succeeded", data("g", wallet)), "shopeepay"),
@@ -73,19 +96,33 @@ async fn session_with_a_fee_issues_stamps_whichever_notification_comes_first() {
             {"type": "DISCOUNT", "net_unit_amount": -500, "quantity": 1},
         ]);
         let data = json!({"payment_id": "py-1", "reference_id": ORDER, "session_type": "PAY", "status": "COMPLETED"});
-        event("payment_session.completed", merged(data, json!({"amount": 20_000 + fee, "items": items})))
+        event(
+            "payment_session.completed",
+            merged(data, json!({"amount": 20_000 + fee, "items": items})),
+        )
     };
-    let its_capture =
-        |fee: u64| capture(json!({"reference_id": format!("{ORDER}_Hn8sW2pLq0"), "request_amount": 20_000 + fee}));
+    let its_capture = |fee: u64| {
+        capture(
+            json!({"reference_id": format!("{ORDER}_Hn8sW2pLq0"), "request_amount": 20_000 + fee}),
+        )
+    };
     for (fee, steps) in [
         (2_500, vec![(session(2_500), "200 recorded"), (its_capture(2_500), "200 replayed")]),
         (
             2_500,
-            vec![(its_capture(2_500), "200 recorded"), (its_capture(2_500), "200 replayed"), (session(2_500), "200 replayed")],
+            vec![
+                (its_capture(2_500), "200 recorded"),
+                (its_capture(2_500), "200 replayed"),
+                (session(2_500), "200 replayed"),
+            ],
         ),
         (
             9_000,
-            vec![(its_capture(9_000), "422 unknown"), (session(9_000), "200 recorded"), (its_capture(9_000), "200 replayed")],
+            vec![
+                (its_capture(9_000), "422 unknown"),
+                (session(9_000), "200 recorded"),
+                (its_capture(9_000), "200 replayed"),
+            ],
         ),
     ] {
         let mut shop = Shop::start(false).await;
@@ -96,7 +133,11 @@ async fn session_with_a_fee_issues_stamps_whichever_notification_comes_first() {
         shop.stop().await;
     }
     let shop = Shop::start(false).await;
-    assert_eq!(shop.xendit(&capture(json!({"request_amount": 22_500}))).await, "200 refund_due", "it has no session");
+    assert_eq!(
+        shop.xendit(&capture(json!({"request_amount": 22_500}))).await,
+        "200 refund_due",
+        "it has no session"
+    );
     shop.stop().await;
 }
 
@@ -107,9 +148,19 @@ async fn dispute_ends_the_same_in_any_order_and_form() {
     let due = [0, 20_000, 0, 0];
     type Case = (&'static [(&'static str, &'static str)], [i64; 4]);
     let cases: [Case; 6] = [
-        (&[("action_required", "200 recorded"), ("under_review", "200 replayed"), ("won", "200 recorded")], kept),
+        (
+            &[
+                ("action_required", "200 recorded"),
+                ("under_review", "200 replayed"),
+                ("won", "200 recorded"),
+            ],
+            kept,
+        ),
         (&[("won", "200 recorded"), ("action_required", "200 replayed")], kept),
-        (&[("under_review", "200 recorded"), ("lost", "200 reversal"), ("lost", "200 reversal")], lost),
+        (
+            &[("under_review", "200 recorded"), ("lost", "200 reversal"), ("lost", "200 reversal")],
+            lost,
+        ),
         (&[("lost", "200 reversal"), ("action_required", "200 replayed")], lost),
         (&[("lost", "200 reversal"), ("won", "200 refund_due"), ("won", "200 replayed")], due),
         (&[("won", "200 recorded"), ("lost", "409 conflict")], kept),
@@ -119,7 +170,8 @@ async fn dispute_ends_the_same_in_any_order_and_form() {
             let mut shop = paid().await;
             for (stage, expected) in steps {
                 let flat = dispute(stage);
-                let body = if is_wrapped { json!({"event": flat["event"], "data": flat}) } else { flat };
+                let body =
+                    if is_wrapped { json!({"event": flat["event"], "data": flat}) } else { flat };
                 assert_eq!(shop.xendit(&body).await, *expected, "{stage} of {steps:?}");
             }
             assert_eq!(shop.books().await, books, "{steps:?}");
@@ -132,12 +184,24 @@ async fn dispute_ends_the_same_in_any_order_and_form() {
 #[tokio::test]
 async fn open_dispute_is_recorded_and_its_final_amount_counts() {
     let mut shop = Shop::start(false).await;
-    assert_eq!(shop.xendit(&dispute("action_required")).await, "422 unknown", "it is resent after its payment");
+    assert_eq!(
+        shop.xendit(&dispute("action_required")).await,
+        "422 unknown",
+        "it is resent after its payment"
+    );
     assert_eq!(shop.xendit(&capture(json!({}))).await, "200 recorded");
     let (_, response) = shop.send("xendit", &dispute("action_required")).await;
-    assert_eq!([&response["about"]["payment"], &response["about"]["order"]], ["xendit/py-1", ORDER]);
+    assert_eq!(
+        [&response["about"]["payment"], &response["about"]["order"]],
+        ["xendit/py-1", ORDER]
+    );
     assert_eq!(shop.payment("xendit", "py-1").await.open_disputes, ["dspt-1"]);
-    for uncertain in [json!({"currency": "USD"}), json!({"status": "WON"}), json!({"amount": null}), json!({"id": null})] {
+    for uncertain in [
+        json!({"currency": "USD"}),
+        json!({"status": "WON"}),
+        json!({"amount": null}),
+        json!({"id": null}),
+    ] {
         assert_eq!(shop.xendit(&merged(dispute("lost"), uncertain)).await, "200 reversed");
     }
     let part = json!({"amount": {"initial": "20000.00", "terminal": "10000.00"}});
@@ -154,7 +218,11 @@ async fn disputes_are_left_to_an_operator_below_level_two() {
         assert_eq!(shop.xendit(&dispute(stage)).await, "200 reversed");
     }
     assert_eq!(
-        shop.xendit(&event("refund.failed", json!({"id": "r", "payment_id": "py-1", "status": "FAILED"}))).await,
+        shop.xendit(&event(
+            "refund.failed",
+            json!({"id": "r", "payment_id": "py-1", "status": "FAILED"})
+        ))
+        .await,
         "200 ignored"
     );
     assert_eq!(shop.books().await, [20_000, 0, 0, 0]);
@@ -164,16 +232,26 @@ async fn disputes_are_left_to_an_operator_below_level_two() {
 #[tokio::test]
 async fn failed_refund_is_due_in_any_order_and_form() {
     let forms = [
-        (["refund.succeeded", "refund.failed"], json!({"id": "r-1", "payment_id": "py-1", "amount": 20_000})),
-        (["refund.succeeded", "refund.failed"], json!({"refund_id": "r-1", "payment_id": "py-1", "amount": 20_000})),
+        (
+            ["refund.succeeded", "refund.failed"],
+            json!({"id": "r-1", "payment_id": "py-1", "amount": 20_000}),
+        ),
+        (
+            ["refund.succeeded", "refund.failed"],
+            json!({"refund_id": "r-1", "payment_id": "py-1", "amount": 20_000}),
+        ),
         (["ewallet.refund"; 2], json!({"id": "r-1", "charge_id": "py-1", "refund_amount": 20_000})),
         (["qr.refund"; 2], json!({"id": "r-1", "qrpy_id": "py-1", "refund_amount": 20_000})),
     ];
     for (nth, ([succeeded, failed], data)) in forms.into_iter().enumerate() {
         // The example in Xendit's reference is wrapped twice.
-        let wrap = |body: Value| if nth == 1 { json!({"event": body["event"], "data": body}) } else { body };
-        let failed =
-            wrap(event(failed, merged(data.clone(), json!({"status": "FAILED", "failure_code": "ACCOUNT_NOT_FOUND"}))));
+        let wrap = |body: Value| {
+            if nth == 1 { json!({"event": body["event"], "data": body}) } else { body }
+        };
+        let failed = wrap(event(
+            failed,
+            merged(data.clone(), json!({"status": "FAILED", "failure_code": "ACCOUNT_NOT_FOUND"})),
+        ));
         let succeeded = wrap(event(succeeded, data));
         for has_succeeded in [true, false] {
             let mut shop = cancelled().await;
@@ -183,8 +261,15 @@ async fn failed_refund_is_due_in_any_order_and_form() {
                 assert_eq!(shop.books().await, [0, 0, 20_000, 0]);
             }
             let (status, response) = shop.send("xendit", &failed).await;
-            assert!(status == 200 && response["message"].as_str().unwrap().contains("ACCOUNT_NOT_FOUND"), "{response}");
-            assert_eq!([&response["about"]["payment"], &response["about"]["order"]], ["xendit/py-1", ORDER]);
+            assert!(
+                status == 200
+                    && response["message"].as_str().unwrap().contains("ACCOUNT_NOT_FOUND"),
+                "{response}"
+            );
+            assert_eq!(
+                [&response["about"]["payment"], &response["about"]["order"]],
+                ["xendit/py-1", ORDER]
+            );
             assert_eq!(shop.xendit(&succeeded).await, "200 ignored");
             assert_eq!(shop.payment("xendit", "py-1").await.failed_transfers[0].reference, "r-1");
             assert_eq!((shop.books().await, shop.alerts()), ([0, 20_000, 0, 0], 0));
@@ -196,23 +281,41 @@ async fn failed_refund_is_due_in_any_order_and_form() {
 #[tokio::test]
 async fn payout_that_settled_a_refund_can_bounce() {
     let named = format!("midtrans/{ORDER}");
-    let payout = |name: &str, id: &str, status: &str| event(name, json!({"id": id, "reference_id": named, "status": status}));
+    let payout = |name: &str, id: &str, status: &str| {
+        event(name, json!({"id": id, "reference_id": named, "status": status}))
+    };
     for bounce in [
         payout("payout.reversed", "disb-1", "REVERSED"),
-        event("v3_payout.failed", json!({"payout_id": "disb-1", "reference_id": named, "status": "FAILED"})),
+        event(
+            "v3_payout.failed",
+            json!({"payout_id": "disb-1", "reference_id": named, "status": "FAILED"}),
+        ),
         json!({"id": "disb-1", "external_id": named, "status": "FAILED", "account_holder_name": "SITI"}),
     ] {
         let mut shop = cancelled().await;
-        assert_eq!(shop.notify(&transaction("T1", "settlement", json!({}))).await, "200 refund_due");
+        assert_eq!(
+            shop.notify(&transaction("T1", "settlement", json!({}))).await,
+            "200 refund_due"
+        );
         let payment = name("midtrans", ORDER);
         let amount = Rupiah::from_idr(20_000);
         shop.enter(Command::SettleRefund { payment, amount, reference: reference("disb-1") }).await;
-        assert_eq!(shop.xendit(&payout("payout.failed", "disb-0", "FAILED")).await, "200 recorded", "an earlier try");
-        assert_eq!(shop.xendit(&payout("payout.reversed", "disb-2", "REVERSED")).await, "200 reversed");
+        assert_eq!(
+            shop.xendit(&payout("payout.failed", "disb-0", "FAILED")).await,
+            "200 recorded",
+            "an earlier try"
+        );
+        assert_eq!(
+            shop.xendit(&payout("payout.reversed", "disb-2", "REVERSED")).await,
+            "200 reversed"
+        );
         assert_eq!(shop.books().await, [0, 0, 20_000, 0]);
         assert_eq!(shop.xendit(&bounce).await, "200 refund_due");
         assert_eq!(shop.xendit(&bounce).await, "200 replayed");
-        assert_eq!(shop.xendit(&payout("payout.succeeded", "disb-1", "SUCCEEDED")).await, "200 ignored");
+        assert_eq!(
+            shop.xendit(&payout("payout.succeeded", "disb-1", "SUCCEEDED")).await,
+            "200 ignored"
+        );
         assert_eq!(shop.books().await, [0, 20_000, 0, 0]);
         shop.stop().await;
     }
@@ -233,8 +336,14 @@ async fn payout_undoes_no_refund_of_a_gateway() {
 async fn other_business_is_acknowledged_and_a_link_is_never_taken_on_trust() {
     let mut shop = Shop::start(false).await;
     for body in [
-        event("payout.succeeded", json!({"id": "disb-1", "reference_id": "payroll-7", "amount": 5_000_000})),
-        event("payout.reversed", json!({"id": "disb-1", "reference_id": "inv/7", "status": "REVERSED"})),
+        event(
+            "payout.succeeded",
+            json!({"id": "disb-1", "reference_id": "payroll-7", "amount": 5_000_000}),
+        ),
+        event(
+            "payout.reversed",
+            json!({"id": "disb-1", "reference_id": "inv/7", "status": "REVERSED"}),
+        ),
         json!({"id": "d", "external_id": ORDER, "status": "COMPLETED", "amount": 20_000, "disbursement_description": "rent"}),
         json!({"id": "l", "external_id": "prize-1", "status": "VOIDED", "payout_url": "https://payout.example/l"}),
         event("refund.failed", json!({"id": "r-1", "payment_id": "py-9", "status": "FAILED"})),

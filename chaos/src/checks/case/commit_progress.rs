@@ -15,9 +15,11 @@ impl CommitProgress {
     /// `shown` maps each index to the time of the earliest response that names it.
     #[must_use]
     pub fn of(shown: &Map<u64, u64>) -> Self {
-        let mut earliest: Vec<(u64, u64)> = shown.iter().map(|(index, at_ns)| (*index, *at_ns)).collect();
+        let mut earliest: Vec<(u64, u64)> =
+            shown.iter().map(|(index, at_ns)| (*index, *at_ns)).collect();
         earliest.sort_unstable();
-        let mut highest: Vec<(u64, u64)> = earliest.iter().map(|(index, at_ns)| (*at_ns, *index)).collect();
+        let mut highest: Vec<(u64, u64)> =
+            earliest.iter().map(|(index, at_ns)| (*at_ns, *index)).collect();
         highest.sort_unstable();
         let mut index_so_far = 0;
         for (_, index) in &mut highest {

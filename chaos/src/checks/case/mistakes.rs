@@ -21,13 +21,21 @@ pub struct Mistakes<'a> {
 }
 
 fn acknowledged_at(op: &Op) -> Option<Place> {
-    if let Outcome::Written(written) = &op.known()?.outcome { Some(written.receipt.place) } else { None }
+    if let Outcome::Written(written) = &op.known()?.outcome {
+        Some(written.receipt.place)
+    } else {
+        None
+    }
 }
 
 impl<'a> Mistakes<'a> {
     #[must_use]
     pub fn of(shard: &'a Shard) -> Self {
-        let requests = shard.ops.iter().filter(|op| op.invoke.purpose == Purpose::Mistake).map(|op| &op.invoke.request);
+        let requests = shard
+            .ops
+            .iter()
+            .filter(|op| op.invoke.purpose == Purpose::Mistake)
+            .map(|op| &op.invoke.request);
         let mut mistakes = Self { requests: requests.collect(), ..Self::default() };
         for step in &shard.steps {
             if let Request::CorrectEntry { entry, .. } = step.request {
@@ -38,9 +46,12 @@ impl<'a> Mistakes<'a> {
         if mistakes.requests.is_empty() {
             return mistakes;
         }
-        let acknowledged = shard.ops.iter().filter_map(|op| Some((&op.invoke.request, acknowledged_at(op)?)));
+        let acknowledged =
+            shard.ops.iter().filter_map(|op| Some((&op.invoke.request, acknowledged_at(op)?)));
         let logged = shard.commands.iter().filter(|command| command.reply.answer.has_effect());
-        for (request, place) in acknowledged.chain(logged.map(|command| (&command.request, command.reply.place))) {
+        for (request, place) in
+            acknowledged.chain(logged.map(|command| (&command.request, command.reply.place)))
+        {
             if let Request::CorrectEntry { entry, .. } = request {
                 mistakes.corrections.push((place, *entry));
             } else if mistakes.includes(request) {

@@ -83,5 +83,6 @@ impl<'a> Case<'a> {
 pub(crate) fn log_is_short(evidence: &Evidence) -> bool {
     let scanned = evidence.scans.values().map(|scan| scan.header.applied_index);
     let sampled = evidence.statuses.iter().map(|sample| sample.applied_index);
-    evidence.log.hole.is_some() || scanned.chain(sampled).max().is_some_and(|applied| evidence.log.last_index() < applied)
+    evidence.log.hole.is_some()
+        || scanned.chain(sampled).max().is_some_and(|applied| evidence.log.last_index() < applied)
 }

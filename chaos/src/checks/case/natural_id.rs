@@ -3,7 +3,10 @@
 use smallvec::SmallVec;
 
 use crate::checks::evidence::Op;
-use crate::history::{Digest, DocumentCall, OrderId, PaymentName, Place, Purpose, RefundStep, Request, SeriesCode, Text};
+use crate::history::{
+    Digest, DocumentCall, OrderId, PaymentName, Place, Purpose, RefundStep, Request, SeriesCode,
+    Text,
+};
 use crate::util::hash::Map;
 
 /// The id that makes a write idempotent.
@@ -38,10 +41,14 @@ impl<'a> NaturalId<'a> {
     #[must_use]
     pub fn of(request: &'a Request) -> Option<Self> {
         match request {
-            Request::OpenSeries { series, .. } | Request::OpenSeriesWithFloor { series, .. } => Some(Self::Series(*series)),
+            Request::OpenSeries { series, .. } | Request::OpenSeriesWithFloor { series, .. } => {
+                Some(Self::Series(*series))
+            }
             Request::PlaceOrder { order, .. } => Some(Self::Order(*order)),
             Request::RecordPayment { payment, .. } => Some(Self::Payment(payment)),
-            Request::ReversePayment { payment, reference, .. } => Some(Self::Reversal(payment, reference)),
+            Request::ReversePayment { payment, reference, .. } => {
+                Some(Self::Reversal(payment, reference))
+            }
             Request::CorrectEntry { entry, .. } => Some(Self::Correction(*entry)),
             Request::VoidForSellerFault { order } => Some(Self::SellerVoid(*order)),
             Request::CancelOrder { order } => Some(Self::Cancel(*order)),
@@ -50,7 +57,9 @@ impl<'a> NaturalId<'a> {
             Request::SettleRefund { payment, .. } => Some(Self::Settlement(payment)),
             Request::SetPolicy { version, .. } => Some(Self::Policy(*version)),
             Request::SetRefundPolicy(policy) => Some(Self::RefundPolicy(policy.version)),
-            Request::Refund { payment, step } => (!step.is_of_leader()).then_some(Self::RefundStep(payment, step)),
+            Request::Refund { payment, step } => {
+                (!step.is_of_leader()).then_some(Self::RefundStep(payment, step))
+            }
             Request::Document(call) => Some(Self::Document(call)),
             Request::RotateSerialKey { to, .. } => Some(Self::KeyRotation(to)),
             Request::RedeemReceipt { .. }

@@ -7,7 +7,8 @@ use crate::util::hash::{Map, Set};
 /// Each reversal or correction among `ops`, with the order that its payment was reported for.
 #[must_use]
 pub fn revocations(ops: &[Op]) -> Vec<(OrderId, &Op)> {
-    let calls: Vec<(&PaymentName, &Op)> = ops.iter().filter_map(|op| Some((taken_back(&op.invoke.request)?, op))).collect();
+    let calls: Vec<(&PaymentName, &Op)> =
+        ops.iter().filter_map(|op| Some((taken_back(&op.invoke.request)?, op))).collect();
     if calls.is_empty() {
         return Vec::new();
     }
@@ -15,7 +16,9 @@ pub fn revocations(ops: &[Op]) -> Vec<(OrderId, &Op)> {
     let orders: Map<&PaymentName, OrderId> = ops
         .iter()
         .filter_map(|op| match &op.invoke.request {
-            Request::RecordPayment { payment, order, .. } if wanted.contains(payment) => Some((payment, *order)),
+            Request::RecordPayment { payment, order, .. } if wanted.contains(payment) => {
+                Some((payment, *order))
+            }
             _ => None,
         })
         .collect();
@@ -24,7 +27,9 @@ pub fn revocations(ops: &[Op]) -> Vec<(OrderId, &Op)> {
 
 const fn taken_back(request: &Request) -> Option<&PaymentName> {
     match request {
-        Request::ReversePayment { payment, .. } | Request::CorrectEntry { payment, .. } => Some(payment),
+        Request::ReversePayment { payment, .. } | Request::CorrectEntry { payment, .. } => {
+            Some(payment)
+        }
         _ => None,
     }
 }

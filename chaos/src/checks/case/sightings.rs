@@ -26,14 +26,27 @@ pub struct Sighting {
 impl Sighting {
     fn of(serials: &SerialsSeen, order: OrderId, op: u64) -> Self {
         let SerialsSeen { series, first_number: first, quantity, codes } = *serials;
-        Self { series, first, quantity, order, op, codes: Some((codes.count, codes.fold)), single: false }
+        Self {
+            series,
+            first,
+            quantity,
+            order,
+            op,
+            codes: Some((codes.count, codes.fold)),
+            single: false,
+        }
     }
 
     fn without_codes(serials: &SerialsSeen, order: OrderId, op: u64) -> Self {
         Self { codes: None, ..Self::of(serials, order, op) }
     }
 
-    pub(in crate::checks) fn of_one(series: SeriesCode, first: u64, order: OrderId, op: u64) -> Self {
+    pub(in crate::checks) fn of_one(
+        series: SeriesCode,
+        first: u64,
+        order: OrderId,
+        op: u64,
+    ) -> Self {
         Self { series, first, quantity: 1, order, op, codes: None, single: true }
     }
 
@@ -64,7 +77,11 @@ pub(super) fn sightings(case: &Case) -> Vec<Sighting> {
                 }
                 (_, Outcome::Read(read)) => match (&op.invoke.request, &read.answer) {
                     (_, ReadAnswer::Order(seen)) => {
-                        found.extend(seen.serials.iter().map(|serials| Sighting::of(serials, seen.order, op.id())));
+                        found.extend(
+                            seen.serials
+                                .iter()
+                                .map(|serials| Sighting::of(serials, seen.order, op.id())),
+                        );
                     }
                     (
                         Request::VerifySerial { code, .. },
@@ -74,7 +91,9 @@ pub(super) fn sightings(case: &Case) -> Vec<Sighting> {
                         | ReadAnswer::SerialVoided { order, .. },
                     ) => {
                         let stamp = case.codes.read(code);
-                        found.extend(stamp.map(|(series, number)| Sighting::of_one(series, number, *order, op.id())));
+                        found.extend(stamp.map(|(series, number)| {
+                            Sighting::of_one(series, number, *order, op.id())
+                        }));
                     }
                     _ => {}
                 },
@@ -84,11 +103,17 @@ pub(super) fn sightings(case: &Case) -> Vec<Sighting> {
     }
     for Listed { op, shown, .. } in &case.lot.listed {
         let Page::Order(seen) = shown else { continue };
-        found.extend(seen.serials.iter().map(|serials| Sighting::without_codes(serials, seen.order, *op)));
+        found.extend(
+            seen.serials.iter().map(|serials| Sighting::without_codes(serials, seen.order, *op)),
+        );
     }
     for (_, _, records) in case.scans() {
         for seen in records.orders.values() {
-            found.extend(seen.serials.iter().map(|serials| Sighting::without_codes(serials, seen.order, IN_A_SCAN)));
+            found.extend(
+                seen.serials
+                    .iter()
+                    .map(|serials| Sighting::without_codes(serials, seen.order, IN_A_SCAN)),
+            );
         }
         for ((order, _), seen) in &records.stampings {
             found.push(Sighting::of_one(seen.series, seen.number, *order, IN_A_SCAN));

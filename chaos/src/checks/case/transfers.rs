@@ -23,7 +23,11 @@ pub(crate) struct Transfers<'a> {
 
 fn failed_reference(request: &Request) -> Option<(&PaymentName, &str)> {
     let Request::Refund { payment, step } = request else { return None };
-    if let RefundStep::FailTransfer(reference) = &**step { Some((payment, reference)) } else { None }
+    if let RefundStep::FailTransfer(reference) = &**step {
+        Some((payment, reference))
+    } else {
+        None
+    }
 }
 
 impl<'a> Transfers<'a> {
@@ -32,13 +36,18 @@ impl<'a> Transfers<'a> {
         let mut transfers = Self::default();
         for command in &shard.commands {
             let Answer::TransferFailed(failed) = &command.reply.answer else { continue };
-            transfers.failed.insert((&failed.payment, &failed.failure.reference), failed.failure.place);
+            transfers
+                .failed
+                .insert((&failed.payment, &failed.failure.reference), failed.failure.place);
             if failed.failure.amount_idr > 0 {
-                *transfers.came_back.entry(&failed.payment).or_default() |= failed.failure.reversal.is_some();
+                *transfers.came_back.entry(&failed.payment).or_default() |=
+                    failed.failure.reversal.is_some();
             }
         }
         if log_is_short {
-            for key @ (payment, _) in shard.ops.iter().filter_map(|op| failed_reference(&op.invoke.request)) {
+            for key @ (payment, _) in
+                shard.ops.iter().filter_map(|op| failed_reference(&op.invoke.request))
+            {
                 transfers.failed.entry(key).or_default();
                 transfers.came_back.insert(payment, true);
             }
@@ -48,7 +57,9 @@ impl<'a> Transfers<'a> {
                 ProviderStep::TransferFailed { reference } => {
                     _ = transfers.failed_at_provider.insert((&event.payment, reference))
                 }
-                ProviderStep::TransferAccepted { .. } => _ = transfers.automatic.insert(&event.payment),
+                ProviderStep::TransferAccepted { .. } => {
+                    _ = transfers.automatic.insert(&event.payment)
+                }
                 _ => {}
             }
         }

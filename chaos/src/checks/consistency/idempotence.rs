@@ -21,8 +21,11 @@ fn writes<'a>(group: &[&'a Op]) -> impl Iterator<Item = (&'a Op, &'a Written)> {
 /// one of them has. A response to a batch may omit the codes; V3 checks whether it was allowed to.
 /// A response to a gateway's notification has no serials at all.
 fn same_response(one: &Written, two: &Written) -> bool {
-    if matches!(one.answer, WriteAnswer::Noticed { .. }) || matches!(two.answer, WriteAnswer::Noticed { .. }) {
-        return one.receipt.place == two.receipt.place && one.answer.payment_outcome() == two.answer.payment_outcome();
+    if matches!(one.answer, WriteAnswer::Noticed { .. })
+        || matches!(two.answer, WriteAnswer::Noticed { .. })
+    {
+        return one.receipt.place == two.receipt.place
+            && one.answer.payment_outcome() == two.answer.payment_outcome();
     }
     let mut answer = two.answer.clone();
     if let WriteAnswer::Recorded { serials: Some(first), .. } = &one.answer
@@ -54,12 +57,14 @@ enum Undone<'a> {
 /// Steps that set a state have none, so V11 alone says what a repeat of one must get.
 fn records<'a>(case: &'a Case) -> impl Iterator<Item = (&'a NaturalId<'a>, SmallVec<[&'a Op; 2]>)> {
     let undone = |op: &'a Op| match (&op.invoke.request, &op.known()?.outcome) {
-        (Request::SettleRefund { payment, reference, .. }, _) if case.transfers.failed_at(payment, reference).is_some() => {
+        (Request::SettleRefund { payment, reference, .. }, _)
+            if case.transfers.failed_at(payment, reference).is_some() =>
+        {
             Some(Undone::Settlement(reference))
         }
-        (_, Outcome::Written(written)) => {
-            Some(written.receipt.place).filter(|place| case.lot.is_recorded_again(*place)).map(Undone::Entry)
-        }
+        (_, Outcome::Written(written)) => Some(written.receipt.place)
+            .filter(|place| case.lot.is_recorded_again(*place))
+            .map(Undone::Entry),
         _ => None,
     };
     let has_record = |id: &NaturalId| match id {
@@ -68,10 +73,13 @@ fn records<'a>(case: &'a Case) -> impl Iterator<Item = (&'a NaturalId<'a>, Small
         _ => true,
     };
     case.groups.iter().filter(move |(id, _)| has_record(id)).flat_map(move |(id, group)| {
-        let mut entries: SmallVec<[Option<Undone>; 2]> = group.iter().map(|op| undone(op)).collect();
+        let mut entries: SmallVec<[Option<Undone>; 2]> =
+            group.iter().map(|op| undone(op)).collect();
         entries.sort_unstable();
         entries.dedup();
-        entries.into_iter().map(move |entry| (id, group.iter().copied().filter(|op| undone(op) == entry).collect()))
+        entries.into_iter().map(move |entry| {
+            (id, group.iter().copied().filter(|op| undone(op) == entry).collect())
+        })
     })
 }
 
@@ -92,9 +100,13 @@ pub fn same_id_same_response(case: &Case) -> Finding {
             } else if !same_response(first, written) && !is_revised(case, op, first, written) {
                 finding.violated(&[first_op.id(), op.id()], index, || {
                     // The descriptions omit only the printed codes.
-                    let same_words = describe::written_answer(&first.answer) == describe::written_answer(&written.answer);
-                    let codes =
-                        if same_words && first.receipt.place == written.receipt.place { ", with different codes" } else { "" };
+                    let same_words = describe::written_answer(&first.answer)
+                        == describe::written_answer(&written.answer);
+                    let codes = if same_words && first.receipt.place == written.receipt.place {
+                        ", with different codes"
+                    } else {
+                        ""
+                    };
                     format!(
                         "one request got two different responses: {}; and: {}{codes}",
                         describe::written(first),
@@ -106,13 +118,18 @@ pub fn same_id_same_response(case: &Case) -> Finding {
         never_refused_after_success(case, group, first_op, first, &mut finding);
         finding.checked += group.iter().filter(|op| is_refused_body(op, first_op)).count() as u64;
         // A late response belongs to the same call, so count calls, not responses.
-        let originals = || writes(group).filter(|(_, written)| !written.receipt.replayed).map(|(op, _)| op.id());
+        let originals = || {
+            writes(group).filter(|(_, written)| !written.receipt.replayed).map(|(op, _)| op.id())
+        };
         if originals().any(|op| Some(op) != originals().next()) {
             let mut originals: Vec<u64> = originals().collect();
             originals.dedup();
             let index = Some(first.receipt.place.log_index);
             finding.violated(&originals, index, || {
-                format!("{} calls with one id were each reported as the first execution", originals.len())
+                format!(
+                    "{} calls with one id were each reported as the first execution",
+                    originals.len()
+                )
             });
         }
     }
@@ -133,14 +150,23 @@ fn same_id_finding() -> Finding {
 }
 
 /// Once a request has succeeded, a repeat must never be refused, unless its transfer has failed.
-fn never_refused_after_success(case: &Case, group: &[&Op], first_op: &Op, first: &Written, finding: &mut Finding) {
+fn never_refused_after_success(
+    case: &Case,
+    group: &[&Op],
+    first_op: &Op,
+    first: &Written,
+    finding: &mut Finding,
+) {
     let failed_at = match &first_op.invoke.request {
-        Request::SettleRefund { payment, reference, .. } | Request::ReversePayment { payment, reference, .. } => {
+        Request::SettleRefund { payment, reference, .. }
+        | Request::ReversePayment { payment, reference, .. } => {
             case.transfers.failed_at(payment, reference)
         }
         _ => None,
     };
-    let has_failed = |reason: &str, place: Place| reason == "TRANSFER_FAILED" && failed_at.is_some_and(|failed| failed < place);
+    let has_failed = |reason: &str, place: Place| {
+        reason == "TRANSFER_FAILED" && failed_at.is_some_and(|failed| failed < place)
+    };
     for op in group.iter().filter(|op| op.invoke.request == first_op.invoke.request) {
         let refused = op.answers.iter().find_map(|answer| match &answer.outcome {
             Outcome::Refused { reason, place: Some(place), .. }
@@ -152,7 +178,10 @@ fn never_refused_after_success(case: &Case, group: &[&Op], first_op: &Op, first:
         });
         if let Some((reason, place)) = refused {
             finding.violated(&[first_op.id(), op.id()], Some(place.log_index), || {
-                format!("a request succeeded at {} and its repeat was refused at {place} with {reason}", first.receipt.place)
+                format!(
+                    "a request succeeded at {} and its repeat was refused at {place} with {reason}",
+                    first.receipt.place
+                )
             });
         }
     }
@@ -168,12 +197,16 @@ fn is_refused_body(op: &Op, first: &Op) -> bool {
 #[must_use]
 pub fn one_effect_per_notification(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::Notifications);
-    for (_, group) in records(case).filter(|(id, _)| matches!(id, NaturalId::Payment(_) | NaturalId::Reversal(..))) {
+    for (_, group) in records(case)
+        .filter(|(id, _)| matches!(id, NaturalId::Payment(_) | NaturalId::Reversal(..)))
+    {
         let group = group.as_slice();
         for op in group.iter().filter(|op| op.invoke.purpose == Purpose::Forged) {
             finding.checked += 1;
             if op.answers.iter().any(|answer| matches!(answer.outcome, Outcome::Written(_))) {
-                finding.violated(&[op.id()], None, || "a notification that the gateway did not sign was accepted".into());
+                finding.violated(&[op.id()], None, || {
+                    "a notification that the gateway did not sign was accepted".into()
+                });
             }
         }
         let mut answered = writes(group);
@@ -184,11 +217,15 @@ pub fn one_effect_per_notification(case: &Case) -> Finding {
             }
             finding.checked += 1;
             if !same_response(first, written) && !is_revised(case, op, first, written) {
-                finding.violated(&[first_op.id(), op.id()], Some(written.receipt.place.log_index), || {
-                    let one = first.receipt.place;
-                    let two = written.receipt.place;
-                    format!("one notification took effect at {one} and again at {two}")
-                });
+                finding.violated(
+                    &[first_op.id(), op.id()],
+                    Some(written.receipt.place.log_index),
+                    || {
+                        let one = first.receipt.place;
+                        let two = written.receipt.place;
+                        format!("one notification took effect at {one} and again at {two}")
+                    },
+                );
             }
         }
         never_refused_after_success(case, group, first_op, first, &mut finding);
@@ -200,9 +237,16 @@ pub fn one_effect_per_notification(case: &Case) -> Finding {
                 continue;
             }
             finding.checked += 1;
-            if case.lot.execution(place, &op.invoke.request).is_none_or(|there| there.request != op.invoke.request) {
+            if case
+                .lot
+                .execution(place, &op.invoke.request)
+                .is_none_or(|there| there.request != op.invoke.request)
+            {
                 finding.violated(&[op.id()], Some(place.log_index), || {
-                    format!("a notification was reported as recorded at {place}, but the committed log does not have it there")
+                    format!(
+                        "a notification was reported as recorded at {place}, but the committed \
+                         log does not have it there"
+                    )
                 });
             }
         }

@@ -82,12 +82,15 @@ fn check_positions(case: &Case, finding: &mut Finding) {
                 firsts.push((place, op.id()));
             }
             match case.lot.named_by(place, &op.invoke.request, !first) {
-                None if log.holds(place) => finding.violated(&[op.id()], Some(place.log_index), || {
-                    format!(
-                        "the response to \"{}\" names position {place}, which holds another command",
-                        describe::request(&op.invoke.request)
-                    )
-                }),
+                None if log.holds(place) => {
+                    finding.violated(&[op.id()], Some(place.log_index), || {
+                        format!(
+                            "the response to \"{}\" names position {place}, which holds another \
+                             command",
+                            describe::request(&op.invoke.request)
+                        )
+                    })
+                }
                 None if case.log_is_short => beyond += 1,
                 None => finding.violated(&[op.id()], Some(place.log_index), || {
                     format!("the response names position {place}, but the log has no command there")
@@ -96,7 +99,10 @@ fn check_positions(case: &Case, finding: &mut Finding) {
                     finding.violated(&[op.id()], Some(place.log_index), || {
                         let asked = describe::request(&op.invoke.request);
                         let there = describe::request(request);
-                        format!("the response to \"{asked}\" names position {place}, which holds \"{there}\"")
+                        format!(
+                            "the response to \"{asked}\" names position {place}, which holds \
+                             \"{there}\""
+                        )
                     });
                 }
                 Some(Command { reply, .. }) => {
@@ -104,7 +110,8 @@ fn check_positions(case: &Case, finding: &mut Finding) {
                     // position of the first execution, not this one, unless the ledger keeps none.
                     let fault = if reply.replayed && (first || reply.place != place) {
                         Some(format!(
-                            "the response names {place} as the first execution, but that is a replay of {}",
+                            "the response names {place} as the first execution, but that is a \
+                             replay of {}",
                             reply.place
                         ))
                     } else {
@@ -131,13 +138,20 @@ fn check_positions(case: &Case, finding: &mut Finding) {
 /// Every read reports its log index, if its response has one. Only a forged code is recognised
 /// without reading the ledger.
 fn reads_report_their_index(case: &Case, finding: &mut Finding) {
-    for op in case.lot.ops.iter().filter(|op| !matches!(&op.invoke.request, Request::Query(it) if !it.has_read_index())) {
+    for op in case
+        .lot
+        .ops
+        .iter()
+        .filter(|op| !matches!(&op.invoke.request, Request::Query(it) if !it.has_read_index()))
+    {
         for answer in &op.answers {
             if let Outcome::Read(read) = &answer.outcome
                 && read.read_index.is_none()
                 && read.answer != ReadAnswer::SerialForged
             {
-                finding.violated(&[op.id()], None, || "the response to a read has no log index".into());
+                finding.violated(&[op.id()], None, || {
+                    "the response to a read has no log index".into()
+                });
             }
         }
     }
@@ -151,18 +165,24 @@ fn replays_are_in_the_log(case: &Case, finding: &mut Finding) {
     // A restore may keep a command and lose its repeat, so the old cluster's replays are checked
     // against its own log.
     let loss = case.evidence.loss.as_ref();
-    let is_new_call = |op: &&Op| loss.is_none_or(|loss| op.known().is_some_and(|answer| !loss.is_old(answer.at_ns)));
-    let is_new_command = |command: &&Command| loss.is_none_or(|loss| command.place.log_index > loss.kept_through());
+    let is_new_call = |op: &&Op| {
+        loss.is_none_or(|loss| op.known().is_some_and(|answer| !loss.is_old(answer.at_ns)))
+    };
+    let is_new_command =
+        |command: &&Command| loss.is_none_or(|loss| command.place.log_index > loss.kept_through());
     let mut replays: Map<Place, Vec<u64>> = Map::default();
     for op in case.lot.ops.iter().filter(is_logged_as_sent).filter(is_new_call) {
-        if let Some(Outcome::Written(Written { receipt, .. })) = op.known().map(|answer| &answer.outcome)
+        if let Some(Outcome::Written(Written { receipt, .. })) =
+            op.known().map(|answer| &answer.outcome)
             && receipt.replayed
         {
             replays.entry(receipt.place).or_default().push(op.id());
         }
     }
     let mut executed_again: Map<Place, usize> = Map::default();
-    for command in case.lot.commands.iter().filter(is_new_command).filter(|command| command.reply.replayed) {
+    for command in
+        case.lot.commands.iter().filter(is_new_command).filter(|command| command.reply.replayed)
+    {
         *executed_again.entry(command.reply.place).or_default() += 1;
     }
     for (place, ops) in replays {
@@ -171,7 +191,8 @@ fn replays_are_in_the_log(case: &Case, finding: &mut Finding) {
         if ops.len() > again {
             finding.violated(&ops, Some(place.log_index), || {
                 format!(
-                    "{} calls were reported as replays of {place}, but the log repeats that command {again} times",
+                    "{} calls were reported as replays of {place}, but the log repeats that \
+                     command {again} times",
                     ops.len()
                 )
             });

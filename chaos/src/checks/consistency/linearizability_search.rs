@@ -16,7 +16,8 @@ use crate::checks::evidence::Op;
 use crate::checks::{Case, Finding};
 use crate::history::wire::uploads::ACCOUNT_MARK;
 use crate::history::{
-    Consistency, OrderId, OrderState, Outcome, PaymentName, PaymentOutcome, Place, Purpose, ReadAnswer, Request, WriteAnswer,
+    Consistency, OrderId, OrderState, Outcome, PaymentName, PaymentOutcome, Place, Purpose,
+    ReadAnswer, Request, WriteAnswer,
 };
 use crate::model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED, order_text};
 
@@ -76,7 +77,11 @@ pub fn search_orders(ops: &[Op], finding: &mut Finding) {
 /// As [`search_orders`], for a run that may have had a restore.
 pub(super) fn search_across_restore(case: &Case, finding: &mut Finding) {
     let restored_ns = case.evidence.loss.as_ref().map(|loss| loss.restore.restored_ns);
-    let restore = Restore { restored_ns, recovery_began: case.evidence.log.recovery_began, undone: recovery::undone(case.lot) };
+    let restore = Restore {
+        restored_ns,
+        recovery_began: case.evidence.log.recovery_began,
+        undone: recovery::undone(case.lot),
+    };
     search(&recovery::with_hidden_calls(case.lot, restored_ns.unwrap_or(0)), &restore, finding);
 }
 
@@ -91,30 +96,47 @@ fn search(ops: &[Op], restore: &Restore, finding: &mut Finding) {
         };
         finding.checked += 1;
         if !is_explained {
-            let ids: Vec<u64> = ops.iter().map(|op| op.id()).filter(|op| *op != recovery::HIDDEN).collect();
+            let ids: Vec<u64> =
+                ops.iter().map(|op| op.id()).filter(|op| *op != recovery::HIDDEN).collect();
             finding.violated(&ids, None, || {
-                format!("no sequence of the calls about order {} explains their responses", order_text(order))
+                format!(
+                    "no sequence of the calls about order {} explains their responses",
+                    order_text(order)
+                )
             });
         }
     }
-    finding.doubt(left_out, "orders were skipped by the linearizability search: too many calls or states");
+    finding.doubt(
+        left_out,
+        "orders were skipped by the linearizability search: too many calls or states",
+    );
 }
 
 /// All orders with an unknown call, and the sample.
 fn select_orders(ops: &[Op]) -> Map<OrderId, Vec<&Op>> {
     let revocations = revocations(ops);
-    let of_orders = || ops.iter().filter_map(|op| Some((order_of(&op.invoke.request)?, op))).chain(revocations.iter().copied());
-    let in_sample = |order: OrderId| u16::from_be_bytes([order[14], order[15]]).is_multiple_of(SAMPLE_ONE_IN);
+    let of_orders = || {
+        ops.iter()
+            .filter_map(|op| Some((order_of(&op.invoke.request)?, op)))
+            .chain(revocations.iter().copied())
+    };
+    let in_sample =
+        |order: OrderId| u16::from_be_bytes([order[14], order[15]]).is_multiple_of(SAMPLE_ONE_IN);
     let of_account = |op: &Op| match &op.invoke.request {
-        Request::PlaceOrder { order, account, .. } if account.contains(ACCOUNT_MARK) => Some(*order),
+        Request::PlaceOrder { order, account, .. } if account.contains(ACCOUNT_MARK) => {
+            Some(*order)
+        }
         _ => None,
     };
     let of_accounts: Set<OrderId> = ops.iter().filter_map(of_account).collect();
-    let mut wanted: Set<OrderId> =
-        of_orders().filter(|(order, op)| in_sample(*order) || op.known().is_none()).map(|(order, _)| order).collect();
+    let mut wanted: Set<OrderId> = of_orders()
+        .filter(|(order, op)| in_sample(*order) || op.known().is_none())
+        .map(|(order, _)| order)
+        .collect();
     // Orders that an account stamps from are not independent of each other.
     for op in ops {
-        if let Request::GetOrder { order, .. } | Request::StampDocument { order, .. } = &op.invoke.request
+        if let Request::GetOrder { order, .. } | Request::StampDocument { order, .. } =
+            &op.invoke.request
             && of_accounts.contains(order)
         {
             wanted.remove(order);
@@ -161,19 +183,26 @@ fn calls<'a>(ops: &[&'a Op], restore: &Restore) -> Vec<Call<'a>> {
         if says_nothing {
             continue;
         }
-        let written = if let Some(Outcome::Written(written)) = outcome { Some(written) } else { None };
+        let written =
+            if let Some(Outcome::Written(written)) = outcome { Some(written) } else { None };
         let place = written.map(|written| written.receipt.place);
         let number = match &op.invoke.request {
             Request::RecordPayment { payment, .. } => number_of(
                 &mut payments,
-                (payment, op.invoke.purpose == Purpose::Mistake, place.filter(|it| restore.undone.contains(it))),
+                (
+                    payment,
+                    op.invoke.purpose == Purpose::Mistake,
+                    place.filter(|it| restore.undone.contains(it)),
+                ),
             ),
             request => number_of(&mut bodies, request),
         };
         let returned_ns = answer.map_or(u64::MAX, |answer| answer.at_ns);
         let reported = written.and_then(|written| written.answer.payment_outcome());
-        let is_after_restore = restore.restored_ns.is_some_and(|restored_ns| returned_ns >= restored_ns);
-        let is_after_recovery = restore.recovery_began.zip(place).is_some_and(|(began, place)| place.log_index > began);
+        let is_after_restore =
+            restore.restored_ns.is_some_and(|restored_ns| returned_ns >= restored_ns);
+        let is_after_recovery =
+            restore.recovery_began.zip(place).is_some_and(|(began, place)| place.log_index > began);
         calls.push(Call {
             op,
             invoked_ns: op.invoke.at_ns,
@@ -185,7 +214,8 @@ fn calls<'a>(ops: &[&'a Op], restore: &Restore) -> Vec<Call<'a>> {
             is_after_recovery,
         });
     }
-    let outcomes: Map<usize, PaymentOutcome> = calls.iter().filter_map(|call| Some((call.number, call.reported?))).collect();
+    let outcomes: Map<usize, PaymentOutcome> =
+        calls.iter().filter_map(|call| Some((call.number, call.reported?))).collect();
     for call in calls.iter_mut().filter(|call| call.outcome.is_none()) {
         call.reported = outcomes.get(&call.number).copied();
     }
@@ -218,7 +248,9 @@ fn number_of<T: PartialEq>(seen: &mut Vec<T>, wanted: T) -> usize {
 
 /// Whether a linearization exists. `None` if the search gave up.
 fn explain(calls: &[Call]) -> Option<bool> {
-    let must = (0..calls.len()).filter(|at| calls[*at].outcome.is_some()).fold(0_u64, |mask, at| mask | 1 << at);
+    let must = (0..calls.len())
+        .filter(|at| calls[*at].outcome.is_some())
+        .fold(0_u64, |mask, at| mask | 1 << at);
     let mut visited = Set::default();
     let mut open = vec![(0_u64, State::default())];
     while let Some((done, state)) = open.pop() {
@@ -233,7 +265,8 @@ fn explain(calls: &[Call]) -> Option<bool> {
         }
         let left = |at: &usize| done & (1 << at) == 0;
         // The next call must have been sent before the earliest response among the remaining calls.
-        let first_answer = (0..calls.len()).filter(left).map(|at| calls[at].returned_ns).min().unwrap_or(u64::MAX);
+        let first_answer =
+            (0..calls.len()).filter(left).map(|at| calls[at].returned_ns).min().unwrap_or(u64::MAX);
         for at in (0..calls.len()).filter(left).filter(|at| calls[*at].invoked_ns <= first_answer) {
             for before in [Some(state.clone()), expired(&state)].into_iter().flatten() {
                 let states = [revoked(&before, &calls[at]), step(before, &calls[at])];
@@ -245,12 +278,16 @@ fn explain(calls: &[Call]) -> Option<bool> {
 }
 
 fn expired(state: &State) -> Option<State> {
-    (state.order == Some(OrderState::AwaitingPayment)).then(|| State { order: Some(OrderState::Expired), ..state.clone() })
+    (state.order == Some(OrderState::AwaitingPayment))
+        .then(|| State { order: Some(OrderState::Expired), ..state.clone() })
 }
 
 /// The state after a reversal or a correction, if it may have voided the order.
 fn revoked(state: &State, call: &Call) -> Option<State> {
-    let is_revocation = matches!(call.op.invoke.request, Request::ReversePayment { .. } | Request::CorrectEntry { .. });
+    let is_revocation = matches!(
+        call.op.invoke.request,
+        Request::ReversePayment { .. } | Request::CorrectEntry { .. }
+    );
     let is_unused = state.order == Some(OrderState::Issued) && state.documents.is_empty();
     (is_revocation && is_unused && voids_order(call) != Some(false))
         .then(|| State { order: Some(OrderState::Voided), ..state.clone() })
@@ -292,7 +329,9 @@ fn step(mut state: State, call: &Call) -> Option<State> {
         },
         Request::RecordPayment { .. } => pay(state, call),
         Request::VoidOrder { .. } | Request::VoidForSellerFault { .. } => void(state, call),
-        Request::ReversePayment { .. } | Request::CorrectEntry { .. } => (voids_order(call) != Some(true)).then_some(state),
+        Request::ReversePayment { .. } | Request::CorrectEntry { .. } => {
+            (voids_order(call) != Some(true)).then_some(state)
+        }
         Request::StampDocument { .. } => stamp(state, call),
         Request::GetOrder { .. } => match call.outcome {
             Some(Outcome::Read(read)) => match &read.answer {
@@ -318,15 +357,21 @@ fn may_refuse(state: &State, reason: &str, call: &Call) -> bool {
     match reason {
         "ORDER_ID_REUSED" => state.body.is_some_and(|body| body != call.number),
         // A request to place an order that exists is never refused for these reasons.
-        "SERIES_UNKNOWN" | "STOCK_EXHAUSTED" | ACCOUNT_QUOTA_EXCEEDED | PORTAL_QUOTA_EXCEEDED | "ORDER_UNKNOWN" => {
-            state.order.is_none()
-        }
+        "SERIES_UNKNOWN"
+        | "STOCK_EXHAUSTED"
+        | ACCOUNT_QUOTA_EXCEEDED
+        | PORTAL_QUOTA_EXCEEDED
+        | "ORDER_UNKNOWN" => state.order.is_none(),
         "ORDER_ISSUED" => is_issued,
         "ORDER_VOIDED" => state.order == Some(OrderState::Voided),
-        "ORDER_NOT_ISSUED" => state.order.is_some_and(|order| !matches!(order, OrderState::Issued | OrderState::Voided)),
+        "ORDER_NOT_ISSUED" => state
+            .order
+            .is_some_and(|order| !matches!(order, OrderState::Issued | OrderState::Voided)),
         "ORDER_STAMPED" => is_issued && !state.documents.is_empty(),
         // This state does not track the order's quantity.
-        "ORDER_EXHAUSTED" => is_issued && !state.documents.is_empty() && !state.documents.contains(&call.number),
+        "ORDER_EXHAUSTED" => {
+            is_issued && !state.documents.is_empty() && !state.documents.contains(&call.number)
+        }
         // The clock and the policy lie outside this state.
         "VOID_WINDOW_CLOSED" => is_issued && state.documents.is_empty(),
         _ => state.order == Some(OrderState::Expired),
@@ -335,7 +380,9 @@ fn may_refuse(state: &State, reason: &str, call: &Call) -> bool {
 
 fn void(mut state: State, call: &Call) -> Option<State> {
     match state.order {
-        Some(OrderState::Issued) if state.documents.is_empty() => state.order = Some(OrderState::Voided),
+        Some(OrderState::Issued) if state.documents.is_empty() => {
+            state.order = Some(OrderState::Voided)
+        }
         Some(OrderState::Voided) => {}
         _ => return None,
     }
@@ -353,10 +400,11 @@ fn stamp(mut state: State, call: &Call) -> Option<State> {
     if state.order != Some(OrderState::Issued) {
         return None;
     }
-    let at = state.documents.iter().position(|document| *document == call.number).unwrap_or_else(|| {
-        state.documents.push(call.number);
-        state.documents.len() - 1
-    });
+    let at =
+        state.documents.iter().position(|document| *document == call.number).unwrap_or_else(|| {
+            state.documents.push(call.number);
+            state.documents.len() - 1
+        });
     if let Some(Outcome::Written(written)) = call.outcome.filter(|_| !call.is_after_recovery) {
         let WriteAnswer::Stamped { number, .. } = written.answer else { return None };
         let first_number = number.checked_sub(at as u64)?;
@@ -390,8 +438,12 @@ fn pay(mut state: State, call: &Call) -> Option<State> {
                 // This state does not track amount or stock, so trust a response that depends on
                 // them.
                 (_, Some(PaymentOutcome::WrongAmount)) => PaymentOutcome::WrongAmount,
-                (Some(OrderState::Expired), Some(PaymentOutcome::NoStock)) => PaymentOutcome::NoStock,
-                (_, Some(PaymentOutcome::NoStock)) if call.is_after_restore => PaymentOutcome::NoStock,
+                (Some(OrderState::Expired), Some(PaymentOutcome::NoStock)) => {
+                    PaymentOutcome::NoStock
+                }
+                (_, Some(PaymentOutcome::NoStock)) if call.is_after_restore => {
+                    PaymentOutcome::NoStock
+                }
                 _ => PaymentOutcome::Applied,
             };
             state.payments.push((call.number, outcome));
@@ -403,7 +455,9 @@ fn pay(mut state: State, call: &Call) -> Option<State> {
     };
     if let Some((seen, first)) = seen {
         if seen != outcome
-            || (outcome == PaymentOutcome::Applied && state.first_number.is_some() && state.first_number != first)
+            || (outcome == PaymentOutcome::Applied
+                && state.first_number.is_some()
+                && state.first_number != first)
         {
             return None;
         }

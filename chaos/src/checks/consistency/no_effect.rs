@@ -55,12 +55,18 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
         }
         // A notification of a refund also describes its charge, which a restore may have lost.
         let is_described = matches!(request, Request::RecordPayment { payment, .. } if case.transfers.is_automatic(payment))
-            && evidence.loss.as_ref().is_some_and(|loss| same().any(|op| loss.covers_write(op.id())));
+            && evidence
+                .loss
+                .as_ref()
+                .is_some_and(|loss| same().any(|op| loss.covers_write(op.id())));
         let has_no_call = same().next().is_none();
         let may_be_of_sealer = has_no_call && !evidence.facts.required_documents.is_empty();
-        let is_checked_elsewhere =
-            (may_be_of_sealer || case.lot.derived.contains(&place)) && is_of_document_buyer(case, request);
-        if is_described || is_checked_elsewhere || (has_no_call && is_of_paying_provider(case, request)) {
+        let is_checked_elsewhere = (may_be_of_sealer || case.lot.derived.contains(&place))
+            && is_of_document_buyer(case, request);
+        if is_described
+            || is_checked_elsewhere
+            || (has_no_call && is_of_paying_provider(case, request))
+        {
             continue;
         }
         // A command at or below an index that some response reported was sent before that response,
@@ -71,22 +77,35 @@ fn commands_have_a_cause(case: &Case, finding: &mut Finding) {
         }
         let (forged, calls): (Vec<&Op>, Vec<&Op>) = same().partition(is_forged);
         let ops: Vec<u64> = calls.iter().chain(&forged).map(|op| op.id()).collect();
-        finding.violated(&ops, Some(place.log_index), || match calls.iter().find_map(|op| denied(op)) {
-            Some(text) if has_effect => format!("the effect at {place} comes from a call whose response was: {text}"),
-            _ if calls.is_empty() && !forged.is_empty() => format!("the command at {place} is a forged notification"),
-            _ if calls.is_empty() => format!("no client sent the command at {place}"),
-            _ if has_effect => format!("no call accounts for the effect at {place}"),
-            _ => format!("the command at {place} was already committed when a client first sent it"),
+        finding.violated(&ops, Some(place.log_index), || {
+            match calls.iter().find_map(|op| denied(op)) {
+                Some(text) if has_effect => {
+                    format!("the effect at {place} comes from a call whose response was: {text}")
+                }
+                _ if calls.is_empty() && !forged.is_empty() => {
+                    format!("the command at {place} is a forged notification")
+                }
+                _ if calls.is_empty() => format!("no client sent the command at {place}"),
+                _ if has_effect => format!("no call accounts for the effect at {place}"),
+                _ => format!(
+                    "the command at {place} was already committed when a client first sent it"
+                ),
+            }
         });
     }
-    finding.doubt(unexplained, "commands in the log may come from calls that are missing from the history");
+    finding.doubt(
+        unexplained,
+        "commands in the log may come from calls that are missing from the history",
+    );
 }
 
 /// Whether the command may come from a notification about an automatic refund, or from a node's
 /// look at the provider's books. The history has no calls for these, and V30 checks their effects.
 fn is_of_paying_provider(case: &Case, request: &Request) -> bool {
     match request {
-        Request::ReversePayment { payment, .. } | Request::SettleRefund { payment, .. } => case.transfers.is_automatic(payment),
+        Request::ReversePayment { payment, .. } | Request::SettleRefund { payment, .. } => {
+            case.transfers.is_automatic(payment)
+        }
         Request::Refund { payment, step } => {
             matches!(**step, RefundStep::FailTransfer(_)) && case.transfers.is_automatic(payment)
         }
@@ -108,7 +127,10 @@ const fn is_placeless(request: &Request) -> bool {
     match request {
         Request::Refund { step, .. } => matches!(
             **step,
-            RefundStep::Unclaim(_) | RefundStep::Retry(_) | RefundStep::Abandon(_) | RefundStep::OpenDispute(_)
+            RefundStep::Unclaim(_)
+                | RefundStep::Retry(_)
+                | RefundStep::Abandon(_)
+                | RefundStep::OpenDispute(_)
         ),
         _ => matches!(request, Request::SetRefundPolicy(_)),
     }
@@ -120,46 +142,62 @@ fn may_have_caused(op: &Op, place: Place, reach: &CommitProgress) -> bool {
     let in_time = || was_sent_before_commit(op, place, reach);
     match op.known().map(|answer| &answer.outcome) {
         None => in_time(),
-        Some(Outcome::Written(written)) if written.receipt.replayed && is_placeless(&op.invoke.request) => {
+        Some(Outcome::Written(written))
+            if written.receipt.replayed && is_placeless(&op.invoke.request) =>
+        {
             written.receipt.place > place && in_time()
         }
-        Some(Outcome::Written(written)) => written.receipt.place == place && (!written.receipt.replayed || in_time()),
+        Some(Outcome::Written(written)) => {
+            written.receipt.place == place && (!written.receipt.replayed || in_time())
+        }
         Some(_) => false,
     }
 }
 
 fn denied(op: &Op) -> Option<String> {
     let outcome = &op.known()?.outcome;
-    matches!(outcome, Outcome::Refused { .. } | Outcome::NotDone { .. }).then(|| describe::outcome(outcome))
+    matches!(outcome, Outcome::Refused { .. } | Outcome::NotDone { .. })
+        .then(|| describe::outcome(outcome))
 }
 
 /// The drill sends only valid requests, which only the ledger may refuse, and forged notifications,
 /// which must never reach it.
 fn refusals_come_from_the_ledger(case: &Case, finding: &mut Finding) {
-    let (forged, genuine): (Vec<&Op>, Vec<&Op>) = case.lot.ops.iter().partition(|op| op.invoke.purpose == Purpose::Forged);
+    let (forged, genuine): (Vec<&Op>, Vec<&Op>) =
+        case.lot.ops.iter().partition(|op| op.invoke.purpose == Purpose::Forged);
     for op in forged {
         let other = |outcome: &Outcome| matches!(outcome, Outcome::Refused { reason, .. } if **reason != *FORGED);
         if let Some(answer) = op.answers.iter().find(|answer| other(&answer.outcome)) {
             finding.violated(&[op.id()], None, || {
-                format!("a forged notification was processed: {}", describe::outcome(&answer.outcome))
+                format!(
+                    "a forged notification was processed: {}",
+                    describe::outcome(&answer.outcome)
+                )
             });
         }
     }
     for op in genuine {
         let listed = refusals(&op.invoke.request);
         for answer in &op.answers {
-            let is_disk_low = matches!(&answer.outcome, Outcome::NotDone { reason } if **reason == *DISK_LOW);
+            let is_disk_low =
+                matches!(&answer.outcome, Outcome::NotDone { reason } if **reason == *DISK_LOW);
             if is_disk_low && !is_new_work(&op.invoke) {
-                finding.violated(&[op.id()], None, || format!("a call that is not a new order was rejected with {DISK_LOW}"));
+                finding.violated(&[op.id()], None, || {
+                    format!("a call that is not a new order was rejected with {DISK_LOW}")
+                });
             }
             let Outcome::Refused { reason, place, .. } = &answer.outcome else { continue };
             let index = place.map(|place| place.log_index);
             if !listed.contains(&&**reason) {
                 finding.violated(&[op.id()], index, || {
-                    format!("refused with {reason}, which the protocol does not list for this request")
+                    format!(
+                        "refused with {reason}, which the protocol does not list for this request"
+                    )
                 });
             } else if place.is_none() && op.invoke.request.is_write() {
-                finding.violated(&[op.id()], None, || format!("refused with {reason}, but without a log position"));
+                finding.violated(&[op.id()], None, || {
+                    format!("refused with {reason}, but without a log position")
+                });
             }
         }
     }
@@ -170,9 +208,10 @@ fn refusals_come_from_the_ledger(case: &Case, finding: &mut Finding) {
 fn is_new_work(invoke: &Invoke) -> bool {
     match invoke.request {
         Request::PlaceOrder { .. } => true,
-        Request::CancelOrder { .. } | Request::VoidOrder { .. } | Request::StampDocument { .. } | Request::Document(_) => {
-            invoke.batch != 0
-        }
+        Request::CancelOrder { .. }
+        | Request::VoidOrder { .. }
+        | Request::StampDocument { .. }
+        | Request::Document(_) => invoke.batch != 0,
         _ => false,
     }
 }
@@ -181,20 +220,41 @@ fn is_new_work(invoke: &Invoke) -> bool {
 /// valid response. A list, however, may expire between two pages. No drill calls a rehearsal.
 fn refusals(request: &Request) -> &'static [&'static str] {
     match request {
-        Request::OpenSeries { .. } => &["SERIES_REUSED", "OTHER_SERIAL_KEY", "FLOOR_REQUIRED", "NEW_KEY_REQUIRED"],
-        Request::OpenSeriesWithFloor { .. } => &["SERIES_REUSED", "OTHER_SERIAL_KEY", "NEW_KEY_REQUIRED"],
-        Request::PlaceOrder { .. } => {
-            &["ORDER_ID_REUSED", "SERIES_UNKNOWN", "STOCK_EXHAUSTED", ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED]
+        Request::OpenSeries { .. } => {
+            &["SERIES_REUSED", "OTHER_SERIAL_KEY", "FLOOR_REQUIRED", "NEW_KEY_REQUIRED"]
         }
+        Request::OpenSeriesWithFloor { .. } => {
+            &["SERIES_REUSED", "OTHER_SERIAL_KEY", "NEW_KEY_REQUIRED"]
+        }
+        Request::PlaceOrder { .. } => &[
+            "ORDER_ID_REUSED",
+            "SERIES_UNKNOWN",
+            "STOCK_EXHAUSTED",
+            ACCOUNT_QUOTA_EXCEEDED,
+            PORTAL_QUOTA_EXCEEDED,
+        ],
         Request::RecordPayment { .. } => &["PAYMENT_ID_REUSED", "APPROVAL_REQUIRED"],
-        Request::CancelOrder { .. } => &["ORDER_UNKNOWN", "ORDER_ISSUED", "ORDER_EXPIRED", "ORDER_VOIDED"],
-        Request::VoidOrder { .. } => {
-            &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_STAMPED", "RECOVERY_OPEN", "VOID_WINDOW_CLOSED"]
+        Request::CancelOrder { .. } => {
+            &["ORDER_UNKNOWN", "ORDER_ISSUED", "ORDER_EXPIRED", "ORDER_VOIDED"]
         }
-        Request::VoidForSellerFault { .. } => &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_STAMPED"],
-        Request::ReversePayment { .. } => {
-            &["REVERSAL_REUSED", "PAYMENT_UNKNOWN", "REVERSAL_TOO_LARGE", "REVERSALS_FULL", "TRANSFER_FAILED"]
+        Request::VoidOrder { .. } => &[
+            "ORDER_UNKNOWN",
+            "ORDER_NOT_ISSUED",
+            "ORDER_VOIDED",
+            "ORDER_STAMPED",
+            "RECOVERY_OPEN",
+            "VOID_WINDOW_CLOSED",
+        ],
+        Request::VoidForSellerFault { .. } => {
+            &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_STAMPED"]
         }
+        Request::ReversePayment { .. } => &[
+            "REVERSAL_REUSED",
+            "PAYMENT_UNKNOWN",
+            "REVERSAL_TOO_LARGE",
+            "REVERSALS_FULL",
+            "TRANSFER_FAILED",
+        ],
         Request::CorrectEntry { .. } => &[
             "CORRECTION_REUSED",
             "PAYMENT_UNKNOWN",
@@ -206,14 +266,22 @@ fn refusals(request: &Request) -> &'static [&'static str] {
             "PAYMENT_DISPUTED",
             "APPROVAL_REQUIRED",
         ],
-        Request::StampDocument { .. } => {
-            &["ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_EXHAUSTED", "NO_REPLACEMENT"]
-        }
+        Request::StampDocument { .. } => &[
+            "ORDER_UNKNOWN",
+            "ORDER_NOT_ISSUED",
+            "ORDER_VOIDED",
+            "ORDER_EXHAUSTED",
+            "NO_REPLACEMENT",
+        ],
         Request::Document(call) => match **call {
             DocumentCall::StampFromAccount { .. } => &["DOCUMENT_REF_REUSED", "BALANCE_EXHAUSTED"],
-            DocumentCall::StampDocument { .. } => {
-                &["DOCUMENT_REF_REUSED", "ORDER_UNKNOWN", "ORDER_NOT_ISSUED", "ORDER_VOIDED", "ORDER_EXHAUSTED"]
-            }
+            DocumentCall::StampDocument { .. } => &[
+                "DOCUMENT_REF_REUSED",
+                "ORDER_UNKNOWN",
+                "ORDER_NOT_ISSUED",
+                "ORDER_VOIDED",
+                "ORDER_EXHAUSTED",
+            ],
             DocumentCall::RecordSeal { .. } => &["STAMP_NOT_ON_DOCUMENT", "SEALS_FULL"],
         },
         Request::RotateSerialKey { .. } => &["SERIAL_KEY_REUSED", "OTHER_SERIAL_KEY"],
@@ -226,7 +294,9 @@ fn refusals(request: &Request) -> &'static [&'static str] {
             "ATTEMPT_OPEN",
             "APPROVAL_REQUIRED",
         ],
-        Request::SetPolicy { .. } | Request::SetRefundPolicy(_) => &["POLICY_VERSION_REUSED", "POLICY_VERSION_SKIPPED"],
+        Request::SetPolicy { .. } | Request::SetRefundPolicy(_) => {
+            &["POLICY_VERSION_REUSED", "POLICY_VERSION_SKIPPED"]
+        }
         Request::Refund { step, .. } => refusals_of_step(step),
         Request::RedeemReceipt { .. } => &["SERIES_UNKNOWN", "ORDER_UNKNOWN", "RECEIPT_CONFLICT"],
         Request::ListOrders(list) if list.as_of.is_some() => &["LIST_EXPIRED"],
@@ -244,13 +314,24 @@ fn refusals(request: &Request) -> &'static [&'static str] {
 
 const fn refusals_of_step(step: &RefundStep) -> &'static [&'static str] {
     match step {
-        RefundStep::Claim(_) => {
-            &["PAYMENT_UNKNOWN", "REFUND_UNKNOWN", "ATTEMPT_OPEN", "REFUND_CLAIMED", "RECOVERY_OPEN", "PAYMENT_DISPUTED"]
-        }
+        RefundStep::Claim(_) => &[
+            "PAYMENT_UNKNOWN",
+            "REFUND_UNKNOWN",
+            "ATTEMPT_OPEN",
+            "REFUND_CLAIMED",
+            "RECOVERY_OPEN",
+            "PAYMENT_DISPUTED",
+        ],
         RefundStep::Unclaim(_) => &["PAYMENT_UNKNOWN", "REFUND_UNKNOWN"],
-        RefundStep::Retry(_) => &["PAYMENT_UNKNOWN", "REFUND_UNKNOWN", "ATTEMPT_OPEN", "REFUND_CLAIMED"],
-        RefundStep::Abandon(_) => &["PAYMENT_UNKNOWN", "REFUND_UNKNOWN", "ATTEMPT_STALE", "ATTEMPT_OPEN"],
-        RefundStep::OpenDispute(_) | RefundStep::FailTransfer(_) => &["PAYMENT_UNKNOWN", "TRANSFERS_FULL"],
+        RefundStep::Retry(_) => {
+            &["PAYMENT_UNKNOWN", "REFUND_UNKNOWN", "ATTEMPT_OPEN", "REFUND_CLAIMED"]
+        }
+        RefundStep::Abandon(_) => {
+            &["PAYMENT_UNKNOWN", "REFUND_UNKNOWN", "ATTEMPT_STALE", "ATTEMPT_OPEN"]
+        }
+        RefundStep::OpenDispute(_) | RefundStep::FailTransfer(_) => {
+            &["PAYMENT_UNKNOWN", "TRANSFERS_FULL"]
+        }
         _ => &[],
     }
 }

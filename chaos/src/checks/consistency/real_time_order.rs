@@ -30,7 +30,11 @@ pub fn check_real_time_order(evidence: &Evidence) -> [Finding; 2] {
         }
         follows_completed_calls(call, floor, &mut of_run);
         if is_linearizable_read(call) {
-            session_is_monotonic(call, floors.get(&call.session).copied().unwrap_or_default(), &mut of_sessions);
+            session_is_monotonic(
+                call,
+                floors.get(&call.session).copied().unwrap_or_default(),
+                &mut of_sessions,
+            );
         }
     }
     [of_sessions, of_run]
@@ -39,7 +43,10 @@ pub fn check_real_time_order(evidence: &Evidence) -> [Finding; 2] {
 /// The calls whose response names an index, sorted once by send time and once by response time.
 fn sorted_by_time(summaries: &[CallSummary]) -> (Vec<&CallSummary>, Vec<&CallSummary>) {
     let names_one = |summary: &&CallSummary| {
-        matches!(summary.known, Known::Executed | Known::Issued | Known::Replayed | Known::RefusedThere | Known::Read)
+        matches!(
+            summary.known,
+            Known::Executed | Known::Issued | Known::Replayed | Known::RefusedThere | Known::Read
+        )
     };
     let mut calls: Vec<&CallSummary> = summaries.iter().filter(names_one).collect();
     let mut answers = calls.clone();
@@ -51,7 +58,8 @@ fn sorted_by_time(summaries: &[CallSummary]) -> (Vec<&CallSummary>, Vec<&CallSum
 
 /// Whether the call is a linearizable read.
 fn is_linearizable_read(summary: &CallSummary) -> bool {
-    summary.known == Known::Read && matches!(summary.asked, RequestKind::Read | RequestKind::RefundsDue)
+    summary.known == Known::Read
+        && matches!(summary.asked, RequestKind::Read | RequestKind::RefundsDue)
 }
 
 fn follows_completed_calls(call: &CallSummary, floor: Floor, finding: &mut Finding) {
@@ -68,7 +76,10 @@ fn follows_completed_calls(call: &CallSummary, floor: Floor, finding: &mut Findi
     if !holds {
         finding.violated(&[op.into(), call.op.into()], Some(call.index), || {
             let what = if is_first { "a write was committed" } else { "a read was served" };
-            format!("{what} at index {}, but index {index} had been reported before it was sent", call.index)
+            format!(
+                "{what} at index {}, but index {index} had been reported before it was sent",
+                call.index
+            )
         });
     }
 }
@@ -78,7 +89,10 @@ fn session_is_monotonic(call: &CallSummary, (index, op): Floor, finding: &mut Fi
     finding.checked += 1;
     if call.index < index {
         finding.violated(&[op.into(), call.op.into()], Some(call.index), || {
-            format!("a session read at index {} after it had received a response at index {index}", call.index)
+            format!(
+                "a session read at index {} after it had received a response at index {index}",
+                call.index
+            )
         });
     }
 }
@@ -93,7 +107,12 @@ mod tests {
     const FIRST_WRITE: u64 = 10;
 
     fn write(op: u64, times: [u64; 2], index: u64) -> Op {
-        call(op, times, place(3), written(index, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 }))
+        call(
+            op,
+            times,
+            place(3),
+            written(index, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 }),
+        )
     }
 
     fn read(op: u64, times: [u64; 2], index: u64, consistency: Consistency) -> Op {
@@ -113,7 +132,8 @@ mod tests {
     fn behind(second: Op) -> ([u64; 2], [u64; 2]) {
         let ops = [write(1, [10, 20], FIRST_WRITE), second];
         let summaries = ops.iter().map(CallSummary::of).collect();
-        let [of_sessions, of_run] = check_real_time_order(&Evidence { moments: summaries, ..Evidence::default() });
+        let [of_sessions, of_run] =
+            check_real_time_order(&Evidence { moments: summaries, ..Evidence::default() });
         ([of_sessions.checked, of_sessions.violations], [of_run.checked, of_run.violations])
     }
 
@@ -159,7 +179,8 @@ mod tests {
     fn floor_is_the_highest_index_not_the_latest() {
         let of_run = |ops: &[Op]| {
             let summaries = ops.iter().map(CallSummary::of).collect();
-            let [of_sessions, of_run] = check_real_time_order(&Evidence { moments: summaries, ..Evidence::default() });
+            let [of_sessions, of_run] =
+                check_real_time_order(&Evidence { moments: summaries, ..Evidence::default() });
             (of_sessions.violations, of_run.violations)
         };
         // The third call is sent after the first (index 12) and the second (index 10) completed.
@@ -171,7 +192,11 @@ mod tests {
             (read(3, [25, 30], 12, Consistency::Linearizable), (0, 0)),
             (read(3, [25, 30], 9, Consistency::Linearizable), (1, 1)),
         ] {
-            assert_eq!(of_run(&[third.clone(), second.clone(), first.clone()]), expected, "{third:?}");
+            assert_eq!(
+                of_run(&[third.clone(), second.clone(), first.clone()]),
+                expected,
+                "{third:?}"
+            );
         }
         // A read at a higher index than its session's later write.
         let far = read(1, [1, 20], 12, Consistency::Linearizable);

@@ -9,7 +9,11 @@ use crate::model::{Answer, describe};
 type Subject<'a> = (OrderId, Option<&'a (Digest, SeriesCode, u64)>);
 
 fn subject(request: &Request) -> Option<Subject<'_>> {
-    if let Request::RedeemReceipt { order, stamping, .. } = request { Some((*order, stamping.as_deref())) } else { None }
+    if let Request::RedeemReceipt { order, stamping, .. } = request {
+        Some((*order, stamping.as_deref()))
+    } else {
+        None
+    }
 }
 
 fn calls<'a>(case: &Case<'a>) -> impl Iterator<Item = (&'a Op, Subject<'a>)> + use<'a> {
@@ -18,20 +22,28 @@ fn calls<'a>(case: &Case<'a>) -> impl Iterator<Item = (&'a Op, Subject<'a>)> + u
 
 /// Whether a call with this subject sends the command. A stamping's receipt contains its sale.
 fn sends((order, stamping): Subject<'_>, command: &Command) -> bool {
-    subject(&command.request).is_some_and(|logged| logged == (order, stamping) || logged == (order, None))
+    subject(&command.request)
+        .is_some_and(|logged| logged == (order, stamping) || logged == (order, None))
 }
 
 /// Every sale and stamping that was put back comes from a receipt that a portal sent.
 pub(super) fn restored_writes_have_a_receipt(case: &Case, finding: &mut Finding) {
     for command in &case.lot.receipts {
         finding.checked += 1;
-        if calls(case).any(|(op, subject)| sends(subject, command) && was_sent_before_commit(op, command.place, case.reach)) {
+        if calls(case).any(|(op, subject)| {
+            sends(subject, command) && was_sent_before_commit(op, command.place, case.reach)
+        }) {
             continue;
         }
         if case.evidence.lacks_calls || case.evidence.history_is_cut {
-            finding.doubt(1, "receipts in the log may come from calls that are missing from the history");
+            finding.doubt(
+                1,
+                "receipts in the log may come from calls that are missing from the history",
+            );
         } else {
-            finding.violated(&[], Some(command.place.log_index), || format!("no portal sent the receipt at {}", command.place));
+            finding.violated(&[], Some(command.place.log_index), || {
+                format!("no portal sent the receipt at {}", command.place)
+            });
         }
     }
 }
@@ -46,7 +58,12 @@ pub(super) fn responses_match_the_log(case: &Case, finding: &mut Finding) {
                 _ => continue,
             };
             finding.checked += 1;
-            if case.lot.receipts.iter().any(|command| sends(asked, command) && explains(case, command, asked, outcome)) {
+            if case
+                .lot
+                .receipts
+                .iter()
+                .any(|command| sends(asked, command) && explains(case, command, asked, outcome))
+            {
                 continue;
             }
             if case.log_is_short {
@@ -55,7 +72,9 @@ pub(super) fn responses_match_the_log(case: &Case, finding: &mut Finding) {
                 finding.violated(&[op.id()], Some(place.log_index), || {
                     let asked = describe::request(&op.invoke.request);
                     let response = describe::outcome(outcome);
-                    format!("no command in the log explains the response to \"{asked}\": {response}")
+                    format!(
+                        "no command in the log explains the response to \"{asked}\": {response}"
+                    )
                 });
             }
         }
@@ -73,9 +92,13 @@ fn explains(
             (reason, *place) == (expected, Some(reply.place))
         }
         (Outcome::Written(written), Answer::Recovered { .. }) => {
-            let code = stamping.map(|(_, series, number)| case.codes.code(*series, *number)).unwrap_or_default().into();
+            let code = stamping
+                .map(|(_, series, number)| case.codes.code(*series, *number))
+                .unwrap_or_default()
+                .into();
             subject(request) == Some(asked)
-                && (written.receipt.place, written.receipt.replayed) == (reply.place, reply.replayed)
+                && (written.receipt.place, written.receipt.replayed)
+                    == (reply.place, reply.replayed)
                 && written.answer == WriteAnswer::Redeemed { order, code }
         }
         _ => false,
@@ -95,13 +118,24 @@ mod tests {
     use crate::model::Reply;
 
     fn receipt() -> Request {
-        Request::RedeemReceipt { order: ORDER, stamping: None, account: "".into(), receipt: "".into() }
+        Request::RedeemReceipt {
+            order: ORDER,
+            stamping: None,
+            account: "".into(),
+            receipt: "".into(),
+        }
     }
 
     /// The violations of both checks, if the log puts the sale back at index 7.
     fn violations(response: Option<Outcome>) -> u64 {
-        let mut shard = shard_with(response.map(|outcome| call(1, [1, 2], receipt(), outcome)).into_iter().collect());
-        let reply = Reply { place: at(7), replayed: false, answer: Answer::Recovered { steps: Vec::new(), is_surplus: false } };
+        let mut shard = shard_with(
+            response.map(|outcome| call(1, [1, 2], receipt(), outcome)).into_iter().collect(),
+        );
+        let reply = Reply {
+            place: at(7),
+            replayed: false,
+            answer: Answer::Recovered { steps: Vec::new(), is_surplus: false },
+        };
         shard.receipts.push(Command { place: at(7), request: receipt(), reply });
         let both = |case: &Case| {
             let mut finding = Finding::default();
@@ -114,7 +148,12 @@ mod tests {
 
     #[test]
     fn receipt_needs_a_call_and_the_response_that_the_log_gives() {
-        let redeemed = |log_index| Some(written(log_index, WriteAnswer::Redeemed { order: ORDER, code: "".into() }));
-        assert_eq!([redeemed(7), redeemed(8), Some(refused("RECEIPT_CONFLICT")), None].map(violations), [0, 1, 1, 1]);
+        let redeemed = |log_index| {
+            Some(written(log_index, WriteAnswer::Redeemed { order: ORDER, code: "".into() }))
+        };
+        assert_eq!(
+            [redeemed(7), redeemed(8), Some(refused("RECEIPT_CONFLICT")), None].map(violations),
+            [0, 1, 1, 1]
+        );
     }
 }

@@ -4,8 +4,8 @@ use crate::checks::case::{IN_A_SCAN, Transfers};
 use crate::checks::evidence::{Listed, Loss, Op, Page};
 use crate::checks::{Case, Finding, Invariant};
 use crate::history::{
-    OrderId, OrderState, Outcome, PaymentOutcome, PaymentSeen, Place, Read, ReadAnswer, RefundSeen, Request, WriteAnswer,
-    Written,
+    OrderId, OrderState, Outcome, PaymentOutcome, PaymentSeen, Place, Read, ReadAnswer, RefundSeen,
+    Request, WriteAnswer, Written,
 };
 use crate::model::order_text;
 use crate::util::hash::Set;
@@ -36,11 +36,17 @@ pub fn transitions_are_valid(case: &Case) -> Finding {
             continue;
         }
         finding.checked += 1;
-        if !may_become(before.state, after.state) || (before.place == after.place && before.state != after.state) {
-            let ops: Vec<u64> = [before.op, after.op].into_iter().filter(|op| *op != IN_A_SCAN).collect();
+        if !may_become(before.state, after.state)
+            || (before.place == after.place && before.state != after.state)
+        {
+            let ops: Vec<u64> =
+                [before.op, after.op].into_iter().filter(|op| *op != IN_A_SCAN).collect();
             finding.violated(&ops, Some(after.place.log_index), || {
                 let order = order_text(after.order);
-                format!("order {order} was {:?} at {} and {:?} at {}", before.state, before.place, after.state, after.place)
+                format!(
+                    "order {order} was {:?} at {} and {:?} at {}",
+                    before.state, before.place, after.state, after.place
+                )
             });
         }
     }
@@ -51,7 +57,9 @@ pub fn transitions_are_valid(case: &Case) -> Finding {
 fn may_become(from: OrderState, to: OrderState) -> bool {
     match from {
         OrderState::AwaitingPayment => true,
-        OrderState::Expired => matches!(to, OrderState::Expired | OrderState::Issued | OrderState::Voided),
+        OrderState::Expired => {
+            matches!(to, OrderState::Expired | OrderState::Issued | OrderState::Voided)
+        }
         OrderState::Issued => matches!(to, OrderState::Issued | OrderState::Voided),
         OrderState::Cancelled | OrderState::Voided => from == to,
     }
@@ -59,10 +67,16 @@ fn may_become(from: OrderState, to: OrderState) -> bool {
 
 fn observations(case: &Case) -> Vec<Observed> {
     let kept_through = case.evidence.loss.as_ref().map(Loss::kept_through);
-    let placed_again = case.lot.steps.iter().filter_map(|step| step.request.placed_order()).collect();
+    let placed_again =
+        case.lot.steps.iter().filter_map(|step| step.request.placed_order()).collect();
     let with_surplus = case.lot.surplus_documents().map(|(order, _)| order).collect();
-    let mut observations =
-        Observations { seen: Vec::new(), kept_through, placed_again, with_surplus, transfers: &case.transfers };
+    let mut observations = Observations {
+        seen: Vec::new(),
+        kept_through,
+        placed_again,
+        with_surplus,
+        transfers: &case.transfers,
+    };
     case.lot.ops.iter().for_each(|op| observations.see_call(op, &case.revocable));
     for Listed { op, index, shown } in &case.lot.listed {
         match shown {
@@ -73,7 +87,10 @@ fn observations(case: &Case) -> Vec<Observed> {
     }
     for (_, scan, records) in case.scans() {
         let index = Some(scan.header.applied_index);
-        records.orders.values().for_each(|seen| observations.see_after(seen.order, index, seen.state, IN_A_SCAN));
+        records
+            .orders
+            .values()
+            .for_each(|seen| observations.see_after(seen.order, index, seen.state, IN_A_SCAN));
     }
     observations.seen
 }
@@ -97,7 +114,8 @@ impl Observations<'_> {
     /// After a restore, an order that awaits payment may lack stock too, so that outcome no longer
     /// implies that it has expired.
     fn is_ambiguous(&self, outcome: Option<PaymentOutcome>, place: Place) -> bool {
-        outcome == Some(PaymentOutcome::NoStock) && self.kept_through.is_some_and(|index| place.log_index > index)
+        outcome == Some(PaymentOutcome::NoStock)
+            && self.kept_through.is_some_and(|index| place.log_index > index)
     }
 
     fn implies_state(&self, request: &Request) -> bool {
@@ -123,7 +141,9 @@ impl Observations<'_> {
                 Outcome::Written(Written { receipt, answer })
                     if !self.is_ambiguous(answer.payment_outcome(), receipt.place) =>
                 {
-                    if let Some((order, state)) = state_after_write(request, answer).filter(|_| self.implies_state(request)) {
+                    if let Some((order, state)) =
+                        state_after_write(request, answer).filter(|_| self.implies_state(request))
+                    {
                         self.see(order, receipt.place, state, id);
                     }
                 }
@@ -133,9 +153,12 @@ impl Observations<'_> {
                     }
                 }
                 Outcome::Read(Read { read_index, answer, .. }) => match answer {
-                    ReadAnswer::Order(seen) => self.see_after(seen.order, *read_index, seen.state, id),
+                    ReadAnswer::Order(seen) => {
+                        self.see_after(seen.order, *read_index, seen.state, id)
+                    }
                     ReadAnswer::Payment(seen) => self.see_payment(seen, id),
-                    ReadAnswer::SerialStamped { order, .. } if self.with_surplus.contains(order) => {}
+                    ReadAnswer::SerialStamped { order, .. }
+                        if self.with_surplus.contains(order) => {}
                     ReadAnswer::SerialIssued { order, .. }
                     | ReadAnswer::SerialUnconfirmed { order, .. }
                     | ReadAnswer::SerialStamped { order, .. } => {
@@ -152,7 +175,8 @@ impl Observations<'_> {
     }
 
     fn see_payment(&mut self, seen: &PaymentSeen, op: u64) {
-        if let Some(state) = state_after_payment(seen.outcome).filter(|_| !self.is_ambiguous(Some(seen.outcome), seen.recorded))
+        if let Some(state) = state_after_payment(seen.outcome)
+            .filter(|_| !self.is_ambiguous(Some(seen.outcome), seen.recorded))
         {
             self.see(seen.order, seen.recorded, state, op);
         }
@@ -172,13 +196,21 @@ fn state_after_write(request: &Request, answer: &WriteAnswer) -> Option<(OrderId
     match request {
         Request::PlaceOrder { order, .. } => Some((*order, OrderState::AwaitingPayment)),
         Request::CancelOrder { order } => Some((*order, OrderState::Cancelled)),
-        Request::RecordPayment { order, .. } => Some((*order, state_after_payment(answer.payment_outcome()?)?)),
-        Request::VoidOrder { order } | Request::VoidForSellerFault { order } => Some((*order, OrderState::Voided)),
+        Request::RecordPayment { order, .. } => {
+            Some((*order, state_after_payment(answer.payment_outcome()?)?))
+        }
+        Request::VoidOrder { order } | Request::VoidForSellerFault { order } => {
+            Some((*order, OrderState::Voided))
+        }
         Request::ReversePayment { .. } | Request::CorrectEntry { .. } => match answer {
-            WriteAnswer::Reversed(seen) => {
-                state_after_revoking(seen.order, seen.reversal.effect.stamps_voided, seen.reversal.voids_order)
+            WriteAnswer::Reversed(seen) => state_after_revoking(
+                seen.order,
+                seen.reversal.effect.stamps_voided,
+                seen.reversal.voids_order,
+            ),
+            WriteAnswer::Corrected(seen) => {
+                state_after_revoking(seen.order, seen.stamps_voided, seen.voids_order)
             }
-            WriteAnswer::Corrected(seen) => state_after_revoking(seen.order, seen.stamps_voided, seen.voids_order),
             _ => None,
         },
         Request::StampDocument { order, .. } => Some((*order, OrderState::Issued)),
@@ -187,8 +219,13 @@ fn state_after_write(request: &Request, answer: &WriteAnswer) -> Option<(OrderId
 }
 
 /// A reversal or a correction that voids no stamp says nothing about the order.
-fn state_after_revoking(order: OrderId, stamps: u32, voids_order: bool) -> Option<(OrderId, OrderState)> {
-    (stamps > 0).then_some((order, if voids_order { OrderState::Voided } else { OrderState::Issued }))
+fn state_after_revoking(
+    order: OrderId,
+    stamps: u32,
+    voids_order: bool,
+) -> Option<(OrderId, OrderState)> {
+    (stamps > 0)
+        .then_some((order, if voids_order { OrderState::Voided } else { OrderState::Issued }))
 }
 
 /// The state of an order after a payment. `None` if there is no order, or several states are
@@ -212,9 +249,8 @@ fn state_implied_by_refusal(request: &Request, reason: &str) -> Option<(OrderId,
         return None;
     };
     let state = match reason {
-        "ORDER_ISSUED" | "ORDER_STAMPED" | "ORDER_EXHAUSTED" | "VOID_WINDOW_CLOSED" | "RECOVERY_OPEN" | "NO_REPLACEMENT" => {
-            OrderState::Issued
-        }
+        "ORDER_ISSUED" | "ORDER_STAMPED" | "ORDER_EXHAUSTED" | "VOID_WINDOW_CLOSED"
+        | "RECOVERY_OPEN" | "NO_REPLACEMENT" => OrderState::Issued,
         "ORDER_EXPIRED" => OrderState::Expired,
         "ORDER_VOIDED" => OrderState::Voided,
         _ => return None,
@@ -233,10 +269,12 @@ mod tests {
     use crate::checks::Evidence;
     use crate::checks::evidence::Command;
     use crate::checks::fixtures::{
-        ORDER, OTHER_ORDER, at, call, ledger, name, order, pay, payment, place, read, refund, refused, run_check, shard_with,
-        written,
+        ORDER, OTHER_ORDER, at, call, ledger, name, order, pay, payment, place, read, refund,
+        refused, run_check, shard_with, written,
     };
-    use crate::history::{Consistency, OrderSeen, RefundReason, RefundStep, ReversalKind, ReversedAmount};
+    use crate::history::{
+        Consistency, OrderSeen, RefundReason, RefundStep, ReversalKind, ReversedAmount,
+    };
     use crate::model::LoggedCommand;
 
     #[test]
@@ -250,7 +288,8 @@ mod tests {
             (Cancelled, &[Cancelled]),
             (Voided, &[Voided]),
         ] {
-            let may: Vec<OrderState> = states.into_iter().filter(|to| may_become(from, *to)).collect();
+            let may: Vec<OrderState> =
+                states.into_iter().filter(|to| may_become(from, *to)).collect();
             assert_eq!(may, reached, "{from:?}");
         }
     }
@@ -258,25 +297,43 @@ mod tests {
     fn seen(op: u64, id: OrderId, index: u64, state: OrderState) -> Op {
         let answer = ReadAnswer::Order(Box::new(OrderSeen { order: id, ..order(state) }));
         let read = Read { read_index: Some(index), ledger_time_ms: 1, answer };
-        call(op, [op, op], Request::GetOrder { order: id, consistency: Consistency::Linearizable }, Outcome::Read(read))
+        call(
+            op,
+            [op, op],
+            Request::GetOrder { order: id, consistency: Consistency::Linearizable },
+            Outcome::Read(read),
+        )
     }
 
     #[test]
     fn observed_states_must_follow_valid_transitions() {
         use OrderState::{AwaitingPayment, Cancelled, Issued, Voided};
-        let placed = || call(1, [1, 1], place(3), written(2, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 }));
+        let placed = || {
+            call(
+                1,
+                [1, 1],
+                place(3),
+                written(2, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 }),
+            )
+        };
         let rows: [(Vec<Op>, u64, &[u64]); 6] = [
             (vec![placed(), seen(2, ORDER, 5, Issued), seen(3, ORDER, 9, Voided)], 2, &[]),
             (vec![placed(), seen(2, ORDER, 9, Issued), seen(3, ORDER, 5, AwaitingPayment)], 2, &[]),
             (vec![placed(), seen(2, ORDER, 5, Issued), seen(3, ORDER, 9, Cancelled)], 2, &[2, 3]),
             // The transition is valid, but not within one position.
-            (vec![placed(), seen(2, ORDER, 5, AwaitingPayment), seen(3, ORDER, 5, Issued)], 2, &[2, 3]),
+            (
+                vec![placed(), seen(2, ORDER, 5, AwaitingPayment), seen(3, ORDER, 5, Issued)],
+                2,
+                &[2, 3],
+            ),
             (vec![placed(), seen(2, ORDER, 5, Issued), seen(3, ORDER, 5, Issued)], 2, &[]),
             (vec![seen(2, ORDER, 5, Issued), seen(3, OTHER_ORDER, 5, Cancelled)], 0, &[]),
         ];
         for (ops, checked, broken) in rows {
-            let finding = run_check(&Evidence::default(), &shard_with(ops.clone()), transitions_are_valid);
-            let named: Vec<u64> = finding.shown.iter().flat_map(|shown| shown.ops.clone()).collect();
+            let finding =
+                run_check(&Evidence::default(), &shard_with(ops.clone()), transitions_are_valid);
+            let named: Vec<u64> =
+                finding.shown.iter().flat_map(|shown| shown.ops.clone()).collect();
             assert_eq!((finding.checked, named.as_slice()), (checked, broken), "{ops:?}");
         }
     }
@@ -284,7 +341,11 @@ mod tests {
     #[test]
     fn every_kind_of_response_reveals_the_state() {
         use OrderState::{Cancelled, Expired, Issued, Voided};
-        let verify = || Request::VerifySerial { code: "".into(), consistency: Consistency::Linearizable, document: None };
+        let verify = || Request::VerifySerial {
+            code: "".into(),
+            consistency: Consistency::Linearizable,
+            document: None,
+        };
         let void = || Request::VoidOrder { order: ORDER };
         let noticed = |outcome| (pay("two"), written(9, WriteAnswer::Noticed { outcome }));
         let issued = ReadAnswer::SerialIssued { order: ORDER, issued_at_ms: 50 };
@@ -303,7 +364,8 @@ mod tests {
             let answered = call(2, [2, 2], request, outcome);
             let broken = |other| {
                 let ops = vec![seen(1, ORDER, 4, other), answered.clone()];
-                run_check(&Evidence::default(), &shard_with(ops), transitions_are_valid).violations > 0
+                run_check(&Evidence::default(), &shard_with(ops), transitions_are_valid).violations
+                    > 0
             };
             let other = if state == Cancelled { Issued } else { Cancelled };
             assert_eq!((broken(state), broken(other)), (false, true), "{answered:?}");
@@ -313,13 +375,21 @@ mod tests {
     #[test]
     fn payment_reveals_when_its_order_was_issued_and_voided() {
         let refund = RefundSeen { due: at(7), ..refund(RefundReason::Void) };
-        let paid_back = PaymentSeen { refund: Some(refund.into()), ..payment(PaymentOutcome::Applied) };
-        let request = Request::GetPayment { payment: paid_back.payment.clone(), consistency: Consistency::Linearizable };
+        let paid_back =
+            PaymentSeen { refund: Some(refund.into()), ..payment(PaymentOutcome::Applied) };
+        let request = Request::GetPayment {
+            payment: paid_back.payment.clone(),
+            consistency: Consistency::Linearizable,
+        };
         let answered = call(1, [1, 1], request, read(ReadAnswer::Payment(Box::new(paid_back))));
         use OrderState::{AwaitingPayment, Issued, Voided};
-        for (index, state, violations) in
-            [(4, AwaitingPayment, 0), (5, AwaitingPayment, 1), (6, Issued, 0), (7, Issued, 1), (7, Voided, 0)]
-        {
+        for (index, state, violations) in [
+            (4, AwaitingPayment, 0),
+            (5, AwaitingPayment, 1),
+            (6, Issued, 0),
+            (7, Issued, 1),
+            (7, Voided, 0),
+        ] {
             let ops = vec![answered.clone(), seen(2, ORDER, index, state)];
             assert_eq!(
                 run_check(&Evidence::default(), &shard_with(ops), transitions_are_valid).violations,
@@ -333,24 +403,43 @@ mod tests {
     fn refund_dates_the_void_unless_a_reversal_was_undone() {
         let violations = |amount_idr| {
             let mut shard = shard_with(vec![seen(1, ORDER, 8, OrderState::Issued)]);
-            shard.listed = vec![Listed { op: 7, index: Some(9), shown: Page::Refund(refund(RefundReason::Void)) }];
+            shard.listed = vec![Listed {
+                op: 7,
+                index: Some(9),
+                shown: Page::Refund(refund(RefundReason::Void)),
+            }];
             let payment = name("one");
             let mut ledger = ledger();
             let kind = ReversalKind::Refund;
             let amount = ReversedAmount::Part(amount_idr);
-            let reverse = Request::ReversePayment { payment: payment.clone(), reference: "r".into(), kind, amount };
-            for request in [reverse, Request::refund_step(&payment, RefundStep::FailTransfer("r".into()))] {
+            let reverse = Request::ReversePayment {
+                payment: payment.clone(),
+                reference: "r".into(),
+                kind,
+                amount,
+            };
+            for request in
+                [reverse, Request::refund_step(&payment, RefundStep::FailTransfer("r".into()))]
+            {
                 let reply = ledger.apply(at(10), 100, &LoggedCommand::Client(request.clone()));
                 shard.commands.push(Command { place: at(10), request, reply });
             }
             run_check(&Evidence::default(), &shard, transitions_are_valid).violations
         };
-        assert_eq!([violations(10_000), violations(i64::from(i32::MAX))], [0, 1], "the second reversal is refused");
+        assert_eq!(
+            [violations(10_000), violations(i64::from(i32::MAX))],
+            [0, 1],
+            "the second reversal is refused"
+        );
     }
 
     #[test]
     fn list_shows_orders_as_of_its_index() {
-        let listed = |index, state| Listed { op: index, index: Some(index), shown: Page::Order(order(state)) };
+        let listed = |index, state| Listed {
+            op: index,
+            index: Some(index),
+            shown: Page::Order(order(state)),
+        };
         let broken = |listed: Vec<Listed>| {
             let mut shard = shard_with(Vec::new());
             shard.listed = listed;
@@ -359,7 +448,8 @@ mod tests {
         use OrderState::{AwaitingPayment, Issued};
         assert_eq!(broken(vec![listed(3, AwaitingPayment), listed(5, Issued)]), 0);
         assert_eq!(broken(vec![listed(3, Issued), listed(5, AwaitingPayment)]), 1);
-        let refund = Listed { op: 7, index: Some(9), shown: Page::Refund(refund(RefundReason::Void)) };
+        let refund =
+            Listed { op: 7, index: Some(9), shown: Page::Refund(refund(RefundReason::Void)) };
         assert_eq!(broken(vec![refund, listed(8, Issued)]), 1, "void since {}", at(5));
     }
 }

@@ -6,7 +6,9 @@ use crate::util::hash::{Map, Set};
 use crate::checks::case::NaturalId;
 use crate::checks::evidence::{Command, Op};
 use crate::checks::{Case, Finding, Invariant};
-use crate::history::{DocumentCall, OrderState, Outcome, PaymentName, Phase, Purpose, ReadAnswer, Request};
+use crate::history::{
+    DocumentCall, OrderState, Outcome, PaymentName, Phase, Purpose, ReadAnswer, Request,
+};
 use crate::util::stats::MS;
 
 /// The record whose lookup reveals the outcome of a call.
@@ -22,7 +24,9 @@ enum Subject<'a> {
 
 fn subject(request: &Request) -> Option<Subject<'_>> {
     match request {
-        Request::OpenSeries { series, .. } | Request::OpenSeriesWithFloor { series, .. } => Some(Subject::Series(*series)),
+        Request::OpenSeries { series, .. } | Request::OpenSeriesWithFloor { series, .. } => {
+            Some(Subject::Series(*series))
+        }
         Request::PlaceOrder { order, .. }
         | Request::CancelOrder { order }
         | Request::VoidOrder { order }
@@ -36,7 +40,9 @@ fn subject(request: &Request) -> Option<Subject<'_>> {
         | Request::CorrectEntry { payment, .. }
         | Request::Refund { payment, .. }
         | Request::GetPayment { payment, .. } => Some(Subject::Payment(payment)),
-        Request::SetPolicy { .. } | Request::SetRefundPolicy(_) | Request::GetPolicy => Some(Subject::Policy),
+        Request::SetPolicy { .. } | Request::SetRefundPolicy(_) | Request::GetPolicy => {
+            Some(Subject::Policy)
+        }
         Request::Document(call) => Some(Subject::Document(call)),
         Request::RotateSerialKey { .. } => Some(Subject::SerialKey),
         Request::VerifySerial { .. }
@@ -57,10 +63,14 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
     };
     let bound_ns = evidence.facts.bounds.known_within_ms.saturating_mul(MS);
     let mut by_subject: Map<_, Vec<&Op>> = Map::default();
-    let given_up = || case.lot.ops.iter().filter(|op| op.invoke.request.is_write() && was_given_up(op));
-    let subjects: Set<Subject<'_>> = given_up().filter_map(|op| subject(&op.invoke.request)).collect();
+    let given_up =
+        || case.lot.ops.iter().filter(|op| op.invoke.request.is_write() && was_given_up(op));
+    let subjects: Set<Subject<'_>> =
+        given_up().filter_map(|op| subject(&op.invoke.request)).collect();
     for op in &case.lot.ops {
-        if let Some(subject) = subject(&op.invoke.request).filter(|subject| subjects.contains(subject)) {
+        if let Some(subject) =
+            subject(&op.invoke.request).filter(|subject| subjects.contains(subject))
+        {
             by_subject.entry(subject).or_default().push(op);
         }
     }
@@ -71,7 +81,10 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
         // or a linearizable read. A read cannot resolve a stamp, because an order does not show
         // which documents its stamps are on, nor a correction, an approval or the refund
         // policy, which none of the tool's reads shows.
-        let asked = subject(&op.invoke.request).and_then(|subject| by_subject.get(&subject)).into_iter().flatten();
+        let asked = subject(&op.invoke.request)
+            .and_then(|subject| by_subject.get(&subject))
+            .into_iter()
+            .flatten();
         let needs_retry = matches!(
             op.invoke.request,
             Request::StampDocument { .. }
@@ -82,11 +95,16 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
         );
         let tells = |other: &Op| {
             let asked = &other.invoke.request;
-            if asked.is_write() { *asked == op.invoke.request } else { asked.is_linearizable() && !needs_retry }
+            if asked.is_write() {
+                *asked == op.invoke.request
+            } else {
+                asked.is_linearizable() && !needs_retry
+            }
         };
         let later = |other: &Op| other.invoke.at_ns >= op.ended_ns() || other.id() == op.id();
         let asked: Vec<&&Op> = asked.filter(|other| tells(other) && later(other)).collect();
-        let known = asked.iter().filter_map(|other| Some((resolved_at(other)?, other.invoke.purpose)));
+        let known =
+            asked.iter().filter_map(|other| Some((resolved_at(other)?, other.invoke.purpose)));
         // Traffic continues after the heal, and a call cannot be looked up before it is given up.
         let ended_ns = if op.answers.is_empty() { heal_ns } else { op.ended_ns().max(heal_ns) };
         // A client that gave up sends nothing more, so the time until the tool's own lookup is not
@@ -105,15 +123,19 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
                 let took_ms = took_ns / MS;
                 let bound_ms = bound_ns / MS;
                 let why = format!(
-                    "the outcome became known {took_ms} ms after the latest of the heal, the call's end and the lookup; \
-                     the bound is {bound_ms} ms"
+                    "the outcome became known {took_ms} ms after the latest of the heal, the \
+                     call's end and the lookup; the bound is {bound_ms} ms"
                 );
                 finding.missed(&[op.id()], why);
             }
-            None if asked.len() > 1 => finding
-                .mark_inconclusive(format!("the outcome of op {} stayed unknown: no retry or lookup resolved it", op.id())),
-            None => finding
-                .mark_inconclusive(format!("the outcome of op {} stayed unknown: it was never retried or looked up", op.id())),
+            None if asked.len() > 1 => finding.mark_inconclusive(format!(
+                "the outcome of op {} stayed unknown: no retry or lookup resolved it",
+                op.id()
+            )),
+            None => finding.mark_inconclusive(format!(
+                "the outcome of op {} stayed unknown: it was never retried or looked up",
+                op.id()
+            )),
         }
     }
     absence_is_final(case, &by_subject, &mut finding);
@@ -125,13 +147,21 @@ pub fn unknowns_become_known(case: &Case) -> Finding {
 /// write has passed through the log as a barrier.
 fn absence_is_final(case: &Case, by_subject: &Map<Subject<'_>, Vec<&Op>>, finding: &mut Finding) {
     let Some(barrier_ns) = case.evidence.fresh_write_ns else {
-        return finding
-            .doubt(by_subject.len() as u64, "ids with an unknown outcome could not be looked up after a fresh write");
+        return finding.doubt(
+            by_subject.len() as u64,
+            "ids with an unknown outcome could not be looked up after a fresh write",
+        );
     };
     let mut denials: Map<NaturalId<'_>, Vec<(&Op, &Op, u64)>> = Map::default();
-    for op in case.lot.ops.iter().filter(|op| op.invoke.request.is_write() && op.known().is_none()) {
-        let asked = subject(&op.invoke.request).and_then(|subject| by_subject.get(&subject)).into_iter().flatten();
-        let questions = asked.filter(|other| other.invoke.purpose == Purpose::Ask && other.invoke.at_ns >= barrier_ns);
+    for op in case.lot.ops.iter().filter(|op| op.invoke.request.is_write() && op.known().is_none())
+    {
+        let asked = subject(&op.invoke.request)
+            .and_then(|subject| by_subject.get(&subject))
+            .into_iter()
+            .flatten();
+        let questions = asked.filter(|other| {
+            other.invoke.purpose == Purpose::Ask && other.invoke.at_ns >= barrier_ns
+        });
         for question in questions {
             if let Some(index) = absent_at(&op.invoke.request, question)
                 && let Some(id) = NaturalId::of(&op.invoke.request)
@@ -145,11 +175,20 @@ fn absence_is_final(case: &Case, by_subject: &Map<Subject<'_>, Vec<&Op>>, findin
     }
     for Command { place, request, reply } in &case.lot.commands {
         let effect = !reply.replayed && reply.answer.has_effect();
-        let denied = NaturalId::of(request).filter(|_| effect).and_then(|id| denials.get(&id)).into_iter().flatten();
-        let then_came = |(op, _, index): &&(&Op, &Op, u64)| op.invoke.request == *request && place.log_index > *index;
+        let denied = NaturalId::of(request)
+            .filter(|_| effect)
+            .and_then(|id| denials.get(&id))
+            .into_iter()
+            .flatten();
+        let then_came = |(op, _, index): &&(&Op, &Op, u64)| {
+            op.invoke.request == *request && place.log_index > *index
+        };
         for (op, question, index) in denied.filter(then_came) {
             finding.violated(&[op.id(), question.id()], Some(place.log_index), || {
-                format!("the write was absent at index {index}, long after it was given up, but took effect at {place}")
+                format!(
+                    "the write was absent at index {index}, long after it was given up, but took \
+                     effect at {place}"
+                )
             });
         }
     }
@@ -159,17 +198,22 @@ fn absence_is_final(case: &Case, by_subject: &Map<Subject<'_>, Vec<&Op>>, findin
 fn absent_at(request: &Request, question: &Op) -> Option<u64> {
     let Outcome::Read(read) = &question.known()?.outcome else { return None };
     let is_denied = match (request, &read.answer) {
-        (Request::CancelOrder { .. }, ReadAnswer::Order(order)) => order.state != OrderState::Cancelled,
-        (Request::VoidOrder { .. } | Request::VoidForSellerFault { .. }, ReadAnswer::Order(order)) => {
-            order.state != OrderState::Voided
+        (Request::CancelOrder { .. }, ReadAnswer::Order(order)) => {
+            order.state != OrderState::Cancelled
         }
+        (
+            Request::VoidOrder { .. } | Request::VoidForSellerFault { .. },
+            ReadAnswer::Order(order),
+        ) => order.state != OrderState::Voided,
         (Request::ReversePayment { reference, .. }, ReadAnswer::Payment(payment)) => {
             payment.reversals.iter().all(|reversal| reversal.reference != *reference)
         }
         (Request::SettleRefund { .. }, ReadAnswer::Payment(payment)) => {
             payment.refund.as_ref().is_none_or(|refund| refund.settled.is_none())
         }
-        (Request::SetPolicy { version, .. }, ReadAnswer::Policy(policy)) => policy.version < *version,
+        (Request::SetPolicy { version, .. }, ReadAnswer::Policy(policy)) => {
+            policy.version < *version
+        }
         (_, answer) => *answer == ReadAnswer::Absent,
     };
     read.read_index.filter(|_| is_denied)

@@ -31,7 +31,8 @@ pub(crate) fn documents_are_stamped_once(
     folder: &RunFolder,
     evidence: &Evidence,
 ) -> Option<(Finding, Option<DocumentResults>)> {
-    let required = Some(&evidence.facts.required_documents).filter(|required| !required.is_empty())?;
+    let required =
+        Some(&evidence.facts.required_documents).filter(|required| !required.is_empty())?;
     Some(match read(folder, evidence) {
         Ok(seen) => {
             let results = DocumentResults::of(&seen, &timeline::windows(evidence));
@@ -47,54 +48,79 @@ pub(crate) fn documents_are_stamped_once(
 
 fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<Observed> {
     let missing = |what: &str| io::Error::other(what.to_owned());
-    let in_file = |name: &'static str| move |cause: io::Error| io::Error::other(format!("{name}: {cause}"));
+    let in_file =
+        |name: &'static str| move |cause: io::Error| io::Error::other(format!("{name}: {cause}"));
     let furthest = evidence.scans.iter().max_by_key(|(_, scan)| scan.header.applied_index);
     let (node, scan) = furthest.ok_or_else(|| missing("no replica was scanned"))?;
     // Otherwise a stamp that the replica has yet to apply would look lost.
     if evidence.statuses.iter().any(|sample| sample.applied_index > scan.header.applied_index) {
         return Err(missing("every scan is behind a replica"));
     }
-    let codes = SerialCodes::from_hex(&evidence.facts.serial_key).ok_or_else(|| missing("the serial key is malformed"))?;
-    let public_key = signature::public_key(&folder.signing_certificate()).map_err(in_file("signing.crt"))?;
-    let entries = DelimitedReader::<Entry>::open(&folder.uploads()).map_err(in_file("uploads.bin"))?;
-    let calls = entries.map(|entry| entry?.call.ok_or_else(|| missing("a call is of an unknown kind")));
-    let items =
-        DelimitedReader::<ScanLedgerResponse>::open(&folder.scan(*node))?.filter_map(|it| it.map(|it| it.item).transpose());
+    let codes = SerialCodes::from_hex(&evidence.facts.serial_key)
+        .ok_or_else(|| missing("the serial key is malformed"))?;
+    let public_key =
+        signature::public_key(&folder.signing_certificate()).map_err(in_file("signing.crt"))?;
+    let entries =
+        DelimitedReader::<Entry>::open(&folder.uploads()).map_err(in_file("uploads.bin"))?;
+    let calls =
+        entries.map(|entry| entry?.call.ok_or_else(|| missing("a call is of an unknown kind")));
+    let items = DelimitedReader::<ScanLedgerResponse>::open(&folder.scan(*node))?
+        .filter_map(|it| it.map(|it| it.item).transpose());
     Observed::of(calls.map(|call| call.map_err(in_file("uploads.bin"))), items, &codes, &public_key)
 }
 
-fn check(seen: &Observed, progress: &CommitProgress, results: &DocumentResults, required: &BTreeMap<String, u64>) -> Finding {
+fn check(
+    seen: &Observed,
+    progress: &CommitProgress,
+    results: &DocumentResults,
+    required: &BTreeMap<String, u64>,
+) -> Finding {
     let mut finding = Finding::of(Invariant::DocumentsStampedOnce);
     for (id, account) in &seen.accounts {
         finding.checked += (account.attempts.len() + account.stamps.len()) as u64;
         for stamp in &account.stamps {
-            let fault = second_stamp(account, stamp).or_else(|| missing_cause(account, stamp, progress));
+            let fault =
+                second_stamp(account, stamp).or_else(|| missing_cause(account, stamp, progress));
             if let Some(fault) = fault.or_else(|| stray_seal(account, stamp)) {
-                finding.violated(&[], Some(stamp.place.log_index), || format!("{id}: stamp {} {fault}", stamp.used.code));
+                finding.violated(&[], Some(stamp.place.log_index), || {
+                    format!("{id}: stamp {} {fault}", stamp.used.code)
+                });
             }
         }
         for attempt in &account.attempts {
             let fault = wrong_outcome(attempt).or_else(|| wrong_file(account, attempt));
             if let Some(fault) = fault.or_else(|| wrong_verdict(seen, attempt, &mut finding)) {
-                finding.violated(&[], None, || format!("{id}: document {} {fault}", describe::digest(&attempt.document)));
+                finding.violated(&[], None, || {
+                    format!("{id}: document {} {fault}", describe::digest(&attempt.document))
+                });
             }
         }
         let unresolved = account.attempts.iter().filter(|attempt| is_unresolved(account, attempt));
-        finding.doubt(unresolved.count() as u64, "uploads belong to requests that never got a final response");
+        finding.doubt(
+            unresolved.count() as u64,
+            "uploads belong to requests that never got a final response",
+        );
         check_list(id, account, &mut finding);
     }
     for code in &seen.sealed_elsewhere {
-        finding.violated(&[], None, || format!("stamp {code} has a seal, but its buyer sent no document to a sealer"));
+        finding.violated(&[], None, || {
+            format!("stamp {code} has a seal, but its buyer sent no document to a sealer")
+        });
     }
     for (name, least) in required.iter().filter(|(name, least)| results.count(name) < **least) {
         let count = results.count(name);
-        finding.mark_inconclusive(format!("the count of `{name}` is {count}, but the scenario needs at least {least}"));
+        finding.mark_inconclusive(format!(
+            "the count of `{name}` is {count}, but the scenario needs at least {least}"
+        ));
     }
     finding.conclude()
 }
 
 fn is_unresolved(account: &Account, attempt: &Attempt) -> bool {
-    !account.attempts.iter().any(|other| other.upload.response.is_final() && other.request() == attempt.request())
+    !account
+        .attempts
+        .iter()
+        .any(|other| other.upload.response.is_final() && other.request() == attempt.request())
 }
 
 /// Whether the request may get this stamp. Without a reference, it gets any on its document.
@@ -105,7 +131,8 @@ fn is_asked_for(used: &UsedStamp, Attempt { upload, document, .. }: &Attempt) ->
 }
 
 fn second_stamp(account: &Account, Stamp { used, place, .. }: &Stamp) -> Option<String> {
-    let mut earlier = account.stamps.iter().filter(|other| other.place < *place).map(|other| &other.used);
+    let mut earlier =
+        account.stamps.iter().filter(|other| other.place < *place).map(|other| &other.used);
     if used.document_ref.is_empty() {
         let first = earlier.find(|other| other.document_sha256 == used.document_sha256)?;
         return Some(format!("has no reference, and is on the same document as {}", first.code));
@@ -114,7 +141,11 @@ fn second_stamp(account: &Account, Stamp { used, place, .. }: &Stamp) -> Option<
     Some(format!("has the same reference as {}, {}", first.code, used.document_ref))
 }
 
-fn missing_cause(account: &Account, Stamp { used, place, .. }: &Stamp, progress: &CommitProgress) -> Option<String> {
+fn missing_cause(
+    account: &Account,
+    Stamp { used, place, .. }: &Stamp,
+    progress: &CommitProgress,
+) -> Option<String> {
     let could_cause = |attempt: &&Attempt| {
         let upload = &attempt.upload;
         is_asked_for(used, attempt)
@@ -123,32 +154,53 @@ fn missing_cause(account: &Account, Stamp { used, place, .. }: &Stamp, progress:
     };
     let excuse = |attempt: &Attempt| match attempt.ending() {
         _ if attempt.upload.is_preview => Some("was used by a preview".to_owned()),
-        Ending::Refused | Ending::NotDone => {
-            Some(format!("was used by a request that was reported to have no effect: {}", attempt.upload.response.reason))
+        Ending::Refused | Ending::NotDone => Some(format!(
+            "was used by a request that was reported to have no effect: {}",
+            attempt.upload.response.reason
+        )),
+        _ if !attempt.upload.refusal.is_empty() => {
+            Some(format!("was used by a request that is {}", attempt.upload.refusal))
         }
-        _ if !attempt.upload.refusal.is_empty() => Some(format!("was used by a request that is {}", attempt.upload.refusal)),
         Ending::Served | Ending::Unknown => None,
     };
-    let faults: Vec<String> = account.attempts.iter().filter(could_cause).map(excuse).collect::<Option<_>>()?;
-    Some(faults.into_iter().next().unwrap_or_else(|| "was used before any request asked for it".to_owned()))
+    let faults: Vec<String> =
+        account.attempts.iter().filter(could_cause).map(excuse).collect::<Option<_>>()?;
+    Some(
+        faults
+            .into_iter()
+            .next()
+            .unwrap_or_else(|| "was used before any request asked for it".to_owned()),
+    )
 }
 
 /// A request is repeated until it has its file, so even a seal whose response was lost is known.
 fn stray_seal(account: &Account, Stamp { used, .. }: &Stamp) -> Option<String> {
     let attempts = || account.attempts.iter().filter(|attempt| is_asked_for(used, attempt));
-    let is_open = attempts().any(|attempt| attempt.ending() == Ending::Unknown && is_unresolved(account, attempt));
-    let was_served = |seal: &Vec<u8>| attempts().any(|attempt| attempt.has_stamped_file() && *seal == attempt.file);
-    (!is_open && !used.sealed_sha256.iter().all(was_served)).then(|| "has a seal of a file that no request got".to_owned())
+    let is_open = attempts()
+        .any(|attempt| attempt.ending() == Ending::Unknown && is_unresolved(account, attempt));
+    let was_served = |seal: &Vec<u8>| {
+        attempts().any(|attempt| attempt.has_stamped_file() && *seal == attempt.file)
+    };
+    (!is_open && !used.sealed_sha256.iter().all(was_served))
+        .then(|| "has a seal of a file that no request got".to_owned())
 }
 
 fn wrong_outcome(attempt: &Attempt) -> Option<String> {
     let Response { status, reason, effect, .. } = &attempt.upload.response;
     let refusal = &attempt.upload.refusal;
     match attempt.ending() {
-        Ending::Served if !refusal.is_empty() => Some(format!("was accepted, but must be refused with {refusal}")),
-        Ending::Refused if refusal.is_empty() => Some(format!("was refused with {reason}, but must be accepted")),
-        Ending::Refused if reason != refusal => Some(format!("was refused with {reason}, and not with {refusal}")),
-        Ending::Unknown if *status != 0 && effect != "unknown" => Some(format!("got the status {status}, but no effect")),
+        Ending::Served if !refusal.is_empty() => {
+            Some(format!("was accepted, but must be refused with {refusal}"))
+        }
+        Ending::Refused if refusal.is_empty() => {
+            Some(format!("was refused with {reason}, but must be accepted"))
+        }
+        Ending::Refused if reason != refusal => {
+            Some(format!("was refused with {reason}, and not with {refusal}"))
+        }
+        Ending::Unknown if *status != 0 && effect != "unknown" => {
+            Some(format!("got the status {status}, but no effect"))
+        }
         _ => None,
     }
 }
@@ -160,7 +212,10 @@ fn wrong_file(account: &Account, attempt: &Attempt) -> Option<String> {
     if let Some(flaw) = attempt.flaw {
         return Some(format!("got a file that {flaw}"));
     }
-    let first = account.attempts.iter().find(|other| other.ending() == Ending::Served && other.request() == attempt.request());
+    let first = account
+        .attempts
+        .iter()
+        .find(|other| other.ending() == Ending::Served && other.request() == attempt.request());
     if first.is_some_and(|first| first.file != attempt.file) {
         return Some("got different files for the same request".to_owned());
     }
@@ -168,9 +223,9 @@ fn wrong_file(account: &Account, attempt: &Attempt) -> Option<String> {
     match account.stamps.iter().map(|stamp| &stamp.used).find(|used| used.code == *code) {
         _ if attempt.upload.is_preview => None,
         None => Some(format!("got stamp {code}, which the account has not used")),
-        Some(used) if !is_asked_for(used, attempt) || used.order_id != *order_id => {
-            Some(format!("got stamp {code}, which the ledger has for another document, reference or order"))
-        }
+        Some(used) if !is_asked_for(used, attempt) || used.order_id != *order_id => Some(format!(
+            "got stamp {code}, which the ledger has for another document, reference or order"
+        )),
         Some(used) if !used.sealed_sha256.iter().any(|seal| *seal == attempt.file) => {
             Some(format!("got a file that is no seal of stamp {code}"))
         }
@@ -182,24 +237,40 @@ fn wrong_verdict(seen: &Observed, attempt: &Attempt, finding: &mut Finding) -> O
     if !attempt.has_stamped_file() {
         return None;
     }
-    let checks = seen.checks.get(&(attempt.upload.response.code.clone(), attempt.file.to_vec())).map_or(&[][..], Vec::as_slice);
-    let was_checked = |is_changed| checks.iter().any(|check| check.is_final && check.is_of_changed_copy == is_changed);
-    finding.doubt((!was_checked(false) || !was_checked(true)).into(), "stamped files were not checked after the drain");
+    let checks = seen
+        .checks
+        .get(&(attempt.upload.response.code.clone(), attempt.file.to_vec()))
+        .map_or(&[][..], Vec::as_slice);
+    let was_checked = |is_changed| {
+        checks.iter().any(|check| check.is_final && check.is_of_changed_copy == is_changed)
+    };
+    finding.doubt(
+        (!was_checked(false) || !was_checked(true)).into(),
+        "stamped files were not checked after the drain",
+    );
     let is_right = |Check { response, is_of_changed_copy, .. }: &&Check| {
         response.status() == SerialStatus::Stamped
             && [response.seal_matches, response.document_matches] == [!is_of_changed_copy; 2]
     };
     let wrong = checks.iter().find(|check| !is_right(check))?;
     let when = if wrong.is_final { "after the drain" } else { "as soon as it came" };
-    let what = if wrong.is_of_changed_copy { "whose changed copy was not rejected" } else { "that did not verify" };
+    let what = if wrong.is_of_changed_copy {
+        "whose changed copy was not rejected"
+    } else {
+        "that did not verify"
+    };
     Some(format!("got a file {what} {when}"))
 }
 
 fn check_list(id: &str, account: &Account, finding: &mut Finding) {
-    let Some(listed) = &account.listed else { return finding.doubt(1, "accounts were not listed after the drain") };
+    let Some(listed) = &account.listed else {
+        return finding.doubt(1, "accounts were not listed after the drain");
+    };
     let mut stamps: Vec<&Stamp> = account.stamps.iter().collect();
     stamps.sort_by_key(|stamp| Reverse((stamp.order_placed, stamp.place)));
     if !stamps.iter().map(|stamp| &stamp.used).eq(listed) {
-        finding.violated(&[], None, || format!("{id}: the list of its stamps differs from the ledger"));
+        finding.violated(&[], None, || {
+            format!("{id}: the list of its stamps differs from the ledger")
+        });
     }
 }

@@ -54,7 +54,11 @@ impl Attempt {
     fn of(mut upload: Upload, public_key: &[u8]) -> Self {
         let document = sha256(&upload.original);
         let file = sha256(&upload.response.file);
-        let flaw = if upload.response.ending() == Ending::Served { examine(&upload, file, public_key).err() } else { None };
+        let flaw = if upload.response.ending() == Ending::Served {
+            examine(&upload, file, public_key).err()
+        } else {
+            None
+        };
         upload.original = Vec::new();
         upload.response.file = Vec::new();
         Self { upload, document, file, flaw }
@@ -80,14 +84,20 @@ fn examine(
     file: Digest,
     public_key: &[u8],
 ) -> Result<(), &'static str> {
-    let update = response.file.strip_prefix(original.as_slice()).ok_or("does not begin with the original")?;
+    let update = response
+        .file
+        .strip_prefix(original.as_slice())
+        .ok_or("does not begin with the original")?;
     let require = |holds: bool, flaw| if holds { Ok(()) } else { Err(flaw) };
     require(!update.is_empty(), "is only the original")?;
     require(update.len() <= UPDATE_BYTES_MAX, "has an update of more than 15 KB")?;
     let hex: String = file.iter().map(|byte| format!("{byte:02x}")).collect();
     require(response.sha256 == hex, "has another digest than its header states")?;
     if *is_preview {
-        return require(response.code.is_empty() && signature::find(update, CODE_KEY).is_none(), "is a preview with a code");
+        return require(
+            response.code.is_empty() && signature::find(update, CODE_KEY).is_none(),
+            "is a preview with a code",
+        );
     }
     signature::verify(&response.file, original.len(), &response.code, public_key)
 }
@@ -102,11 +112,17 @@ impl Observed {
         let mut seen = Self::default();
         for call in calls {
             match call? {
-                Call::Upload(upload) => seen.account(&upload.account).attempts.push(Attempt::of(*upload, public_key)),
-                Call::Check(check) => {
-                    seen.checks.entry((check.code.clone(), check.file_sha256.clone())).or_default().push(check)
+                Call::Upload(upload) => {
+                    seen.account(&upload.account).attempts.push(Attempt::of(*upload, public_key))
                 }
-                Call::Listing(listing) => seen.account(&listing.account).listed = Some(listing.stamps),
+                Call::Check(check) => seen
+                    .checks
+                    .entry((check.code.clone(), check.file_sha256.clone()))
+                    .or_default()
+                    .push(check),
+                Call::Listing(listing) => {
+                    seen.account(&listing.account).listed = Some(listing.stamps)
+                }
             }
         }
         seen.add_scan(scan, codes)?;
@@ -118,8 +134,14 @@ impl Observed {
     }
 
     /// V1 reports a record that is malformed, or whose order is missing.
-    fn add_scan(&mut self, scan: impl Iterator<Item = io::Result<Item>>, codes: &SerialCodes) -> io::Result<()> {
-        let code = |series: &str, number| series_code(series).map(|series| codes.code(series, number)).unwrap_or_default();
+    fn add_scan(
+        &mut self,
+        scan: impl Iterator<Item = io::Result<Item>>,
+        codes: &SerialCodes,
+    ) -> io::Result<()> {
+        let code = |series: &str, number| {
+            series_code(series).map(|series| codes.code(series, number)).unwrap_or_default()
+        };
         let place = |position: Option<_>| position.map(wire::place).unwrap_or_default();
         let mut orders = Map::default();
         let mut stampings = Vec::new();
@@ -131,7 +153,10 @@ impl Observed {
                 }
                 Item::Stamping(stamping) => stampings.push(stamping),
                 Item::Seals(of_stamp) => of_stamp.files.into_iter().for_each(|seal| {
-                    seals.entry(code(&seal.series_code, seal.number)).or_default().push(seal.sealed_sha256);
+                    seals
+                        .entry(code(&seal.series_code, seal.number))
+                        .or_default()
+                        .push(seal.sealed_sha256);
                 }),
                 _ => {}
             }
@@ -150,7 +175,11 @@ impl Observed {
                 document_ref: stamping.document_ref,
                 stamped_at_ms: stamping.stamped_at_ms,
             };
-            self.account(account).stamps.push(Stamp { used, place: place(stamping.position), order_placed: *order_placed });
+            self.account(account).stamps.push(Stamp {
+                used,
+                place: place(stamping.position),
+                order_placed: *order_placed,
+            });
         }
         self.sealed_elsewhere = seals.into_keys().collect();
         Ok(())

@@ -26,22 +26,41 @@ impl DocumentResults {
         let kills = || faults.iter().filter(|fault| *fault.kind == *FaultKind::KillSealer.name());
         let is_interrupted = |Attempt { upload, .. }: &&Attempt| {
             upload.response.reason == CONNECTION_BROKEN
-                && kills().any(|kill| upload.sent_ns <= kill.undone_ns && kill.injected_ns <= upload.ended_ns)
+                && kills().any(|kill| {
+                    upload.sent_ns <= kill.undone_ns && kill.injected_ns <= upload.ended_ns
+                })
         };
         let mut counts = BTreeMap::new();
-        let mut add = |name: &str, count: usize| *counts.entry(name.to_owned()).or_default() += count as u64;
+        let mut add =
+            |name: &str, count: usize| *counts.entry(name.to_owned()).or_default() += count as u64;
         add("leader_kills", faults.iter().filter(|fault| fault.is_leader_kill()).count());
         for Account { attempts, stamps, .. } in seen.accounts.values() {
             add("uploads", attempts.len());
             add("stamps", stamps.len());
             add("seals", stamps.iter().map(|stamp| stamp.used.sealed_sha256.len()).sum());
             add("interrupted", attempts.iter().filter(is_interrupted).count());
-            add("retried", attempts.iter().filter(|attempt| is_resolved_elsewhere(attempt, attempts)).count());
+            add(
+                "retried",
+                attempts.iter().filter(|attempt| is_resolved_elsewhere(attempt, attempts)).count(),
+            );
             let answered = attempts.iter().filter(|attempt| attempt.upload.response.is_final());
-            answered.map(|attempt| &attempt.upload.use_case).collect::<BTreeSet<_>>().into_iter().for_each(|name| add(name, 1));
+            answered
+                .map(|attempt| &attempt.upload.use_case)
+                .collect::<BTreeSet<_>>()
+                .into_iter()
+                .for_each(|name| add(name, 1));
         }
-        let served = seen.accounts.values().flat_map(|account| &account.attempts).filter(|it| it.has_stamped_file());
-        Self { upload_ms: Spread::of(served.map(|it| ms(it.upload.ended_ns.saturating_sub(it.upload.sent_ns)))), counts }
+        let served = seen
+            .accounts
+            .values()
+            .flat_map(|account| &account.attempts)
+            .filter(|it| it.has_stamped_file());
+        Self {
+            upload_ms: Spread::of(
+                served.map(|it| ms(it.upload.ended_ns.saturating_sub(it.upload.sent_ns))),
+            ),
+            counts,
+        }
     }
 
     pub(crate) fn count(&self, name: &str) -> u64 {
@@ -52,16 +71,24 @@ impl DocumentResults {
 /// Whether its outcome was unknown, and a later attempt at another sealer had a final one.
 fn is_resolved_elsewhere(attempt: &Attempt, attempts: &[Attempt]) -> bool {
     let resolves = |Attempt { upload, .. }: &Attempt| {
-        upload.response.is_final() && upload.sealer != attempt.upload.sealer && upload.sent_ns >= attempt.upload.ended_ns
+        upload.response.is_final()
+            && upload.sealer != attempt.upload.sealer
+            && upload.sent_ns >= attempt.upload.ended_ns
     };
-    attempt.ending() == Ending::Unknown && attempts.iter().any(|other| other.request() == attempt.request() && resolves(other))
+    attempt.ending() == Ending::Unknown
+        && attempts.iter().any(|other| other.request() == attempt.request() && resolves(other))
 }
 
 impl fmt::Display for DocumentResults {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [stamps, seals, uploads, interrupted] =
             ["stamps", "seals", "uploads", "interrupted"].map(|it| grouped(self.count(it)));
-        write!(f, "{stamps} stamps on {seals} files, from {uploads} uploads of which kills interrupted {interrupted}")?;
-        self.upload_ms.map_or(Ok(()), |spread| write!(f, "; time to a stamped file: {}", spread.durations()))
+        write!(
+            f,
+            "{stamps} stamps on {seals} files, from {uploads} uploads of which kills interrupted \
+             {interrupted}"
+        )?;
+        self.upload_ms
+            .map_or(Ok(()), |spread| write!(f, "; time to a stamped file: {}", spread.durations()))
     }
 }

@@ -19,7 +19,8 @@ use crate::history::wire::uploads::sha256;
 
 /// Opens the part of a signature dictionary that names its stamp.
 pub(super) const CODE_KEY: &str = "/Stampede_Code(";
-pub(super) const MESSAGE_DIGEST: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.9.4");
+pub(super) const MESSAGE_DIGEST: ObjectIdentifier =
+    ObjectIdentifier::new_unwrap("1.2.840.113549.1.9.4");
 
 /// The public key of the first certificate in a PEM file.
 pub(super) fn public_key(chain: &Path) -> io::Result<Vec<u8>> {
@@ -33,21 +34,37 @@ pub(super) fn find(bytes: &[u8], text: &str) -> Option<usize> {
 }
 
 /// Checks that the update which begins at `update_at` signs the whole file, in the name of `code`.
-pub(super) fn verify(file: &[u8], update_at: usize, code: &str, public_key: &[u8]) -> Result<(), &'static str> {
+pub(super) fn verify(
+    file: &[u8],
+    update_at: usize,
+    code: &str,
+    public_key: &[u8],
+) -> Result<(), &'static str> {
     let opening = format!("{CODE_KEY}{code})/ByteRange[");
-    let range_at = update_at + find(&file[update_at..], &opening).ok_or("has no signature with its code")? + opening.len();
-    let (hole_at, hole_end) = hole(file, range_at).ok_or("has a signature that does not cover the whole file")?;
-    let signed = signed_data(&file[hole_at + 1..hole_end - 1]).ok_or("has a signature that is not CMS")?;
-    let [signer] = signed.signer_infos.0.as_slice() else { return Err("has a signature without exactly one signer") };
-    let attributes = signer.signed_attrs.as_ref().ok_or("has a signature without signed attributes")?;
+    let range_at = update_at
+        + find(&file[update_at..], &opening).ok_or("has no signature with its code")?
+        + opening.len();
+    let (hole_at, hole_end) =
+        hole(file, range_at).ok_or("has a signature that does not cover the whole file")?;
+    let signed =
+        signed_data(&file[hole_at + 1..hole_end - 1]).ok_or("has a signature that is not CMS")?;
+    let [signer] = signed.signer_infos.0.as_slice() else {
+        return Err("has a signature without exactly one signer");
+    };
+    let attributes =
+        signer.signed_attrs.as_ref().ok_or("has a signature without signed attributes")?;
     let stated = attributes.iter().find(|attribute| attribute.oid == MESSAGE_DIGEST);
-    let stated = stated.and_then(|attribute| attribute.values.get(0)?.decode_as::<OctetString>().ok());
-    if stated.is_none_or(|stated| stated.as_bytes() != sha256(&[&file[..hole_at], &file[hole_end..]].concat())) {
+    let stated =
+        stated.and_then(|attribute| attribute.values.get(0)?.decode_as::<OctetString>().ok());
+    if stated.is_none_or(|stated| {
+        stated.as_bytes() != sha256(&[&file[..hole_at], &file[hole_end..]].concat())
+    }) {
         return Err("has a signature of other bytes");
     }
     let message = attributes.to_der().map_err(|_| "has a signature that is not CMS")?;
     let key = UnparsedPublicKey::new(&ECDSA_P256_SHA256_ASN1, public_key);
-    key.verify(&message, signer.signature.as_bytes()).map_err(|_| "has a signature that the run's key did not make")
+    key.verify(&message, signer.signature.as_bytes())
+        .map_err(|_| "has a signature that the run's key did not make")
 }
 
 /// The bounds of the string that the byte range at `range_at` leaves out, if that is its own
@@ -55,7 +72,10 @@ pub(super) fn verify(file: &[u8], update_at: usize, code: &str, public_key: &[u8
 fn hole(file: &[u8], range_at: usize) -> Option<(usize, usize)> {
     const CLOSING: &str = "]/Contents<";
     let range_end = range_at + find(&file[range_at..], CLOSING)?;
-    let numbers = std::str::from_utf8(&file[range_at..range_end]).ok()?.split_whitespace().map(|word| word.parse().ok());
+    let numbers = std::str::from_utf8(&file[range_at..range_end])
+        .ok()?
+        .split_whitespace()
+        .map(|word| word.parse().ok());
     let numbers: Vec<usize> = numbers.collect::<Option<_>>()?;
     let hole_at = range_end + CLOSING.len() - 1;
     let hole_end = hole_at + find(&file[hole_at..], ">")? + 1;

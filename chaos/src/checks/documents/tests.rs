@@ -31,7 +31,12 @@ const REFUSED: usize = 3;
 fn key_pair() -> EcdsaKeyPair {
     let algorithm = &ECDSA_P256_SHA256_ASN1_SIGNING;
     let random = SystemRandom::new();
-    EcdsaKeyPair::from_pkcs8(algorithm, EcdsaKeyPair::generate_pkcs8(algorithm, &random).unwrap().as_ref(), &random).unwrap()
+    EcdsaKeyPair::from_pkcs8(
+        algorithm,
+        EcdsaKeyPair::generate_pkcs8(algorithm, &random).unwrap().as_ref(),
+        &random,
+    )
+    .unwrap()
 }
 
 fn hex(bytes: &[u8]) -> String {
@@ -39,13 +44,20 @@ fn hex(bytes: &[u8]) -> String {
 }
 
 fn cms(key: &EcdsaKeyPair, message: &[u8]) -> Vec<u8> {
-    let algorithm = |oid| AlgorithmIdentifierOwned { oid: ObjectIdentifier::new_unwrap(oid), parameters: None };
+    let algorithm =
+        |oid| AlgorithmIdentifierOwned { oid: ObjectIdentifier::new_unwrap(oid), parameters: None };
     let digest = Any::encode_from(&OctetString::new(sha256(message)).unwrap()).unwrap();
-    let attributes = SetOfVec::try_from([Attribute { oid: MESSAGE_DIGEST, values: [digest].try_into().unwrap() }]).unwrap();
+    let attributes = SetOfVec::try_from([Attribute {
+        oid: MESSAGE_DIGEST,
+        values: [digest].try_into().unwrap(),
+    }])
+    .unwrap();
     let signature = key.sign(&SystemRandom::new(), &attributes.to_der().unwrap()).unwrap();
     let signer = SignerInfo {
         version: CmsVersion::V3,
-        sid: SignerIdentifier::SubjectKeyIdentifier(SubjectKeyIdentifier(OctetString::new([1]).unwrap())),
+        sid: SignerIdentifier::SubjectKeyIdentifier(SubjectKeyIdentifier(
+            OctetString::new([1]).unwrap(),
+        )),
         digest_alg: algorithm("2.16.840.1.101.3.4.2.1"),
         signed_attrs: Some(attributes),
         signature_algorithm: algorithm("1.2.840.10045.4.3.2"),
@@ -68,11 +80,14 @@ fn cms(key: &EcdsaKeyPair, message: &[u8]) -> Vec<u8> {
 /// `original`, then `label`, then a signature of it all.
 fn signed(key: &EcdsaKeyPair, original: &str, label: &str) -> Vec<u8> {
     const HEX_DIGITS: usize = 600;
-    let head = |range: &str| format!("{original}{label}{CODE_KEY}{})/ByteRange[{range:<30}]/Contents", code(100));
+    let head = |range: &str| {
+        format!("{original}{label}{CODE_KEY}{})/ByteRange[{range:<30}]/Contents", code(100))
+    };
     let hole_at = head("").len();
     let tail = ">>%%EOF";
     let head = head(&format!("0 {hole_at} {} {}", hole_at + HEX_DIGITS + 2, tail.len()));
-    format!("{head}<{:0<HEX_DIGITS$}>{tail}", hex(&cms(key, format!("{head}{tail}").as_bytes()))).into_bytes()
+    format!("{head}<{:0<HEX_DIGITS$}>{tail}", hex(&cms(key, format!("{head}{tail}").as_bytes())))
+        .into_bytes()
 }
 
 fn code(number: u64) -> String {
@@ -80,7 +95,14 @@ fn code(number: u64) -> String {
 }
 
 fn served(file: Vec<u8>, code: String) -> Response {
-    Response { status: 200, code, order_id: ORDER.into(), sha256: hex(&sha256(&file)), file, ..Response::default() }
+    Response {
+        status: 200,
+        code,
+        order_id: ORDER.into(),
+        sha256: hex(&sha256(&file)),
+        file,
+        ..Response::default()
+    }
 }
 
 fn problem(reason: &str, effect: &str) -> Response {
@@ -92,13 +114,30 @@ fn used(number: u64, original: &str, reference: &str) -> UsedStamp {
     let series_code = "A24".into();
     let document_sha256 = sha256(original.as_bytes()).to_vec();
     let document_ref = reference.into();
-    UsedStamp { order_id, series_code, number, code: code(number), document_sha256, document_ref, ..UsedStamp::default() }
+    UsedStamp {
+        order_id,
+        series_code,
+        number,
+        code: code(number),
+        document_sha256,
+        document_ref,
+        ..UsedStamp::default()
+    }
 }
 
 fn fault(kind: &str) -> Window {
     let kind = kind.into();
     let healthy_ns = None;
-    Window { fault: 1, kind, injected_ns: 15, fired_ns: 15, healthy_ns, undone_ns: 50, on_leader: true, targets: 1 }
+    Window {
+        fault: 1,
+        kind,
+        injected_ns: 15,
+        fired_ns: 15,
+        healthy_ns,
+        undone_ns: 50,
+        on_leader: true,
+        targets: 1,
+    }
 }
 
 struct Run {
@@ -131,19 +170,44 @@ impl Run {
             ..Upload::default()
         };
         let uploads = vec![
-            upload("letter", "a", 1, Response { reason: CONNECTION_BROKEN.into(), ..Response::default() }),
+            upload(
+                "letter",
+                "a",
+                1,
+                Response { reason: CONNECTION_BROKEN.into(), ..Response::default() },
+            ),
             upload("letter", "a", 2, served(file.clone(), code(100))),
-            Upload { is_preview: true, ..upload("draft", "", 1, served(b"draft specimen".into(), String::new())) },
-            Upload { refusal: "NOT_A_PDF".into(), ..upload("junk", "", 1, problem("NOT_A_PDF", "none")) },
+            Upload {
+                is_preview: true,
+                ..upload("draft", "", 1, served(b"draft specimen".into(), String::new()))
+            },
+            Upload {
+                refusal: "NOT_A_PDF".into(),
+                ..upload("junk", "", 1, problem("NOT_A_PDF", "none"))
+            },
         ];
         let check = |(is_final, is_of_changed_copy): (bool, bool)| {
             let status = SerialStatus::Stamped.into();
             let seal_matches = !is_of_changed_copy;
-            let response = VerifySerialResponse { status, seal_matches, document_matches: seal_matches, ..Default::default() };
-            Check { code: code(100), file_sha256: sha256(&file).to_vec(), is_of_changed_copy, is_final, response }
+            let response = VerifySerialResponse {
+                status,
+                seal_matches,
+                document_matches: seal_matches,
+                ..Default::default()
+            };
+            Check {
+                code: code(100),
+                file_sha256: sha256(&file).to_vec(),
+                is_of_changed_copy,
+                is_final,
+                response,
+            }
         };
         let checks = [(false, false), (true, false), (true, true)].map(check).into();
-        let stamps = vec![UsedStamp { sealed_sha256: vec![sha256(&file).to_vec()], ..used(100, "letter", "a") }];
+        let stamps = vec![UsedStamp {
+            sealed_sha256: vec![sha256(&file).to_vec()],
+            ..used(100, "letter", "a")
+        }];
         let faults = vec![fault("kill-sealer"), fault("kill-leader")];
         Self { key, uploads, stamps, listed: None, checks, faults, shown: vec![(100, 18)] }
     }
@@ -155,14 +219,38 @@ impl Run {
     }
 
     fn scan(&self) -> Vec<Item> {
-        let mut items = vec![Item::Order(Order { order_id: ORDER.into(), account_id: ACCOUNT.into(), ..Order::default() })];
+        let mut items = vec![Item::Order(Order {
+            order_id: ORDER.into(),
+            account_id: ACCOUNT.into(),
+            ..Order::default()
+        })];
         for used in self.stamps.iter().cloned() {
-            let UsedStamp { order_id, series_code, number, document_sha256, document_ref, sealed_sha256, .. } = used;
-            let seal = |sealed_sha256| Seal { series_code: series_code.clone(), number, sealed_sha256, ..Seal::default() };
+            let UsedStamp {
+                order_id,
+                series_code,
+                number,
+                document_sha256,
+                document_ref,
+                sealed_sha256,
+                ..
+            } = used;
+            let seal = |sealed_sha256| Seal {
+                series_code: series_code.clone(),
+                number,
+                sealed_sha256,
+                ..Seal::default()
+            };
             items.push(Item::Seals(Seals { files: sealed_sha256.into_iter().map(seal).collect() }));
             let position = Some(Position { log_index: number, offset: 0 });
-            let stamping =
-                Stamping { order_id, series_code, number, document_sha256, document_ref, position, ..Default::default() };
+            let stamping = Stamping {
+                order_id,
+                series_code,
+                number,
+                document_sha256,
+                document_ref,
+                position,
+                ..Default::default()
+            };
             items.push(Item::Stamping(stamping));
         }
         items
@@ -174,13 +262,27 @@ fn checked(alter: impl FnOnce(&mut Run)) -> (Finding, DocumentResults) {
     alter(&mut run);
     let scan = run.scan();
     let own = run.stamps.into_iter().rev().filter(|used| used.order_id == ORDER);
-    let listing = Call::Listing(Listing { account: ACCOUNT.into(), stamps: run.listed.unwrap_or_else(|| own.collect()) });
+    let listing = Call::Listing(Listing {
+        account: ACCOUNT.into(),
+        stamps: run.listed.unwrap_or_else(|| own.collect()),
+    });
     let uploads = run.uploads.into_iter().map(|upload| Call::Upload(Box::new(upload)));
     let calls = uploads.chain(run.checks.into_iter().map(Call::Check)).chain([listing]);
-    let seen = Observed::of(calls.map(Ok), scan.into_iter().map(Ok), &CODES, run.key.public_key().as_ref()).unwrap();
+    let seen = Observed::of(
+        calls.map(Ok),
+        scan.into_iter().map(Ok),
+        &CODES,
+        run.key.public_key().as_ref(),
+    )
+    .unwrap();
     let results = DocumentResults::of(&seen, &run.faults);
-    let required = ["plain", "stamps", "interrupted", "retried", "leader_kills"].map(|name| (name.to_owned(), 1)).into();
-    (check(&seen, &CommitProgress::of(&run.shown.into_iter().collect()), &results, &required), results)
+    let required = ["plain", "stamps", "interrupted", "retried", "leader_kills"]
+        .map(|name| (name.to_owned(), 1))
+        .into();
+    (
+        check(&seen, &CommitProgress::of(&run.shown.into_iter().collect()), &results, &required),
+        results,
+    )
 }
 
 type Row = (fn(&mut Run), &'static str);
@@ -189,7 +291,10 @@ type Row = (fn(&mut Run), &'static str);
 fn assert_violations(rows: &[Row]) {
     for (alter, expected) in rows {
         let shown = checked(alter).0.shown;
-        assert!(matches!(&shown[..], [only] if only.text.contains(expected)), "{expected}: {shown:?}");
+        assert!(
+            matches!(&shown[..], [only] if only.text.contains(expected)),
+            "{expected}: {shown:?}"
+        );
     }
 }
 
@@ -197,19 +302,33 @@ fn assert_violations(rows: &[Row]) {
 fn clean_run_holds() {
     let (finding, results) = checked(|_| {});
     assert_eq!((finding.shown, finding.inconclusive, finding.checked), (vec![], vec![], 5));
-    assert!(results.to_string().starts_with("1 stamps on 1 files, from 4 uploads of which kills interrupted 1"), "{results}");
+    assert!(
+        results
+            .to_string()
+            .starts_with("1 stamps on 1 files, from 4 uploads of which kills interrupted 1"),
+        "{results}"
+    );
 }
 
 #[test]
 fn stamp_needs_a_request_that_may_have_used_it() {
     assert_violations(&[
-        (|run| run.stamps.push(used(101, "letter, rendered again", "a")), "has the same reference as"),
-        (|run| run.stamps.push(used(101, "letter", "")), "has no reference, and is on the same document as"),
+        (
+            |run| run.stamps.push(used(101, "letter, rendered again", "a")),
+            "has the same reference as",
+        ),
+        (
+            |run| run.stamps.push(used(101, "letter", "")),
+            "has no reference, and is on the same document as",
+        ),
         (|run| run.stamps.push(used(101, "letter", "b")), "before any request asked for it"),
         (|run| run.shown = vec![(100, 5)], "before any request asked for it"),
         (|run| run.stamps.push(used(101, "draft", "")), "was used by a preview"),
         (|run| run.stamps.push(used(101, "junk", "")), "reported to have no effect: NOT_A_PDF"),
-        (|run| run.uploads[BROKEN].response = problem("OVERLOADED", "retry"), "reported to have no effect: OVERLOADED"),
+        (
+            |run| run.uploads[BROKEN].response = problem("OVERLOADED", "retry"),
+            "reported to have no effect: OVERLOADED",
+        ),
         (
             |run| {
                 run.uploads[REFUSED].response = Response::default();
@@ -225,11 +344,21 @@ fn served_file_is_in_the_ledger_and_no_other_is() {
     assert_violations(&[
         (|run| run.stamps.clear(), "which the account has not used"),
         (|run| run.stamps[0].sealed_sha256.clear(), "is no seal of stamp"),
-        (|run| run.uploads[SERVED].response.order_id.clear(), "for another document, reference or order"),
-        (|run| run.stamps[0].sealed_sha256.push(vec![9; 32]), "has a seal of a file that no request got"),
+        (
+            |run| run.uploads[SERVED].response.order_id.clear(),
+            "for another document, reference or order",
+        ),
+        (
+            |run| run.stamps[0].sealed_sha256.push(vec![9; 32]),
+            "has a seal of a file that no request got",
+        ),
         (
             |run| {
-                run.stamps.push(UsedStamp { order_id: "other".into(), sealed_sha256: vec![vec![9; 32]], ..used(101, "", "") })
+                run.stamps.push(UsedStamp {
+                    order_id: "other".into(),
+                    sealed_sha256: vec![vec![9; 32]],
+                    ..used(101, "", "")
+                })
             },
             "its buyer sent no document",
         ),
@@ -237,7 +366,10 @@ fn served_file_is_in_the_ledger_and_no_other_is() {
             |run| {
                 let file = signed(&run.key, "letter", "other label");
                 run.stamps[0].sealed_sha256.push(sha256(&file).to_vec());
-                run.uploads.push(Upload { response: served(file, code(100)), ..run.uploads[SERVED].clone() });
+                run.uploads.push(Upload {
+                    response: served(file, code(100)),
+                    ..run.uploads[SERVED].clone()
+                });
             },
             "got different files for the same request",
         ),
@@ -247,9 +379,15 @@ fn served_file_is_in_the_ledger_and_no_other_is() {
 #[test]
 fn outcome_is_the_one_that_the_file_deserves() {
     assert_violations(&[
-        (|run| run.uploads[REFUSED].refusal.clear(), "was refused with NOT_A_PDF, but must be accepted"),
+        (
+            |run| run.uploads[REFUSED].refusal.clear(),
+            "was refused with NOT_A_PDF, but must be accepted",
+        ),
         (|run| run.uploads[REFUSED].refusal = "PDF_DAMAGED".into(), "and not with PDF_DAMAGED"),
-        (|run| run.uploads[PREVIEW].refusal = "PDF_DAMAGED".into(), "was accepted, but must be refused"),
+        (
+            |run| run.uploads[PREVIEW].refusal = "PDF_DAMAGED".into(),
+            "was accepted, but must be refused",
+        ),
         (|run| run.uploads[BROKEN].response = problem("", ""), "got the status 422, but no effect"),
     ]);
 }
@@ -257,13 +395,22 @@ fn outcome_is_the_one_that_the_file_deserves() {
 #[test]
 fn file_is_the_original_and_a_small_update_that_signs_it_all() {
     fn replaced(run: &Run, from: &str, to: &str) -> Vec<u8> {
-        String::from_utf8(signed(&run.key, "letter", "label")).unwrap().replace(from, to).into_bytes()
+        String::from_utf8(signed(&run.key, "letter", "label"))
+            .unwrap()
+            .replace(from, to)
+            .into_bytes()
     }
     assert_violations(&[
         (|run| run.serve(signed(&run.key, "better", "label")), "does not begin with the original"),
         (|run| run.serve(b"letter".into()), "is only the original"),
-        (|run| run.serve(signed(&run.key, "letter", &" ".repeat(UPDATE_BYTES_MAX))), "more than 15 KB"),
-        (|run| run.uploads[SERVED].response.sha256.clear(), "another digest than its header states"),
+        (
+            |run| run.serve(signed(&run.key, "letter", &" ".repeat(UPDATE_BYTES_MAX))),
+            "more than 15 KB",
+        ),
+        (
+            |run| run.uploads[SERVED].response.sha256.clear(),
+            "another digest than its header states",
+        ),
         (|run| run.uploads[PREVIEW].response.code = code(100), "is a preview with a code"),
         (|run| run.serve(replaced(run, &code(100), &code(101))), "has no signature with its code"),
         (|run| run.serve(replaced(run, "%%EOF", "%%EOF more")), "does not cover the whole file"),
@@ -277,7 +424,10 @@ fn file_is_the_original_and_a_small_update_that_signs_it_all() {
 fn public_calls_agree_with_the_files() {
     assert_violations(&[
         (|run| run.checks[0].response.seal_matches = false, "did not verify as soon as it came"),
-        (|run| run.checks[1].response.set_status(SerialStatus::Issued), "did not verify after the drain"),
+        (
+            |run| run.checks[1].response.set_status(SerialStatus::Issued),
+            "did not verify after the drain",
+        ),
         (|run| run.checks[2].response.document_matches = true, "changed copy was not rejected"),
         (|run| run.listed = Some(Vec::new()), "the list of its stamps differs"),
         (|run| run.listed = Some(vec![used(100, "letter", "a")]), "the list of its stamps differs"),
@@ -288,7 +438,10 @@ fn public_calls_agree_with_the_files() {
 fn unknown_outcome_or_missing_coverage_is_inconclusive() {
     let rows: [Row; 5] = [
         // Its stamp and its seal are then no violation.
-        (|run| drop(run.uploads.remove(SERVED)), "1 uploads belong to requests that never got a final response"),
+        (
+            |run| drop(run.uploads.remove(SERVED)),
+            "1 uploads belong to requests that never got a final response",
+        ),
         (|run| run.checks.truncate(2), "1 stamped files were not checked after the drain"),
         (|run| drop(run.faults.remove(0)), "`interrupted` is 0"),
         (|run| run.faults.truncate(1), "`leader_kills` is 0"),
@@ -296,6 +449,9 @@ fn unknown_outcome_or_missing_coverage_is_inconclusive() {
     ];
     for (alter, expected) in rows {
         let Finding { shown, inconclusive, .. } = checked(alter).0;
-        assert!(shown.is_empty() && inconclusive.iter().any(|why| why.contains(expected)), "{shown:?} {inconclusive:?}");
+        assert!(
+            shown.is_empty() && inconclusive.iter().any(|why| why.contains(expected)),
+            "{shown:?} {inconclusive:?}"
+        );
     }
 }

@@ -85,7 +85,8 @@ impl CallSummary {
     pub fn of(op: &Op) -> Self {
         let invoke = &op.invoke;
         let known = op.known();
-        let (standing, index) = known.map_or((Known::Nothing, 0), |answer| Known::of(&answer.outcome));
+        let (standing, index) =
+            known.map_or((Known::Nothing, 0), |answer| Known::of(&answer.outcome));
         Self {
             invoked_ns: invoke.at_ns,
             intended_ns: invoke.intended_ns,
@@ -156,7 +157,9 @@ impl Known {
                 (known, written.receipt.place.log_index)
             }
             Outcome::Refused { place: Some(place), .. } => (Self::RefusedThere, place.log_index),
-            Outcome::Read(read) => read.read_index.map_or((Self::Placeless, 0), |index| (Self::Read, index)),
+            Outcome::Read(read) => {
+                read.read_index.map_or((Self::Placeless, 0), |index| (Self::Read, index))
+            }
             Outcome::Refused { place: None, .. } => (Self::Placeless, 0),
             Outcome::NotDone { reason } if **reason == *OVERLOADED => (Self::Shed, 0),
             Outcome::NotDone { reason } if **reason == *NOT_IN_TIME => (Self::NotInTime, 0),

@@ -14,8 +14,8 @@ use super::shard_keys::ShardKeys;
 use super::shards::{Listed, Page, Piece};
 use super::spill::Sorter;
 use crate::history::{
-    HistoryReader, Invoke, OpId, Outcome, PaymentName, Phase, ProviderEvent, ProviderStep, Purpose, Read, ReadAnswer, Record,
-    Request, Return, WriteAnswer, Written,
+    HistoryReader, Invoke, OpId, Outcome, PaymentName, Phase, ProviderEvent, ProviderStep, Purpose,
+    Read, ReadAnswer, Record, Request, Return, WriteAnswer, Written,
 };
 use crate::limits;
 use crate::util::hash::Map;
@@ -59,7 +59,9 @@ impl<'a> Calls<'a> {
     /// in the evidence.
     pub(super) fn read(mut self, path: &Path, until_ns: u64) {
         let reader = match HistoryReader::open(path) {
-            Ok(reader) => reader.take_while(move |record| !record.as_ref().is_ok_and(|record| at_ns(record) > until_ns)),
+            Ok(reader) => reader.take_while(move |record| {
+                !record.as_ref().is_ok_and(|record| at_ns(record) > until_ns)
+            }),
             Err(cause) => return self.evidence.gaps.push(cause.to_string()),
         };
         std::thread::scope(|scope| {
@@ -89,12 +91,16 @@ impl<'a> Calls<'a> {
             Record::Fault(event) => self.evidence.faults.push(event),
             Record::Process(event) => self.evidence.processes.push(event),
             Record::Status(sample) => self.evidence.statuses.push(*sample),
-            Record::Digest { node, log_index, digest, .. } => self.evidence.digests.push((node, log_index, digest)),
+            Record::Digest { node, log_index, digest, .. } => {
+                self.evidence.digests.push((node, log_index, digest))
+            }
             Record::Phase { at_ns, phase } => self.evidence.phases.push((at_ns, phase)),
             Record::RealTotals(sample) => self.evidence.real_totals.push(*sample),
             Record::Present { first, state, .. } => self.reads.present_states.push((first, state)),
             Record::MachineSync(sync) => self.evidence.machine_syncs.push(sync),
-            Record::Footprint { at_ns, node, taken } => self.evidence.footprints.entry(node).or_default().push((at_ns, taken)),
+            Record::Footprint { at_ns, node, taken } => {
+                self.evidence.footprints.entry(node).or_default().push((at_ns, taken))
+            }
         }
     }
 
@@ -104,8 +110,10 @@ impl<'a> Calls<'a> {
         let to_sort = match event.step {
             ProviderStep::NoticeSent { op, .. } => self.notices.insert(op.0, event),
             ProviderStep::NoticeAnswered { op, .. } => {
-                if let Some(other) =
-                    self.notices.remove(&op.0).filter(|sent| (&sent.payment, sent.order) != (&event.payment, event.order))
+                if let Some(other) = self
+                    .notices
+                    .remove(&op.0)
+                    .filter(|sent| (&sent.payment, sent.order) != (&event.payment, event.order))
                 {
                     self.book(other);
                 }
@@ -125,7 +133,10 @@ impl<'a> Calls<'a> {
     fn open(&mut self, invoke: Invoke) {
         let OpId(id) = invoke.op;
         let Some(at) = self.number(id) else {
-            return self.evidence.gaps.push(format!("op {id} is numbered far beyond the calls before it"));
+            return self
+                .evidence
+                .gaps
+                .push(format!("op {id} is numbered far beyond the calls before it"));
         };
         if self.nth_of[at] != NO_CALL {
             self.evidence.gaps.push(format!("op {id} was called twice: a bug in the drill tool"));
@@ -135,7 +146,9 @@ impl<'a> Calls<'a> {
         {
             self.evidence.series.entry(series).or_insert((first_number, capacity));
         }
-        if let (Some(loss), Request::RedeemReceipt { .. }) = (&mut self.evidence.loss, &invoke.request) {
+        if let (Some(loss), Request::RedeemReceipt { .. }) =
+            (&mut self.evidence.loss, &invoke.request)
+        {
             loss.note_receipt();
         }
         match invoke.request {
@@ -163,10 +176,16 @@ impl<'a> Calls<'a> {
 
     fn take_answer(&mut self, answer: Return, is_late: bool) {
         let OpId(id) = answer.op;
-        let nth = usize::try_from(id).ok().and_then(|at| self.nth_of.get(at)).copied().filter(|nth| *nth != NO_CALL);
+        let nth = usize::try_from(id)
+            .ok()
+            .and_then(|at| self.nth_of.get(at))
+            .copied()
+            .filter(|nth| *nth != NO_CALL);
         let Some(nth) = nth else {
             self.evidence.lacks_calls = true;
-            self.evidence.gaps.push(format!("op {id} was answered but never called: the history lacks a record"));
+            self.evidence
+                .gaps
+                .push(format!("op {id} was answered but never called: the history lacks a record"));
             return;
         };
         let mut answer = Answered { at_ns: answer.at_ns, outcome: answer.outcome, is_late };
@@ -203,17 +222,23 @@ impl<'a> Calls<'a> {
                     self.reads.put(&op, read);
                     self.split_page(op.id(), read);
                 }
-                Outcome::Written(Written { answer: WriteAnswer::Recorded { serials: Some(serials), .. }, .. })
-                    if op.invoke.batch != 0 =>
-                {
+                Outcome::Written(Written {
+                    answer: WriteAnswer::Recorded { serials: Some(serials), .. },
+                    ..
+                }) if op.invoke.batch != 0 => {
                     self.batched.push((op.invoke.batch, op.nth, serials.quantity));
                 }
                 _ => {}
             }
         }
         op.invoke.request.use_first_id();
-        let shard = self.keys.of_call(&op.invoke.request).or_else(|| self.shard_of_answer(&op)).unwrap_or(0);
-        self.shard_of[op.nth as usize] = u16::try_from(shard).expect("the number of shards is bounded");
+        let shard = self
+            .keys
+            .of_call(&op.invoke.request)
+            .or_else(|| self.shard_of_answer(&op))
+            .unwrap_or(0);
+        self.shard_of[op.nth as usize] =
+            u16::try_from(shard).expect("the number of shards is bounded");
         self.sorter.put(shard, &Piece::Call(op));
     }
 
@@ -235,7 +260,8 @@ impl<'a> Calls<'a> {
         match &read.answer {
             ReadAnswer::Orders { orders, .. } => {
                 for order in orders {
-                    self.sorter.put(self.keys.of_order(order.order), &piece(Page::Order(order.clone())));
+                    self.sorter
+                        .put(self.keys.of_order(order.order), &piece(Page::Order(order.clone())));
                 }
             }
             ReadAnswer::Payments { payments, .. } => {
@@ -264,7 +290,9 @@ impl<'a> Calls<'a> {
         for op in left {
             // Every sender records a response or a timeout before the tool exits.
             if !self.evidence.history_is_cut && op.answers.iter().all(|answer| answer.is_late) {
-                self.evidence.gaps.push(format!("op {} has no return: the history lacks a record", op.id()));
+                self.evidence
+                    .gaps
+                    .push(format!("op {} has no return: the history lacks a record", op.id()));
             }
             self.close(op);
         }
@@ -308,7 +336,9 @@ impl Evidence {
 
 fn charged(record: &Record) -> Option<&PaymentName> {
     match record {
-        Record::Provider(ProviderEvent { payment, step: ProviderStep::ChargeAccepted, .. }) => Some(payment),
+        Record::Provider(ProviderEvent { payment, step: ProviderStep::ChargeAccepted, .. }) => {
+            Some(payment)
+        }
         _ => None,
     }
 }

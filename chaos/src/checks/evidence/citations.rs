@@ -26,10 +26,12 @@ impl Citations {
     /// A file that was read before cannot be read again.
     pub fn read(folder: &RunFolder, log: &Log, findings: &[Finding]) -> io::Result<Self> {
         let shown = || findings.iter().flat_map(|finding| &finding.shown);
-        let wanted: BTreeSet<u64> = shown().flat_map(|shown| shown.ops.iter().copied()).take(READ_MAX).collect();
+        let wanted: BTreeSet<u64> =
+            shown().flat_map(|shown| shown.ops.iter().copied()).take(READ_MAX).collect();
         let ops = if wanted.is_empty() { BTreeMap::new() } else { read_ops(folder, &wanted)? };
         let of_ops = ops.values().flat_map(places).map(|place| place.log_index);
-        let indexes: BTreeSet<u64> = shown().filter_map(|shown| shown.log_index).chain(of_ops).take(READ_MAX).collect();
+        let indexes: BTreeSet<u64> =
+            shown().filter_map(|shown| shown.log_index).chain(of_ops).take(READ_MAX).collect();
         Ok(Self { ops, entries: log.read_some(&indexes)? })
     }
 }

@@ -10,7 +10,8 @@ use super::call_timing::{CallSummary, Known, OutcomeKind, shown_index};
 use super::open_orders::OpenOrders;
 use crate::history::restore::RecoveryFacts;
 use crate::history::{
-    Invoke, OrderId, OrderSeen, Outcome, PaymentName, ReadAnswer, Record, Request, RestoreFacts, SeriesCode, Text, WriteAnswer,
+    Invoke, OrderId, OrderSeen, Outcome, PaymentName, ReadAnswer, Record, Request, RestoreFacts,
+    SeriesCode, Text, WriteAnswer,
 };
 use crate::model::Log;
 use crate::util::hash::{Map, Set};
@@ -111,10 +112,15 @@ impl Loss {
     pub(super) fn covers_sample(&self, record: &Record) -> bool {
         match record {
             Record::Status(sample) => {
-                self.is_old(sample.at_ns) && (sample.applied_index > self.kept_through() || sample.term > self.kept_term)
+                self.is_old(sample.at_ns)
+                    && (sample.applied_index > self.kept_through() || sample.term > self.kept_term)
             }
-            Record::Present { at_ns, state, .. } => self.is_old(*at_ns) && state.read_index > self.kept_through(),
-            Record::Digest { at_ns, log_index, .. } => self.is_old(*at_ns) && *log_index > self.kept_through(),
+            Record::Present { at_ns, state, .. } => {
+                self.is_old(*at_ns) && state.read_index > self.kept_through()
+            }
+            Record::Digest { at_ns, log_index, .. } => {
+                self.is_old(*at_ns) && *log_index > self.kept_through()
+            }
             _ => false,
         }
     }
@@ -128,7 +134,10 @@ impl Loss {
         if shown_index(&answer.outcome).is_none_or(|index| index <= self.kept_through()) {
             return;
         }
-        let kind = match std::mem::replace(&mut answer.outcome, Outcome::NotDone { reason: LOST.into() }) {
+        let kind = match std::mem::replace(
+            &mut answer.outcome,
+            Outcome::NotDone { reason: LOST.into() },
+        ) {
             Outcome::Written(written) => {
                 self.note_lost_write(invoke, &written.answer);
                 OutcomeKind::Written
@@ -144,15 +153,26 @@ impl Loss {
 
     fn note_new(&mut self, invoke: &Invoke, outcome: &Outcome) {
         match (&invoke.request, outcome) {
-            // A node that has just joined has not applied the restore. V11 checks its answer at its index.
+            // A node that has just joined has not applied the restore. V11 checks its answer at its
+            // index.
             (Request::VerifySerial { .. }, Outcome::Read(read))
-                if !invoke.request.is_linearizable() && read.read_index.is_some_and(|index| index <= self.kept_through()) => {}
+                if !invoke.request.is_linearizable()
+                    && read.read_index.is_some_and(|index| index <= self.kept_through()) => {}
             (Request::VerifySerial { code, .. }, Outcome::Read(read)) if !self.has_receipts => {
                 let is_in_gap = read.answer == ReadAnswer::SerialInGap;
-                self.verifications.push(Verification { op: invoke.op.0, code: code.clone(), is_in_gap });
+                self.verifications.push(Verification {
+                    op: invoke.op.0,
+                    code: code.clone(),
+                    is_in_gap,
+                });
             }
-            (_, Outcome::Written(written)) if written.receipt.place.log_index > self.kept_through() => {
-                self.new_issues += u64::from(matches!(written.answer, WriteAnswer::Recorded { serials: Some(_), .. }));
+            (_, Outcome::Written(written))
+                if written.receipt.place.log_index > self.kept_through() =>
+            {
+                self.new_issues += u64::from(matches!(
+                    written.answer,
+                    WriteAnswer::Recorded { serials: Some(_), .. }
+                ));
             }
             _ => {}
         }
@@ -160,9 +180,10 @@ impl Loss {
 
     fn note_lost_write(&mut self, invoke: &Invoke, answer: &WriteAnswer) {
         let (order, series, first, quantity, is_issue) = match (&invoke.request, answer) {
-            (Request::RecordPayment { order, .. }, WriteAnswer::Recorded { serials: Some(serials), .. }) => {
-                (*order, serials.series, serials.first_number, serials.quantity, true)
-            }
+            (
+                Request::RecordPayment { order, .. },
+                WriteAnswer::Recorded { serials: Some(serials), .. },
+            ) => (*order, serials.series, serials.first_number, serials.quantity, true),
             (Request::StampDocument { order, .. }, WriteAnswer::Stamped { series, number, .. }) => {
                 (*order, *series, *number, 1, false)
             }
@@ -182,7 +203,9 @@ impl Loss {
         };
         match answer {
             ReadAnswer::Order(order) => self.serials.extend(held(order)),
-            ReadAnswer::Orders { orders, .. } => self.serials.extend(orders.iter().filter_map(held)),
+            ReadAnswer::Orders { orders, .. } => {
+                self.serials.extend(orders.iter().filter_map(held))
+            }
             ReadAnswer::RefundsDue { refunds, .. } => {
                 let kept_through = self.kept_through();
                 let lost = refunds.iter().filter(|refund| refund.due.log_index > kept_through);

@@ -25,8 +25,8 @@ use std::path::Path;
 
 use crate::history::restore::RecoveryFacts;
 use crate::history::{
-    EarlierRun, FaultEvent, Footprint, MachineSync, Phase, ProcessEvent, RealTotals, RestoreFacts, RunFacts, RunFolder,
-    SeriesCode, StatusSample, Text,
+    EarlierRun, FaultEvent, Footprint, MachineSync, Phase, ProcessEvent, RealTotals, RestoreFacts,
+    RunFacts, RunFolder, SeriesCode, StatusSample, Text,
 };
 use crate::model::Log;
 use crate::util::hash::{Map, Set};
@@ -109,7 +109,11 @@ impl Parts {
     /// # Errors
     /// A scratch file cannot be written.
     pub(crate) fn into_shards(self, evidence: &mut Evidence) -> io::Result<Shards> {
-        Ok(Shards { count: self.lots, pieces: self.pieces, scanned: self.scans.finish(&self.links, evidence)? })
+        Ok(Shards {
+            count: self.lots,
+            pieces: self.pieces,
+            scanned: self.scans.finish(&self.links, evidence)?,
+        })
     }
 }
 
@@ -120,7 +124,8 @@ impl Evidence {
     /// # Errors
     /// `run.json` cannot be read, or a scratch file cannot be written, so nothing can be checked.
     pub fn read(folder: &RunFolder, scratch: &Scratch) -> io::Result<(Self, Parts)> {
-        let mut evidence = Self { facts: RunFacts::read(folder)?, history_is_cut: true, ..Self::default() };
+        let mut evidence =
+            Self { facts: RunFacts::read(folder)?, history_is_cut: true, ..Self::default() };
         evidence.gaps.extend(evidence.facts.problems.clone());
         let nodes = evidence.facts.nodes.clone();
         evidence.loss = RestoreFacts::read(folder)?.map(Loss::new);
@@ -140,16 +145,28 @@ impl Evidence {
     ///
     /// # Errors
     /// As [`Self::read`].
-    pub fn read_old_cluster(folder: &RunFolder, scratch: &Scratch, restore: &RestoreFacts) -> io::Result<(Self, Parts)> {
-        let mut evidence = Self { facts: RunFacts::read(folder)?, history_is_cut: true, ..Self::default() };
+    pub fn read_old_cluster(
+        folder: &RunFolder,
+        scratch: &Scratch,
+        restore: &RestoreFacts,
+    ) -> io::Result<(Self, Parts)> {
+        let mut evidence =
+            Self { facts: RunFacts::read(folder)?, history_is_cut: true, ..Self::default() };
         let parts = evidence.read_calls(folder, scratch, &folder.old_log(), restore.exported_ns)?;
         Ok((evidence, parts))
     }
 
     /// Reads the [`ShardKeys`] while another thread reads the log, then sorts the calls into
     /// shards.
-    fn read_calls(&mut self, folder: &RunFolder, scratch: &Scratch, log: &Path, until_ns: u64) -> io::Result<Parts> {
-        let shard_count = shards::shard_count(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
+    fn read_calls(
+        &mut self,
+        folder: &RunFolder,
+        scratch: &Scratch,
+        log: &Path,
+        until_ns: u64,
+    ) -> io::Result<Parts> {
+        let shard_count =
+            shards::shard_count(std::fs::metadata(folder.history()).map_or(0, |file| file.len()));
         let mut calls = Sorter::create(scratch, shard_count)?;
         let live_index = self.facts.live.map(|live| live.first_index);
         let read_log = || Log::read_since(live_index, log, scratch.path().join("log"));
@@ -158,17 +175,27 @@ impl Evidence {
         if let Some(loss) = &mut self.loss {
             loss.find_kept_term(&self.log);
         }
-        let mut reads = IndexBuckets::spanning(scratch, self.log.first_index, self.log.last_index())?;
+        let mut reads =
+            IndexBuckets::spanning(scratch, self.log.first_index, self.log.last_index())?;
         Calls::new(self, &keys, &mut calls, &mut reads).read(&folder.history(), until_ns);
         self.gaps.extend(self.log.hole.clone());
         let scans = ScanSorter::new(folder, Sorter::create(scratch, shard_count)?);
-        Ok(Parts { links: keys, lots: shard_count, pieces: vec![calls.finish()?], scans, reads: reads.finish()? })
+        Ok(Parts {
+            links: keys,
+            lots: shard_count,
+            pieces: vec![calls.finish()?],
+            scans,
+            reads: reads.finish()?,
+        })
     }
 
     /// One node for each distinct scan. A check of its records also holds for the nodes with
     /// identical scans.
     pub fn distinct_scans(&self) -> impl Iterator<Item = (u16, &Scan)> {
-        self.scans.iter().filter(|(node, scan)| scan.kept_as == **node).map(|(node, scan)| (*node, scan))
+        self.scans
+            .iter()
+            .filter(|(node, scan)| scan.kept_as == **node)
+            .map(|(node, scan)| (*node, scan))
     }
 
     /// The index from which a scan shows the ledger's final state: that of the furthest scan, less
@@ -176,7 +203,9 @@ impl Evidence {
     /// ledgers or hold cluster-level commands, such as the audit record of a scan.
     pub(crate) fn final_index(&self) -> u64 {
         let furthest = self.scans.values().map(|scan| scan.header.applied_index).max().unwrap_or(0);
-        let is_foreign = |index: &u64| self.log.entry(*index).is_some_and(|entry| entry.other_commands == entry.commands);
+        let is_foreign = |index: &u64| {
+            self.log.entry(*index).is_some_and(|entry| entry.other_commands == entry.commands)
+        };
         (0..=furthest).rfind(|index| !is_foreign(index)).unwrap_or(0)
     }
 
@@ -188,7 +217,10 @@ impl Evidence {
 }
 
 /// Runs `here` on this thread and `there` on another, and returns both results.
-pub(crate) fn join<A, B: Send>(here: impl FnOnce() -> A, there: impl FnOnce() -> B + Send) -> (A, B) {
+pub(crate) fn join<A, B: Send>(
+    here: impl FnOnce() -> A,
+    there: impl FnOnce() -> B + Send,
+) -> (A, B) {
     std::thread::scope(|scope| {
         let there = scope.spawn(there);
         (here(), there.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))

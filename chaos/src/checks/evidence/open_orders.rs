@@ -16,11 +16,18 @@ impl OpenOrders {
     pub(super) fn note(&mut self, announced: &Announcement, request: &Request, outcome: &Outcome) {
         let Outcome::Written(Written { receipt, answer }) = outcome else { return };
         match (request, answer) {
-            (Request::PlaceOrder { order, .. }, _) if receipt.place.log_index <= announced.kept_through => {
+            (Request::PlaceOrder { order, .. }, _)
+                if receipt.place.log_index <= announced.kept_through =>
+            {
                 self.kept.insert(*order);
             }
-            (Request::RecordPayment { order, .. }, WriteAnswer::Recorded { serials: Some(serials), .. }) => {
-                let is_above_gap = announced.gaps_of(&series_text(serials.series)).any(|gap| gap.end <= serials.first_number);
+            (
+                Request::RecordPayment { order, .. },
+                WriteAnswer::Recorded { serials: Some(serials), .. },
+            ) => {
+                let is_above_gap = announced
+                    .gaps_of(&series_text(serials.series))
+                    .any(|gap| gap.end <= serials.first_number);
                 self.paid += u64::from(is_above_gap && self.kept.remove(order));
             }
             _ => {}

@@ -41,7 +41,8 @@ mod tests {
     #[test]
     fn large_items_are_sent_in_small_batches() {
         let sizes = [0, 0, 1, 9, 2, 2, 1];
-        let batches: Vec<_> = std::thread::scope(|scope| ahead(scope, 3, sizes.into_iter(), |size| *size).collect());
+        let batches: Vec<_> =
+            std::thread::scope(|scope| ahead(scope, 3, sizes.into_iter(), |size| *size).collect());
         assert_eq!(batches, [&[0, 0, 1][..], &[9], &[2, 2], &[1]]);
     }
 }

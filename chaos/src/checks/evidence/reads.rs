@@ -56,7 +56,11 @@ impl IndexBuckets {
     ///
     /// # Errors
     /// The file cannot be created.
-    pub(crate) fn spanning(scratch: &Scratch, first_index: u64, last_index: u64) -> io::Result<Self> {
+    pub(crate) fn spanning(
+        scratch: &Scratch,
+        first_index: u64,
+        last_index: u64,
+    ) -> io::Result<Self> {
         let buckets = usize::try_from(BUCKETS).expect("few");
         let width = (last_index.saturating_sub(first_index) / BUCKETS + 1).max(WIDTH_MIN);
         Ok(Self {
@@ -69,8 +73,10 @@ impl IndexBuckets {
     }
 
     pub(super) fn put(&mut self, op: &Op, read: &Read) {
-        if let (Request::Query(query), ReadAnswer::Report(report)) = (&op.invoke.request, &read.answer)
-            && let (&Query::ListEvents { start_time_ms, .. }, Report::Events { events, has_more }) = (&**query, &**report)
+        if let (Request::Query(query), ReadAnswer::Report(report)) =
+            (&op.invoke.request, &read.answer)
+            && let (&Query::ListEvents { start_time_ms, .. }, Report::Events { events, has_more }) =
+                (&**query, &**report)
         {
             self.feed_pages.push(FeedPage {
                 op: op.id(),
@@ -82,11 +88,19 @@ impl IndexBuckets {
         }
         let is_final = matches!(&op.invoke.request, Request::Query(query) if matches!(**query, Query::CheckStamp { .. }));
         let Some(index) = read.read_index.or(is_final.then_some(AT_THE_END)) else { return };
-        self.put_at(&ReadAt { index, op: op.id(), request: op.invoke.request.clone(), read: read.clone() });
+        self.put_at(&ReadAt {
+            index,
+            op: op.id(),
+            request: op.invoke.request.clone(),
+            read: read.clone(),
+        });
     }
 
     fn put_at(&mut self, read: &ReadAt) {
-        let bucket = usize::try_from((read.index.saturating_sub(self.first_index) / self.width).min(BUCKETS - 1)).expect("few");
+        let bucket = usize::try_from(
+            (read.index.saturating_sub(self.first_index) / self.width).min(BUCKETS - 1),
+        )
+        .expect("few");
         self.sorter.put(bucket, read);
     }
 
@@ -124,7 +138,10 @@ impl Reads {
     /// The file cannot be read.
     pub fn next_below(&mut self, index: u64) -> io::Result<Option<ReadAt>> {
         let last_bucket = index.saturating_sub(self.first_index + 1) / self.width;
-        while self.sorted.is_empty() && self.next_bucket < BUCKETS && self.next_bucket <= last_bucket {
+        while self.sorted.is_empty()
+            && self.next_bucket < BUCKETS
+            && self.next_bucket <= last_bucket
+        {
             self.open_next()?;
         }
         Ok(self.sorted.pop_if(|read| read.index < index))
@@ -164,7 +181,8 @@ mod tests {
         let mut buckets = IndexBuckets::spanning(&scratch, 0, LAST_INDEX).unwrap();
         let step = LAST_INDEX / READS;
         for index in (0..=READS).rev().map(|nth| nth * step) {
-            let read = Read { read_index: Some(index), ledger_time_ms: 0, answer: ReadAnswer::Absent };
+            let read =
+                Read { read_index: Some(index), ledger_time_ms: 0, answer: ReadAnswer::Absent };
             buckets.put_at(&ReadAt { index, op: 1, request: Request::GetPolicy, read });
         }
         let mut reads = buckets.finish().unwrap();

@@ -11,8 +11,8 @@ use super::shard_keys::{AT_ONCE, ShardKeys};
 use super::spill::{Sorted, Sorter};
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum};
 use crate::history::{
-    CorrectionSeen, DelimitedReader, Digest, OrderId, OrderSeen, PaymentName, PaymentSeen, Place, PolicySeen, RefundSeen,
-    RunFolder, StampingSeen, wire,
+    CorrectionSeen, DelimitedReader, Digest, OrderId, OrderSeen, PaymentName, PaymentSeen, Place,
+    PolicySeen, RefundSeen, RunFolder, StampingSeen, wire,
 };
 use crate::proto::admin::scan_ledger_response::Item;
 use crate::proto::admin::{Approval, ScanHeader, ScanLedgerResponse, Seals, Series, Stamping};
@@ -74,15 +74,20 @@ impl ScanRecords {
         match record {
             Scanned::Order(seen) => {
                 let id = seen.order;
-                keep(&mut self.orders, id, seen, doubled, || format!("order {}", crate::model::order_text(id)));
+                keep(&mut self.orders, id, seen, doubled, || {
+                    format!("order {}", crate::model::order_text(id))
+                });
             }
             Scanned::Payment(seen) => {
-                let text = |name: &PaymentName| format!("payment {}/{}", name.gateway, name.payment_id);
+                let text =
+                    |name: &PaymentName| format!("payment {}/{}", name.gateway, name.payment_id);
                 let name = seen.payment.clone();
                 keep(&mut self.payments, name.clone(), seen, doubled, || text(&name));
             }
             Scanned::Refund(seen) => {
-                let text = |name: &PaymentName| format!("refund of payment {}/{}", name.gateway, name.payment_id);
+                let text = |name: &PaymentName| {
+                    format!("refund of payment {}/{}", name.gateway, name.payment_id)
+                };
                 let name = seen.payment.clone();
                 keep(&mut self.refunds, name.clone(), seen, doubled, || text(&name));
             }
@@ -92,14 +97,22 @@ impl ScanRecords {
             }
             Scanned::Correction(seen) => {
                 let entry = seen.entry;
-                keep(&mut self.corrections, entry, seen, doubled, || format!("correction of the entry at {entry}"));
+                keep(&mut self.corrections, entry, seen, doubled, || {
+                    format!("correction of the entry at {entry}")
+                });
             }
         }
     }
 }
 
 /// Inserts a record, and notes its key if it is a duplicate.
-fn keep<K: Eq + Hash, V>(there: &mut Map<K, V>, key: K, value: V, doubled: &mut Vec<String>, text: impl FnOnce() -> String) {
+fn keep<K: Eq + Hash, V>(
+    there: &mut Map<K, V>,
+    key: K,
+    value: V,
+    doubled: &mut Vec<String>,
+    text: impl FnOnce() -> String,
+) {
     if there.insert(key, value).is_some() {
         doubled.push(text());
     }
@@ -154,12 +167,19 @@ impl ScanSorter {
 
     /// Sorts a node's records into the shards, and passes each batch to `inspect` first. Returns
     /// `None` if the scan cannot be read to its end.
-    pub fn sort(&mut self, node: u16, keys: &ShardKeys, mut inspect: impl FnMut(&[Scanned])) -> Option<&Common> {
+    pub fn sort(
+        &mut self,
+        node: u16,
+        keys: &ShardKeys,
+        mut inspect: impl FnMut(&[Scanned]),
+    ) -> Option<&Common> {
         let read = self.read.entry(node).or_insert_with(|| {
             read_records(&self.folder.scan(node), |records| {
                 inspect(&records);
                 keys.announce(records.iter().filter_map(Scanned::payment));
-                records.into_iter().for_each(|record| self.sorter.put(record.shard(keys), &(node, record)));
+                records
+                    .into_iter()
+                    .for_each(|record| self.sorter.put(record.shard(keys), &(node, record)));
             })
         });
         read.as_ref().ok()
@@ -169,12 +189,19 @@ impl ScanSorter {
     ///
     /// # Errors
     /// A scratch file cannot be written.
-    pub(super) fn finish(mut self, keys: &ShardKeys, evidence: &mut Evidence) -> io::Result<Sorted<(u16, Scanned)>> {
+    pub(super) fn finish(
+        mut self,
+        keys: &ShardKeys,
+        evidence: &mut Evidence,
+    ) -> io::Result<Sorted<(u16, Scanned)>> {
         for (node, head) in std::mem::take(&mut evidence.scans) {
             self.sort(head.kept_as, keys, |_| {});
             match &self.read[&head.kept_as] {
                 Ok(Common { series, policies, .. }) => {
-                    evidence.scans.insert(node, Scan { series: series.clone(), policies: policies.clone(), ..head });
+                    evidence.scans.insert(
+                        node,
+                        Scan { series: series.clone(), policies: policies.clone(), ..head },
+                    );
                 }
                 Err(cause) => evidence.gaps.push(gap(node, cause)),
             }
@@ -187,9 +214,11 @@ impl ScanSorter {
 fn read_records(scan: &Path, mut take: impl FnMut(Vec<Scanned>)) -> io::Result<Common> {
     let mut common = Common::default();
     let messages = DelimitedReader::open(scan)?.skip(1);
-    let records = messages.filter_map(|message| message.and_then(|message| common.take(message)).transpose());
+    let records =
+        messages.filter_map(|message| message.and_then(|message| common.take(message)).transpose());
     std::thread::scope(|scope| {
-        ahead(scope, AT_ONCE, records, |_| 1).try_for_each(|batch| batch.into_iter().collect::<io::Result<_>>().map(&mut take))
+        ahead(scope, AT_ONCE, records, |_| 1)
+            .try_for_each(|batch| batch.into_iter().collect::<io::Result<_>>().map(&mut take))
     })?;
     Ok(common)
 }
@@ -202,7 +231,9 @@ impl Common {
             Item::Policy(policy) => self.policies.push(wire::policy(&policy)),
             Item::Approval(approval) => self.approvals.push(approval),
             Item::Seals(seals) => self.seals.push(seals),
-            Item::Stamping(stamping) if stamping.origin != 0 || !stamping.other_serials.is_empty() => {
+            Item::Stamping(stamping)
+                if stamping.origin != 0 || !stamping.other_serials.is_empty() =>
+            {
                 self.unusual_stampings.push(stamping.clone());
                 return Scanned::of(Item::Stamping(stamping)).map(Some);
             }
@@ -231,18 +262,23 @@ impl Scanned {
             Item::Approval(_) => return Err(unreadable("approval", "")),
             Item::Seals(_) => return Err(unreadable("seals", "")),
             Item::Correction(correction) => Self::Correction(
-                wire::correction(&correction).ok_or_else(|| unreadable("correction of order", &correction.order_id))?,
+                wire::correction(&correction)
+                    .ok_or_else(|| unreadable("correction of order", &correction.order_id))?,
             ),
-            Item::Order(order) => Self::Order(wire::order(&order).ok_or_else(|| unreadable("order", &order.order_id))?),
-            Item::Payment(payment) => {
-                Self::Payment(wire::payment(&payment).ok_or_else(|| unreadable("payment of order", &payment.order_id))?)
-            }
-            Item::Refund(refund) => {
-                Self::Refund(wire::refund(&refund).ok_or_else(|| unreadable("refund of order", &refund.order_id))?)
-            }
+            Item::Order(order) => Self::Order(
+                wire::order(&order).ok_or_else(|| unreadable("order", &order.order_id))?,
+            ),
+            Item::Payment(payment) => Self::Payment(
+                wire::payment(&payment)
+                    .ok_or_else(|| unreadable("payment of order", &payment.order_id))?,
+            ),
+            Item::Refund(refund) => Self::Refund(
+                wire::refund(&refund)
+                    .ok_or_else(|| unreadable("refund of order", &refund.order_id))?,
+            ),
             Item::Stamping(stamping) => {
-                let ((order, document), seen) =
-                    wire::stamping(&stamping).ok_or_else(|| unreadable("stamping of order", &stamping.order_id))?;
+                let ((order, document), seen) = wire::stamping(&stamping)
+                    .ok_or_else(|| unreadable("stamping of order", &stamping.order_id))?;
                 Self::Stamping(order, document, seen)
             }
         })
@@ -250,7 +286,8 @@ impl Scanned {
 
     fn payment(&self) -> Option<&PaymentName> {
         match self {
-            Self::Payment(PaymentSeen { payment, .. }) | Self::Refund(RefundSeen { payment, .. }) => Some(payment),
+            Self::Payment(PaymentSeen { payment, .. })
+            | Self::Refund(RefundSeen { payment, .. }) => Some(payment),
             Self::Correction(seen) => Some(&seen.payment),
             Self::Order(_) | Self::Stamping(..) => None,
         }

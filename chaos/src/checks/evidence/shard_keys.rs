@@ -33,7 +33,8 @@ impl ShardKeys {
         let mut keys = Self { shard_count, ..Self::default() };
         let Ok(mut reader) = HistoryReader::open(history) else { return keys };
         let payments = std::iter::from_fn(|| reader.next_recorded_payment().ok().flatten());
-        let mut hashes = payments.map(|(payment, order)| (hash(&payment), hash(&order))).fuse().peekable();
+        let mut hashes =
+            payments.map(|(payment, order)| (hash(&payment), hash(&order))).fuse().peekable();
         while hashes.peek().is_some() {
             let batch: Vec<(u64, u64)> = hashes.by_ref().take(AT_ONCE).collect();
             for (payment, order) in batch {
@@ -49,7 +50,9 @@ impl ShardKeys {
     /// Prefetches into the CPU cache the entries that [`Self::of_payment`] is about to look up.
     pub fn announce<'a>(&self, payments: impl Iterator<Item = &'a PaymentName>) {
         let hashes: Vec<u64> = payments.map(hash).collect();
-        std::hint::black_box(hashes.iter().filter(|payment| self.orders.contains_key(payment)).count());
+        std::hint::black_box(
+            hashes.iter().filter(|payment| self.orders.contains_key(payment)).count(),
+        );
     }
 
     #[must_use]
@@ -71,14 +74,20 @@ impl ShardKeys {
     /// requests, so a payment needs no look-up.
     #[must_use]
     pub fn of_call(&self, request: &Request) -> Option<usize> {
-        if let Request::RecordPayment { order, .. } = request { Some(self.of_order(*order)) } else { self.of_request(request) }
+        if let Request::RecordPayment { order, .. } = request {
+            Some(self.of_order(*order))
+        } else {
+            self.of_request(request)
+        }
     }
 
     /// The shard of a provider's record. A notification is in the same shard as its call.
     #[must_use]
     pub fn of_event(&self, event: &ProviderEvent) -> usize {
         match event.step {
-            ProviderStep::NoticeSent { .. } | ProviderStep::NoticeAnswered { .. } => self.of_order(event.order),
+            ProviderStep::NoticeSent { .. } | ProviderStep::NoticeAnswered { .. } => {
+                self.of_order(event.order)
+            }
             _ => self.of_payment(&event.payment, Some(event.order)),
         }
     }
@@ -87,7 +96,9 @@ impl ShardKeys {
     #[must_use]
     pub fn of_request(&self, request: &Request) -> Option<usize> {
         match request {
-            Request::RecordPayment { payment, order, .. } => Some(self.of_payment(payment, Some(*order))),
+            Request::RecordPayment { payment, order, .. } => {
+                Some(self.of_payment(payment, Some(*order)))
+            }
             Request::PlaceOrder { order, .. }
             | Request::CancelOrder { order }
             | Request::VoidOrder { order }

@@ -9,7 +9,9 @@ use super::call::{Answered, Op};
 use super::scans::{ScanRecords, Scanned};
 use super::spill::{Loaded, Sorted};
 use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
-use crate::history::{Digest, OrderId, OrderSeen, PaymentSeen, Place, ProviderEvent, RefundSeen, Request, Text};
+use crate::history::{
+    Digest, OrderId, OrderSeen, PaymentSeen, Place, ProviderEvent, RefundSeen, Request, Text,
+};
 use crate::model::{Answer, Reply};
 use crate::util::hash::{Map, Set};
 
@@ -125,7 +127,8 @@ impl Shards {
     pub fn read(&self, group: usize, mut take: impl FnMut(&Shard)) -> io::Result<()> {
         let numbers = self.shards_in(group);
         let next = self.shards_in(group + CONCURRENT_GROUPS);
-        let pieces = self.pieces.iter().map(|part| part.load(&numbers)).collect::<io::Result<Vec<_>>>()?;
+        let pieces =
+            self.pieces.iter().map(|part| part.load(&numbers)).collect::<io::Result<Vec<_>>>()?;
         let scanned = self.scanned.load(&numbers)?;
         self.pieces.iter().for_each(|part| part.announce(&next));
         self.scanned.announce(&next);
@@ -170,7 +173,20 @@ pub struct Shard {
 impl Shard {
     /// Keeps the allocations for the next shard.
     fn clear(&mut self) {
-        let Self { ops, listed, provider, commands, at, documents, derived, receipts, steps, methods, expired, scans } = self;
+        let Self {
+            ops,
+            listed,
+            provider,
+            commands,
+            at,
+            documents,
+            derived,
+            receipts,
+            steps,
+            methods,
+            expired,
+            scans,
+        } = self;
         ops.clear();
         listed.clear();
         provider.clear();
@@ -185,7 +201,12 @@ impl Shard {
         scans.values_mut().for_each(ScanRecords::clear);
     }
 
-    fn read(&mut self, pieces: &[Loaded<Piece>], scanned: &Loaded<(u16, Scanned)>, number: usize) -> io::Result<()> {
+    fn read(
+        &mut self,
+        pieces: &[Loaded<Piece>],
+        scanned: &Loaded<(u16, Scanned)>,
+        number: usize,
+    ) -> io::Result<()> {
         let mut late = Vec::new();
         for part in pieces {
             part.read(number, |piece| self.take(piece, &mut late))?;
@@ -205,7 +226,8 @@ impl Shard {
     fn take(&mut self, piece: Piece, late: &mut Vec<(u32, Answered)>) {
         match piece {
             Piece::Call(mut op) => {
-                self.methods.extend(op.invoke.request.take_method().map(|method| (op.id(), method)));
+                self.methods
+                    .extend(op.invoke.request.take_method().map(|method| (op.id(), method)));
                 self.ops.push(op);
             }
             Piece::Late(nth, answer) => late.push((nth, answer)),
@@ -241,7 +263,9 @@ impl Shard {
                 self.at.insert(*place, at);
                 continue;
             }
-            for key in [(*place, false)].into_iter().chain(reply.replayed.then_some((reply.place, true))) {
+            for key in
+                [(*place, false)].into_iter().chain(reply.replayed.then_some((reply.place, true)))
+            {
                 self.documents.entry(key).or_default().push(at);
             }
         }
@@ -249,11 +273,17 @@ impl Shard {
 
     /// The command that a response to `request` stands for, if it names `place`. A call about a
     /// document may replay another kind of request, so its replay is looked for instead.
-    pub(crate) fn named_by(&self, place: Place, request: &Request, is_replay: bool) -> Option<&Command> {
+    pub(crate) fn named_by(
+        &self,
+        place: Place,
+        request: &Request,
+        is_replay: bool,
+    ) -> Option<&Command> {
         if !matches!(request, Request::Document(_)) {
             return if is_replay { self.execution(place, request) } else { self.at(place) };
         }
-        let commands = self.documents.get(&(place, is_replay))?.iter().map(|at| &self.commands[*at]);
+        let commands =
+            self.documents.get(&(place, is_replay))?.iter().map(|at| &self.commands[*at]);
         commands.into_iter().find(|command| command.request == *request)
     }
 
@@ -265,20 +295,25 @@ impl Shard {
 
     /// As [`Self::at`], or else the step of a recovery at that position which `request` repeats.
     pub(crate) fn execution(&self, place: Place, request: &Request) -> Option<&Command> {
-        self.at(place).or_else(|| self.steps.iter().find(|step| step.place == place && step.request == *request))
+        self.at(place).or_else(|| {
+            self.steps.iter().find(|step| step.place == place && step.request == *request)
+        })
     }
 
     /// Whether a recovery undid the entry at `place`, to record its payment again.
     pub(crate) fn is_recorded_again(&self, place: Place) -> bool {
-        self.steps.iter().any(|step| matches!(step.request, Request::CorrectEntry { entry, .. } if entry == place))
+        self.steps.iter().any(
+            |step| matches!(step.request, Request::CorrectEntry { entry, .. } if entry == place),
+        )
     }
 
     /// The documents that a receipt put back without using a stamp of their order.
     pub(crate) fn surplus_documents(&self) -> impl Iterator<Item = (OrderId, Digest)> {
         self.receipts.iter().filter_map(|command| match (&command.request, &command.reply.answer) {
-            (Request::RedeemReceipt { order, stamping, .. }, Answer::Recovered { is_surplus: true, .. }) => {
-                Some((*order, stamping.as_ref()?.0))
-            }
+            (
+                Request::RedeemReceipt { order, stamping, .. },
+                Answer::Recovered { is_surplus: true, .. },
+            ) => Some((*order, stamping.as_ref()?.0)),
             _ => None,
         })
     }
@@ -309,7 +344,8 @@ mod tests {
             let place = Place::default();
             pieces.put(shard.into(), &Piece::Expired([shard; 16], Expiry { place, window_ms: 0 }));
             for node in [1_u16, 2] {
-                let seen = StampingSeen { series: *b"EM1", number: node.into(), place, stamped_at_ms: 0 };
+                let seen =
+                    StampingSeen { series: *b"EM1", number: node.into(), place, stamped_at_ms: 0 };
                 scanned.put(shard.into(), &(node, Scanned::Stamping([shard; 16], [0; 32], seen)));
             }
         }

@@ -155,7 +155,10 @@ impl<T: Coded + 'static> Sorter<T> {
     }
 
     fn hand_over(&mut self) {
-        let full = std::mem::replace(&mut self.unsorted, self.emptied.try_recv().unwrap_or_else(|_| Unsorted::new()));
+        let full = std::mem::replace(
+            &mut self.unsorted,
+            self.emptied.try_recv().unwrap_or_else(|_| Unsorted::new()),
+        );
         // The send fails only if the writer has failed, which `finish` reports.
         let _ = self.full.send(full);
     }
@@ -192,7 +195,9 @@ impl<T: Coded> Sorted<T> {
         let of_run = |run: &Run| {
             let at = run.of(buckets);
             let mut bytes = vec![0; at.len()];
-            self.file.read_exact_at(&mut bytes, run.at_byte + at.start as u64).map(|()| (at.start, bytes))
+            self.file
+                .read_exact_at(&mut bytes, run.at_byte + at.start as u64)
+                .map(|()| (at.start, bytes))
         };
         Ok(Loaded { sorted: self, parts: self.runs.iter().map(of_run).collect::<io::Result<_>>()? })
     }
@@ -228,7 +233,9 @@ impl<T: Coded> Loaded<'_, T> {
             let at = run.of(&(bucket..bucket + 1));
             let mut rest = &bytes[at.start - from..at.end - from];
             while !rest.is_empty() {
-                take(T::get(&mut rest).map_err(|malformed| io::Error::new(io::ErrorKind::InvalidData, malformed.0))?);
+                take(T::get(&mut rest).map_err(|malformed| {
+                    io::Error::new(io::ErrorKind::InvalidData, malformed.0)
+                })?);
             }
         }
         Ok(())
@@ -255,7 +262,10 @@ mod tests {
             for bucket in buckets {
                 let mut values = Vec::new();
                 loaded.read(bucket, |value| values.push(value)).unwrap();
-                assert!((0..VALUES).filter(|value| bucket_of(*value) == bucket).eq(values), "bucket {bucket}");
+                assert!(
+                    (0..VALUES).filter(|value| bucket_of(*value) == bucket).eq(values),
+                    "bucket {bucket}"
+                );
             }
         }
     }

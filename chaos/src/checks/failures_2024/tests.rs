@@ -3,11 +3,12 @@
 use super::*;
 use crate::checks::evidence::Op;
 use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, at, call, name, order, pay, payment, records, refund, scan, shard_with, unknown, with_case, written,
+    AMOUNT_IDR, ORDER, at, call, name, order, pay, payment, records, refund, scan, shard_with,
+    unknown, with_case, written,
 };
 use crate::history::{
-    FaultEvent, FaultStage, NodeRole, OrderState, PaymentSeen, ProcessEvent, ProcessStep, Receipt, RefundReason, RefundSeen,
-    RunFacts, StampingSeen, Written,
+    FaultEvent, FaultStage, NodeRole, OrderState, PaymentSeen, ProcessEvent, ProcessStep, Receipt,
+    RefundReason, RefundSeen, RunFacts, StampingSeen, Written,
 };
 use crate::model::Reply;
 use crate::scenario::FaultKind;
@@ -45,11 +46,21 @@ fn counted_with(ops: Vec<Op>, commands: Vec<Command>, records: ScanRecords) -> [
     let mut shard = shard_with(ops);
     shard.commands = commands;
     shard.scans = [(1, records)].into_iter().collect();
-    with_case(&Evidence { scans, ..Evidence::default() }, &shard, |case| tallies(&OrderFailures::of(case)))
+    with_case(&Evidence { scans, ..Evidence::default() }, &shard, |case| {
+        tallies(&OrderFailures::of(case))
+    })
 }
 
 fn paid(log_index: u64) -> Op {
-    call(1, [1, 2], pay("one"), written(log_index, WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials: None }))
+    call(
+        1,
+        [1, 2],
+        pay("one"),
+        written(
+            log_index,
+            WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials: None },
+        ),
+    )
 }
 
 #[test]
@@ -75,7 +86,11 @@ fn accepted_payment_has_serials_or_a_refund() {
         assert_eq!(counted(vec![op.clone()], records)[0], expected, "{op:?}");
     }
     let too_few = OrderSeen { quantity: 4, ..issued() };
-    assert_eq!(counted(vec![paid(5)], records(&[too_few], &[payment(Applied)], &[]))[0], (1, 1), "one stamp is missing");
+    assert_eq!(
+        counted(vec![paid(5)], records(&[too_few], &[payment(Applied)], &[]))[0],
+        (1, 1),
+        "one stamp is missing"
+    );
     let refunds_alone = records(&[], &[], &[refund(RefundReason::AlreadyPaid)]);
     assert_eq!(counted(vec![paid(5)], refunds_alone)[0], (1, 1), "a refund without its payment");
 }
@@ -85,15 +100,26 @@ fn logged_payment_counts_without_a_response() {
     let lost = call(1, [1, 2], pay("one"), unknown());
     let answer = Answer::Recorded { outcome: PaymentOutcome::Applied, serials: None };
     let logged = |log_index| logged(log_index, pay("one"), answer.clone());
-    assert_eq!(counted_with(vec![lost.clone()], vec![logged(5)], records(&[], &[], &[]))[0], (1, 1));
-    assert_eq!(counted_with(vec![lost], vec![logged(10)], records(&[], &[], &[]))[0], (1, 0), "the replica is lagging");
+    assert_eq!(
+        counted_with(vec![lost.clone()], vec![logged(5)], records(&[], &[], &[]))[0],
+        (1, 1)
+    );
+    assert_eq!(
+        counted_with(vec![lost], vec![logged(10)], records(&[], &[], &[]))[0],
+        (1, 0),
+        "the replica is lagging"
+    );
 }
 
 #[test]
 fn second_payment_is_refunded_in_full() {
     use PaymentOutcome::{AlreadyPaid, Applied};
     let named = |id, outcome| PaymentSeen { payment: name(id), ..payment(outcome) };
-    let owed = |amount_idr| RefundSeen { payment: name("two"), amount_idr, ..refund(RefundReason::AlreadyPaid) };
+    let owed = |amount_idr| RefundSeen {
+        payment: name("two"),
+        amount_idr,
+        ..refund(RefundReason::AlreadyPaid)
+    };
     let of_another_order = PaymentSeen { order: [2; 16], ..named("two", Applied) };
     let outcome = |payment: &PaymentSeen| WriteAnswer::Noticed { outcome: payment.outcome };
     let reported = |(op, payment): (u64, &PaymentSeen)| {
@@ -108,13 +134,21 @@ fn second_payment_is_refunded_in_full() {
     for (payments, refunds, expected) in [
         (vec![named("one", Applied)], vec![], (0, 0)),
         (vec![named("one", Applied), named("two", AlreadyPaid)], vec![owed(AMOUNT_IDR)], (1, 0)),
-        (vec![named("one", Applied), named("two", AlreadyPaid)], vec![owed(AMOUNT_IDR - 1)], (1, 1)),
+        (
+            vec![named("one", Applied), named("two", AlreadyPaid)],
+            vec![owed(AMOUNT_IDR - 1)],
+            (1, 1),
+        ),
         (vec![named("one", Applied), named("two", AlreadyPaid)], vec![], (1, 1)),
         (vec![named("one", Applied), named("two", Applied)], vec![], (1, 1)),
         (vec![named("one", Applied), of_another_order], vec![], (0, 0)),
     ] {
         let ops: Vec<Op> = (1..).zip(&payments).map(reported).collect();
-        assert_eq!(counted(ops.clone(), records(&[], &payments, &refunds))[1], expected, "{payments:?}");
+        assert_eq!(
+            counted(ops.clone(), records(&[], &payments, &refunds))[1],
+            expected,
+            "{payments:?}"
+        );
         // No replica has a record of the second payment.
         let forgotten = counted(ops, records(&[], &payments[..1], &[]))[1];
         assert_eq!(forgotten, (expected.0, expected.0), "{payments:?}");
@@ -124,11 +158,14 @@ fn second_payment_is_refunded_in_full() {
 #[test]
 fn retried_stamp_gets_the_same_serial() {
     let document = [7; 32];
-    let stamp = |op, outcome| call(op, [1, 2], Request::StampDocument { order: ORDER, document }, outcome);
-    let stamped = |number| written(6, WriteAnswer::Stamped { series: *b"A24", number, code: "".into() });
+    let stamp =
+        |op, outcome| call(op, [1, 2], Request::StampDocument { order: ORDER, document }, outcome);
+    let stamped =
+        |number| written(6, WriteAnswer::Stamped { series: *b"A24", number, code: "".into() });
     let on = |number: Option<u64>| {
         let mut records = records(&[], &[], &[]);
-        let seen = |number| StampingSeen { series: *b"A24", number, place: at(6), stamped_at_ms: 60 };
+        let seen =
+            |number| StampingSeen { series: *b"A24", number, place: at(6), stamped_at_ms: 60 };
         records.stampings.extend(number.map(|number| ((ORDER, document), seen(number))));
         records
     };
@@ -148,7 +185,13 @@ fn retried_stamp_gets_the_same_serial() {
         assert_eq!(counted(ops.clone(), on(number))[2], expected, "{ops:?} {number:?}");
     }
     // The lost call used up number 5, but the retry and the replica have another number.
-    let first = || logged(6, Request::StampDocument { order: ORDER, document }, Answer::Stamped { series: *b"A24", number: 5 });
+    let first = || {
+        logged(
+            6,
+            Request::StampDocument { order: ORDER, document },
+            Answer::Stamped { series: *b"A24", number: 5 },
+        )
+    };
     let tries = |number| vec![stamp(1, unknown()), stamp(2, stamped(number))];
     assert_eq!(counted_with(tries(6), vec![first()], on(Some(6)))[2], (1, 1));
     assert_eq!(counted_with(tries(5), vec![first()], on(Some(5)))[2], (1, 0));
@@ -177,7 +220,13 @@ fn an_outage() -> Evidence {
     let step = |at_ms: u64, node, step| ProcessEvent { at_ns: at_ms * MS, node, step };
     let exited = ProcessStep::Exited { code: None, signal: Some(9) };
     let ready = ProcessStep::Ready;
-    let processes = vec![step(0, 1, ready), step(0, 2, ready), step(0, 3, ready), step(100, 3, exited), step(200, 3, ready)];
+    let processes = vec![
+        step(0, 1, ready),
+        step(0, 2, ready),
+        step(0, 3, ready),
+        step(100, 3, exited),
+        step(200, 3, ready),
+    ];
     let facts = RunFacts { nodes: vec![1, 2, 3], ..RunFacts::default() };
     Evidence { processes, facts, last_ns: 300 * MS, ..Evidence::default() }
 }
@@ -185,11 +234,18 @@ fn an_outage() -> Evidence {
 #[test]
 fn only_writes_within_an_outage_are_counted() {
     let accepted = |sent_ms: u64, answered_ms: u64| {
-        let write = Acknowledged { intended_ns: sent_ms * MS, invoked_ns: sent_ms * MS, returned_ns: answered_ms * MS };
+        let write = Acknowledged {
+            intended_ns: sent_ms * MS,
+            invoked_ns: sent_ms * MS,
+            returned_ns: answered_ms * MS,
+        };
         accepted_in_outages(&an_outage(), &[write])
     };
     assert_eq!([accepted(100, 100), accepted(100, 199), accepted(150, 160)], [1; 3]);
-    assert_eq!([accepted(99, 100), accepted(90, 99), accepted(100, 200), accepted(201, 202)], [0; 4]);
+    assert_eq!(
+        [accepted(99, 100), accepted(90, 99), accepted(100, 200), accepted(201, 202)],
+        [0; 4]
+    );
 }
 
 #[test]
@@ -199,18 +255,32 @@ fn orders_and_payments_both_continue_during_an_outage() {
     // faults at that time.
     let happens_beside = |faults: u32, orders: [usize; 2], payments: [usize; 2]| {
         let mut evidence = an_outage();
-        for (fault, (stage, at_ms)) in
-            (0..faults).flat_map(|fault| [(fault, (Injected, 90)), (fault, (Effective, 91)), (fault, (Healed, 150))])
-        {
+        for (fault, (stage, at_ms)) in (0..faults).flat_map(|fault| {
+            [(fault, (Injected, 90)), (fault, (Effective, 91)), (fault, (Healed, 150))]
+        }) {
             let kind = FaultKind::SlowLeader.name().into();
             let role = NodeRole::Leader;
-            evidence.faults.push(FaultEvent { at_ns: at_ms * MS, fault, stage, kind, node: 1, role, term: 1 });
+            evidence.faults.push(FaultEvent {
+                at_ns: at_ms * MS,
+                fault,
+                stage,
+                kind,
+                node: 1,
+                role,
+                term: 1,
+            });
         }
         evidence.facts.bounds.first_success_ms = 10;
-        for (request, [accepted, not]) in [(crate::checks::fixtures::place(3), orders), (pay("one"), payments)] {
+        for (request, [accepted, not]) in
+            [(crate::checks::fixtures::place(3), orders), (pay("one"), payments)]
+        {
             let done = written(5, WriteAnswer::Cancelled);
-            let calls = vec![(done, accepted), (unknown(), not)].into_iter().flat_map(|(outcome, count)| vec![outcome; count]);
-            let calls = calls.map(|outcome| CallSummary::of(&call(1, [120 * MS, 130 * MS], request.clone(), outcome)));
+            let calls = vec![(done, accepted), (unknown(), not)]
+                .into_iter()
+                .flat_map(|(outcome, count)| vec![outcome; count]);
+            let calls = calls.map(|outcome| {
+                CallSummary::of(&call(1, [120 * MS, 130 * MS], request.clone(), outcome))
+            });
             evidence.moments.extend(calls);
         }
         unreachable(&evidence, &[], None).violations
@@ -219,7 +289,11 @@ fn orders_and_payments_both_continue_during_an_outage() {
     assert_eq!(happens([1, TRIED_MIN], [1, TRIED_MIN]), 0);
     assert_eq!(happens([TRIED_MIN, 0], [0, TRIED_MIN]), 1, "no payment gets through");
     assert_eq!(happens([0, TRIED_MIN], [0, TRIED_MIN - 1]), 1, "too few payments to say");
-    assert_eq!(happens_beside(2, [0, TRIED_MIN], [0, TRIED_MIN]), 0, "the outage cannot be attributed to one fault");
+    assert_eq!(
+        happens_beside(2, [0, TRIED_MIN], [0, TRIED_MIN]),
+        0,
+        "the outage cannot be attributed to one fault"
+    );
 }
 
 #[test]
@@ -228,7 +302,8 @@ fn failures_include_the_findings_of_their_invariants() {
     let read = crate::checks::fixtures::read(crate::history::ReadAnswer::Absent);
     let other = |op| CallSummary::of(&call(op, [1, 2], pay("one"), read.clone()));
     let unanswered = CallSummary::of(&call(4, [1, 2], due.clone(), unknown()));
-    let summaries = vec![CallSummary::of(&call(1, [1, 2], due, read.clone())), unanswered, other(2), other(3)];
+    let summaries =
+        vec![CallSummary::of(&call(1, [1, 2], due, read.clone())), unanswered, other(2), other(3)];
     let evidence = Evidence { moments: summaries, ..an_outage() };
     let found = |id: &str, checked, violations| {
         let mut finding = Finding::new(id, "");
@@ -241,8 +316,17 @@ fn failures_include_the_findings_of_their_invariants() {
     replay.wrong_refund_lists = 10;
     let write = Acknowledged { intended_ns: 110 * MS, invoked_ns: 110 * MS, returned_ns: 120 * MS };
     let reported = |findings: &[Finding]| -> Vec<(String, u64, u64)> {
-        let failures = failures_2024(&evidence, &replay, &[write], with_tallies([(1, 2), (3, 4), (5, 6)]), findings);
-        failures.into_iter().map(|failure| (failure.name, failure.checked, failure.violations)).collect()
+        let failures = failures_2024(
+            &evidence,
+            &replay,
+            &[write],
+            with_tallies([(1, 2), (3, 4), (5, 6)]),
+            findings,
+        );
+        failures
+            .into_iter()
+            .map(|failure| (failure.name, failure.checked, failure.violations))
+            .collect()
     };
     let expected = |unreachable, unknown: (u64, u64)| {
         [
@@ -264,7 +348,11 @@ fn replayed_response_counts_as_accepted() {
         answer: WriteAnswer::Noticed { outcome: PaymentOutcome::Applied },
     };
     assert_eq!(call(1, [1, 2], pay("one"), Outcome::Written(replayed)).accepted_at(), Some(5));
-    assert_eq!(call(1, [1, 2], pay("one"), crate::checks::fixtures::refused("PAYMENT_ID_REUSED")).accepted_at(), None);
+    assert_eq!(
+        call(1, [1, 2], pay("one"), crate::checks::fixtures::refused("PAYMENT_ID_REUSED"))
+            .accepted_at(),
+        None
+    );
 }
 
 #[test]
@@ -274,7 +362,8 @@ fn untried_failure_is_inconclusive_only_if_provoked() {
     assert_eq!(of(&["unknown".to_owned()]).state(), "not tried");
     let provoked = of(&["burned-stamp".to_owned()]);
     assert!(
-        provoked.state() == "inconclusive" && provoked.inconclusive[0].contains("never reached that situation"),
+        provoked.state() == "inconclusive"
+            && provoked.inconclusive[0].contains("never reached that situation"),
         "{provoked:?}"
     );
     let mut finding = new(FailureOf2024::BurnedStamp);
@@ -284,22 +373,29 @@ fn untried_failure_is_inconclusive_only_if_provoked() {
 
 #[test]
 fn verdict_of_an_older_tool_is_readable() {
-    let old = r#"{"name":"paid-twice","what":"whole","shown_by":["V5"],"checked":7,"violations":0}"#;
+    let old =
+        r#"{"name":"paid-twice","what":"whole","shown_by":["V5"],"checked":7,"violations":0}"#;
     let old: Failure2024 = serde_json::from_str(old).unwrap();
     assert_eq!((old.state().as_str(), old.finding().checked), ("never", 7));
 }
 
 #[test]
 fn payment_refused_in_the_log_is_not_counted() {
-    let refused = logged(5, pay("one"), Answer::Refused { reason: "PAYMENT_ID_REUSED".into(), differs: vec![] });
+    let refused = logged(
+        5,
+        pay("one"),
+        Answer::Refused { reason: "PAYMENT_ID_REUSED".into(), differs: vec![] },
+    );
     assert_eq!(counted_with(Vec::new(), vec![refused], records(&[], &[], &[]))[0], (0, 0));
 }
 
 #[test]
 fn lost_payment_is_reported_with_its_name_and_calls() {
-    let evidence = Evidence { scans: [(1, scan(1, 9))].into_iter().collect(), ..Evidence::default() };
+    let evidence =
+        Evidence { scans: [(1, scan(1, 9))].into_iter().collect(), ..Evidence::default() };
     let shard = shard_with(vec![paid(5), call(2, [3, 4], pay("one"), unknown())]);
-    let reported = with_case(&evidence, &shard, |case| OrderFailures::of(case).0[0].shown[0].clone());
+    let reported =
+        with_case(&evidence, &shard, |case| OrderFailures::of(case).0[0].shown[0].clone());
     assert_eq!(reported.ops, [1, 2]);
     assert!(reported.text.starts_with("payment midtrans/one was accepted"), "{reported:?}");
 }
@@ -313,11 +409,22 @@ fn adjacent_faults_do_not_excuse_an_outage() {
         for (stage, at_ms) in [(Injected, from_ms), (Effective, from_ms), (Healed, to_ms)] {
             let kind = FaultKind::SlowLeader.name().into();
             let role = NodeRole::Leader;
-            evidence.faults.push(FaultEvent { at_ns: at_ms * MS, fault, stage, kind, node: 1, role, term: 1 });
+            evidence.faults.push(FaultEvent {
+                at_ns: at_ms * MS,
+                fault,
+                stage,
+                kind,
+                node: 1,
+                role,
+                term: 1,
+            });
         }
     }
     let unanswered = call(1, [120 * MS, 130 * MS], pay("one"), unknown());
     evidence.moments.resize_with(TRIED_MIN, || CallSummary::of(&unanswered));
     let found = unreachable(&evidence, &[], None);
-    assert!(found.violations == 1 && found.shown[0].text.ends_with("payments was accepted"), "{found:?}");
+    assert!(
+        found.violations == 1 && found.shown[0].text.ends_with("payments was accepted"),
+        "{found:?}"
+    );
 }

@@ -73,19 +73,29 @@ pub fn serial_accounting(evidence: &Evidence, mut accounts: Accounts) -> Finding
         for (_, code) in accounts.0.keys().filter(|(of, _)| *of == node) {
             let text = series_text(*code);
             finding.violated(&[], Some(scan.header.applied_index), || {
-                format!("node {node}: there are orders for series {text}, but the series is missing")
+                format!(
+                    "node {node}: there are orders for series {text}, but the series is missing"
+                )
             });
         }
     }
     finding.inconclusive_if_empty("no replica was scanned")
 }
 
-fn held_by_orders(node: u16, index: u64, records: &ScanRecords, accounts: &mut Accounts, finding: &mut Finding) {
+fn held_by_orders(
+    node: u16,
+    index: u64,
+    records: &ScanRecords,
+    accounts: &mut Accounts,
+    finding: &mut Finding,
+) {
     for order in records.orders.values() {
         let held = accounts.0.entry((node, order.series)).or_default();
         let quantity = u64::from(order.quantity);
         match (order.state, &order.serials) {
-            (OrderState::Issued | OrderState::Voided, Some(serials)) if serials.series == order.series => {
+            (OrderState::Issued | OrderState::Voided, Some(serials))
+                if serials.series == order.series =>
+            {
                 held.allocated.push((serials.first_number, serials.quantity));
                 held.issued += u64::from(order.valid_stamps());
                 held.voided += u64::from(serials.quantity - order.valid_stamps());
@@ -93,14 +103,23 @@ fn held_by_orders(node: u16, index: u64, records: &ScanRecords, accounts: &mut A
             (OrderState::AwaitingPayment, None) => held.reserved += quantity,
             (OrderState::Cancelled | OrderState::Expired, None) => {}
             (state, _) => finding.violated(&[], Some(index), || {
-                format!("node {node}: order {} is {state:?}, but its serials do not match that state", order_text(order.order))
+                format!(
+                    "node {node}: order {} is {state:?}, but its serials do not match that state",
+                    order_text(order.order)
+                )
             }),
         }
     }
     for ((order, _), stamp) in &records.stampings {
-        let is_own =
-            |own: &SerialsSeen| own.series == stamp.series && stamp.number.wrapping_sub(own.first_number) < own.quantity.into();
-        if records.orders.get(order).is_some_and(|order| !order.serials.as_ref().is_some_and(is_own)) {
+        let is_own = |own: &SerialsSeen| {
+            own.series == stamp.series
+                && stamp.number.wrapping_sub(own.first_number) < own.quantity.into()
+        };
+        if records
+            .orders
+            .get(order)
+            .is_some_and(|order| !order.serials.as_ref().is_some_and(is_own))
+        {
             accounts.0.entry((node, stamp.series)).or_default().substitutes.push(stamp.number);
         }
     }
@@ -108,14 +127,28 @@ fn held_by_orders(node: u16, index: u64, records: &ScanRecords, accounts: &mut A
 
 /// Takes the sales that were put back out of the allocated numbers, and adds the replacements. A
 /// substitute in a gap was put back, and so was not allocated either.
-fn apply_recovery(node: u16, index: u64, series: &Series, held: &mut SerialCounts, finding: &mut Finding) {
-    let is_in_gap = |number: u64| series.gaps.iter().any(|gap| (gap.first_number..gap.end_number).contains(&number));
-    let is_restored = |(first, quantity): &mut (u64, u32)| (*first..first.saturating_add((*quantity).into())).all(is_in_gap);
+fn apply_recovery(
+    node: u16,
+    index: u64,
+    series: &Series,
+    held: &mut SerialCounts,
+    finding: &mut Finding,
+) {
+    let is_in_gap = |number: u64| {
+        series.gaps.iter().any(|gap| (gap.first_number..gap.end_number).contains(&number))
+    };
+    let is_restored = |(first, quantity): &mut (u64, u32)| {
+        (*first..first.saturating_add((*quantity).into())).all(is_in_gap)
+    };
     let mut restored = 0;
     let mut replacements = 0;
     // A ledger without these counts has had no recovery, and every serial must be in turn.
     if series.restored > 0 {
-        restored = held.allocated.extract_if(.., is_restored).map(|(_, quantity)| u64::from(quantity)).sum();
+        restored = held
+            .allocated
+            .extract_if(.., is_restored)
+            .map(|(_, quantity)| u64::from(quantity))
+            .sum();
     }
     if series.replacements > 0 {
         held.substitutes.retain(|number| !is_in_gap(*number));
@@ -127,7 +160,10 @@ fn apply_recovery(node: u16, index: u64, series: &Series, held: &mut SerialCount
         finding.violated(&[], Some(index), || {
             let code = &series.series_code;
             let sums = (restored, replacements);
-            format!("node {node}: series {code} counts (restored, replacements) {kept:?}, but its records sum to {sums:?}")
+            format!(
+                "node {node}: series {code} counts (restored, replacements) {kept:?}, but its \
+                 records sum to {sums:?}"
+            )
         });
     }
 }
@@ -145,7 +181,10 @@ fn adds_up(node: u16, index: u64, series: &Series, mut held: SerialCounts, findi
         }
         if first != next {
             finding.violated(&[], Some(index), || {
-                format!("node {node}: series {code}: the next number to allocate was {next}, but {first} was allocated")
+                format!(
+                    "node {node}: series {code}: the next number to allocate was {next}, but \
+                     {first} was allocated"
+                )
             });
         }
         next = first.saturating_add(u64::from(quantity));
@@ -156,8 +195,8 @@ fn adds_up(node: u16, index: u64, series: &Series, mut held: SerialCounts, findi
         finding.violated(&[], Some(index), || {
             let capacity = series.capacity;
             format!(
-                "node {node}: series {code} counts (issued, voided, reserved) {kept:?} of {capacity}, \
-                 but its orders sum to {sums:?}"
+                "node {node}: series {code} counts (issued, voided, reserved) {kept:?} of \
+                 {capacity}, but its orders sum to {sums:?}"
             )
         });
     }

@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use crate::checks::evidence::{Op, Scan, ScanRecords};
 use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
 use crate::history::{
-    Digest, FailureSeen, OrderState, Outcome, PaymentOutcome, Place, Purpose, RefundStep, Request, Text, WriteAnswer, Written,
-    undone_reversals,
+    Digest, FailureSeen, OrderState, Outcome, PaymentOutcome, Place, Purpose, RefundStep, Request,
+    Text, WriteAnswer, Written, undone_reversals,
 };
 use crate::model::{order_text, series_text};
 
@@ -44,8 +44,8 @@ pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
                 if case.lot.is_recorded_again(place) && records.corrections.contains_key(&place) {
                     continue;
                 }
-                if let Some(lost) =
-                    find_loss(scan, records, op, written).or_else(|| find_wrong_method(case, records, op, written))
+                if let Some(lost) = find_loss(scan, records, op, written)
+                    .or_else(|| find_wrong_method(case, records, op, written))
                 {
                     finding.violated(&[op.id()], Some(place.log_index), || {
                         format!("node {node}: {lost}; the write was acknowledged at {place}")
@@ -56,7 +56,9 @@ pub fn no_acknowledged_op_is_lost(case: &Case) -> Finding {
         }
     }
     for node in lagging {
-        finding.mark_inconclusive(format!("node {node} was scanned before it had applied every acknowledged write"));
+        finding.mark_inconclusive(format!(
+            "node {node} was scanned before it had applied every acknowledged write"
+        ));
     }
     finding
 }
@@ -73,7 +75,9 @@ pub fn replicas_match_log(evidence: &Evidence, replay: &Replay) -> Finding {
     }
     finding.merge(replay.records.clone());
     for node in &replay.scans_beyond {
-        finding.mark_inconclusive(format!("node {node} was scanned at an index that the exported log lacks"));
+        finding.mark_inconclusive(format!(
+            "node {node} was scanned at an index that the exported log lacks"
+        ));
     }
     finding.inconclusive_if_empty("no write was acknowledged")
 }
@@ -90,21 +94,40 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
             let there = scan.series.iter().any(|record| record.series_code == code);
             (!there).then(|| format!("series {code} is missing"))
         }
-        (Request::PlaceOrder { order, quantity, account, .. }, _) => match records.orders.get(order) {
-            None => Some(format!("order {} is missing", order_text(*order))),
-            Some(seen) if seen.placed != place || seen.quantity != *quantity || seen.account != *account => {
-                Some(format!("order {} differs from the request, and was placed at {}", order_text(*order), seen.placed))
+        (Request::PlaceOrder { order, quantity, account, .. }, _) => {
+            match records.orders.get(order) {
+                None => Some(format!("order {} is missing", order_text(*order))),
+                Some(seen)
+                    if seen.placed != place
+                        || seen.quantity != *quantity
+                        || seen.account != *account =>
+                {
+                    Some(format!(
+                        "order {} differs from the request, and was placed at {}",
+                        order_text(*order),
+                        seen.placed
+                    ))
+                }
+                Some(_) => None,
             }
-            Some(_) => None,
-        },
+        }
         (
             Request::RecordPayment { payment, order, amount_idr, .. },
             answer @ (WriteAnswer::Recorded { outcome, .. } | WriteAnswer::Noticed { outcome }),
         ) => {
             let id = &payment.payment_id;
-            let Some(seen) = records.payments.get(payment) else { return Some(format!("payment {id} is missing")) };
-            if seen.recorded != place || seen.order != *order || seen.amount_idr != *amount_idr || seen.outcome != *outcome {
-                return Some(format!("payment {id} differs from the response: it is {:?} at {}", seen.outcome, seen.recorded));
+            let Some(seen) = records.payments.get(payment) else {
+                return Some(format!("payment {id} is missing"));
+            };
+            if seen.recorded != place
+                || seen.order != *order
+                || seen.amount_idr != *amount_idr
+                || seen.outcome != *outcome
+            {
+                return Some(format!(
+                    "payment {id} differs from the response: it is {:?} at {}",
+                    seen.outcome, seen.recorded
+                ));
             }
             if *outcome != PaymentOutcome::Applied {
                 return None;
@@ -112,35 +135,63 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
             find_lost_issue(records, *order, place, answer)
         }
         (Request::CancelOrder { order }, _) => match records.orders.get(order) {
-            Some(seen) if seen.state == OrderState::Cancelled && seen.settled == Some(place) => None,
-            Some(seen) => Some(format!("order {} is {:?}, not cancelled", order_text(*order), seen.state)),
+            Some(seen) if seen.state == OrderState::Cancelled && seen.settled == Some(place) => {
+                None
+            }
+            Some(seen) => {
+                Some(format!("order {} is {:?}, not cancelled", order_text(*order), seen.state))
+            }
             None => Some(format!("cancelled order {} is missing", order_text(*order))),
         },
-        (Request::VoidOrder { order } | Request::VoidForSellerFault { order }, _) => match records.orders.get(order) {
+        (Request::VoidOrder { order } | Request::VoidForSellerFault { order }, _) => match records
+            .orders
+            .get(order)
+        {
             Some(seen) if seen.state == OrderState::Voided && seen.settled == Some(place) => None,
-            Some(seen) => Some(format!("order {} is {:?}, not voided", order_text(*order), seen.state)),
+            Some(seen) => {
+                Some(format!("order {} is {:?}, not voided", order_text(*order), seen.state))
+            }
             None => Some(format!("voided order {} is missing", order_text(*order))),
         },
         (Request::StampDocument { order, document }, WriteAnswer::Stamped { number, .. }) => {
             let text = order_text(*order);
             match records.stampings.get(&(*order, *document)) {
                 Some(seen) if (seen.place, seen.number) == (place, *number) => None,
-                Some(seen) => Some(format!("a document of order {text} has serial {}, not {number}", seen.number)),
+                Some(seen) => Some(format!(
+                    "a document of order {text} has serial {}, not {number}",
+                    seen.number
+                )),
                 None => Some(format!("serial {number} of order {text} is on no document")),
             }
         }
         (Request::SettleRefund { payment, amount_idr, reference }, _) => {
             let refund = records.refunds.get(payment);
-            let settled = refund.and_then(|refund| Some((refund.amount_idr, refund.settled.as_ref()?)));
-            let is_it = |amount, at, there: &Text| (amount, at, there) == (*amount_idr, place, reference);
-            let has_bounced = |it: &FailureSeen| it.place > place && is_it(it.amount_idr, place, &it.reference);
-            let kept = settled.is_some_and(|(amount, settled)| is_it(amount, settled.place, &settled.reference))
-                || refund.iter().flat_map(|it| it.parts()).any(|part| is_it(part.amount_idr, part.place, &part.reference))
-                || records.payments.get(payment).is_some_and(|seen| seen.failures.iter().any(has_bounced));
-            (!kept).then(|| format!("the refund of payment {} is stored as {settled:?}", payment.payment_id))
+            let settled =
+                refund.and_then(|refund| Some((refund.amount_idr, refund.settled.as_ref()?)));
+            let is_it =
+                |amount, at, there: &Text| (amount, at, there) == (*amount_idr, place, reference);
+            let has_bounced =
+                |it: &FailureSeen| it.place > place && is_it(it.amount_idr, place, &it.reference);
+            let kept = settled
+                .is_some_and(|(amount, settled)| is_it(amount, settled.place, &settled.reference))
+                || refund
+                    .iter()
+                    .flat_map(|it| it.parts())
+                    .any(|part| is_it(part.amount_idr, part.place, &part.reference))
+                || records
+                    .payments
+                    .get(payment)
+                    .is_some_and(|seen| seen.failures.iter().any(has_bounced));
+            (!kept).then(|| {
+                format!("the refund of payment {} is stored as {settled:?}", payment.payment_id)
+            })
         }
         (Request::SetPolicy { version, .. }, _) => {
-            let set = scan.policies.iter().find(|policy| policy.version == *version).and_then(|policy| policy.set);
+            let set = scan
+                .policies
+                .iter()
+                .find(|policy| policy.version == *version)
+                .and_then(|policy| policy.set);
             (set != Some(place)).then(|| format!("policy {version} is stored as set at {set:?}"))
         }
         (request, _) => find_lost_return(records, request, place),
@@ -149,13 +200,28 @@ fn find_loss(scan: &Scan, records: &ScanRecords, op: &Op, written: &Written) -> 
 
 /// The first execution of a report gives the payment its method. Midtrans' notifications name a
 /// bank transfer, which a node keeps from feature level 2 on.
-fn find_wrong_method(case: &Case, records: &ScanRecords, op: &Op, written: &Written) -> Option<String> {
+fn find_wrong_method(
+    case: &Case,
+    records: &ScanRecords,
+    op: &Op,
+    written: &Written,
+) -> Option<String> {
     let Request::RecordPayment { payment, .. } = &op.invoke.request else { return None };
-    let stored = records.payments.get(payment).filter(|seen| seen.recorded == written.receipt.place)?.method.as_deref();
+    let stored = records
+        .payments
+        .get(payment)
+        .filter(|seen| seen.recorded == written.receipt.place)?
+        .method
+        .as_deref();
     let stated = case.lot.methods.get(&op.id()).map(Text::as_str);
-    let is_derived = matches!(written.answer, WriteAnswer::Noticed { .. }) && stored == Some("virtual_account");
-    (!written.receipt.replayed && stored != stated && !is_derived)
-        .then(|| format!("payment {} has the method {stored:?}, but was reported with {stated:?}", payment.payment_id))
+    let is_derived =
+        matches!(written.answer, WriteAnswer::Noticed { .. }) && stored == Some("virtual_account");
+    (!written.receipt.replayed && stored != stated && !is_derived).then(|| {
+        format!(
+            "payment {} has the method {stored:?}, but was reported with {stated:?}",
+            payment.payment_id
+        )
+    })
 }
 
 /// Looks for an acknowledged reversal, dispute, failed transfer, correction or receipt. A claim, a
@@ -169,13 +235,23 @@ fn find_lost_return(records: &ScanRecords, request: &Request, place: Place) -> O
                 .into_iter()
                 .flat_map(|seen| seen.reversals.iter().chain(undone_reversals(&seen.failures)));
             let is_kept = reversals.any(|seen| seen.place == place && seen.reference == *reference);
-            (!is_kept).then(|| format!("reversal {reference} of payment {} is missing", payment.payment_id))
+            (!is_kept).then(|| {
+                format!("reversal {reference} of payment {} is missing", payment.payment_id)
+            })
         }
         Request::Refund { payment, step } => {
-            let (RefundStep::OpenDispute(reference) | RefundStep::FailTransfer(reference)) = &**step else { return None };
+            let (RefundStep::OpenDispute(reference) | RefundStep::FailTransfer(reference)) =
+                &**step
+            else {
+                return None;
+            };
             let is_kept = records.payments.get(payment).is_some_and(|seen| {
                 let failure = seen.failures.iter().find(|failure| failure.reference == **reference);
-                let mut others = seen.reversals.iter().map(|reversal| &reversal.reference).chain(&seen.open_disputes);
+                let mut others = seen
+                    .reversals
+                    .iter()
+                    .map(|reversal| &reversal.reference)
+                    .chain(&seen.open_disputes);
                 if step.keeps_its_position() {
                     failure.is_some_and(|failure| failure.place == place)
                 } else {
@@ -189,27 +265,47 @@ fn find_lost_return(records: &ScanRecords, request: &Request, place: Place) -> O
             (!is_kept).then(|| format!("the correction of the entry at {entry} is missing"))
         }
         Request::RedeemReceipt { order, stamping, .. } => {
-            let has_document = |stamping: &(Digest, _, _)| records.stampings.contains_key(&(*order, stamping.0));
-            let is_kept = records.orders.contains_key(order) && stamping.as_deref().is_none_or(has_document);
-            (!is_kept).then(|| format!("what a receipt put back for order {} is missing", order_text(*order)))
+            let has_document =
+                |stamping: &(Digest, _, _)| records.stampings.contains_key(&(*order, stamping.0));
+            let is_kept =
+                records.orders.contains_key(order) && stamping.as_deref().is_none_or(has_document);
+            (!is_kept).then(|| {
+                format!("what a receipt put back for order {} is missing", order_text(*order))
+            })
         }
         _ => None,
     }
 }
 
-fn find_lost_issue(records: &ScanRecords, order: [u8; 16], place: Place, answer: &WriteAnswer) -> Option<String> {
+fn find_lost_issue(
+    records: &ScanRecords,
+    order: [u8; 16],
+    place: Place,
+    answer: &WriteAnswer,
+) -> Option<String> {
     let text = || order_text(order);
-    let Some(seen) = records.orders.get(&order) else { return Some(format!("issued order {} is missing", text())) };
+    let Some(seen) = records.orders.get(&order) else {
+        return Some(format!("issued order {} is missing", text()));
+    };
     let there = seen.serials.as_ref().map(|serials| (serials.first_number, serials.quantity));
     let issued = match answer {
-        WriteAnswer::Recorded { serials, .. } => serials.as_ref().map(|range| (range.first_number, range.quantity)),
+        WriteAnswer::Recorded { serials, .. } => {
+            serials.as_ref().map(|range| (range.first_number, range.quantity))
+        }
         // The response to a notification has no serials.
         _ => there,
     };
     // A later void leaves the serials with the order.
     let is_last_step = seen.state == OrderState::Issued && seen.settled == Some(place);
-    let kept = (is_last_step || seen.state == OrderState::Voided) && there.is_some() && there == issued;
-    (!kept).then(|| format!("order {} is {:?} with serials {there:?}, but was issued {issued:?}", text(), seen.state))
+    let kept =
+        (is_last_step || seen.state == OrderState::Voided) && there.is_some() && there == issued;
+    (!kept).then(|| {
+        format!(
+            "order {} is {:?} with serials {there:?}, but was issued {issued:?}",
+            text(),
+            seen.state
+        )
+    })
 }
 
 #[cfg(test)]

@@ -39,7 +39,10 @@ pub fn orders_expire_in_time(case: &Case) -> Finding {
         let window_ms = u64::try_from(expired.window_ms).unwrap_or(0);
         if had_ms + limits::CLOCK_SLACK_MS < window_ms {
             finding.violated(&[first.id()], Some(expired.place.log_index), || {
-                format!("an order with a payment window of {window_ms} ms had expired {had_ms} ms after its first call")
+                format!(
+                    "an order with a payment window of {window_ms} ms had expired {had_ms} ms \
+                     after its first call"
+                )
             });
         }
     }
@@ -52,10 +55,18 @@ fn no_order_is_overdue(case: &Case, finding: &mut Finding) {
     let Some(scan_ns) = evidence.phase_start(Phase::Scan) else { return };
     // A lagging replica may still hold the order as unpaid. V1 reports the lag.
     let final_index = evidence.final_index();
-    for (node, scan, records) in case.scans().filter(|(_, scan, _)| scan.header.applied_index >= final_index) {
-        for order in records.orders.values().filter(|order| order.state == OrderState::AwaitingPayment) {
+    for (node, scan, records) in
+        case.scans().filter(|(_, scan, _)| scan.header.applied_index >= final_index)
+    {
+        for order in
+            records.orders.values().filter(|order| order.state == OrderState::AwaitingPayment)
+        {
             let Some(fresh_ns) = evidence.fresh_write_ns else {
-                finding.doubt(1, "orders still await payment, and no fresh write shows that a leader could have expired them");
+                finding.doubt(
+                    1,
+                    "orders still await payment, and no fresh write shows that a leader could \
+                     have expired them",
+                );
                 continue;
             };
             // Since the fresh write, there has been a leader that could expire the order.
@@ -64,9 +75,10 @@ fn no_order_is_overdue(case: &Case, finding: &mut Finding) {
             if late_ms > limits::EXPIRED_WITHIN_MS {
                 finding.violated(&[], Some(order.placed.log_index), || {
                     let count = order.quantity;
-let order = order_text(order.order);
+                    let order = order_text(order.order);
                     format!(
-                        "node {node}: unpaid order {order} still reserves {count} stamps {late_ms} ms after its window ended"
+                        "node {node}: unpaid order {order} still reserves {count} stamps \
+                         {late_ms} ms after its window ended"
                     )
                 });
             }
@@ -79,7 +91,8 @@ let order = order_text(order.order);
 fn overdue_ms(case: &Case, scan: &Scan, scan_ns: u64, order: &OrderSeen) -> u64 {
     let ledger_time_ms = scan.header.totals.as_ref().map_or(0, |totals| totals.ledger_time_ms);
     let by_ledger = u64::try_from(ledger_time_ms.saturating_sub(order.expires_at_ms)).unwrap_or(0);
-    let window_ms = u64::try_from(order.expires_at_ms.saturating_sub(order.placed_at_ms)).unwrap_or(u64::MAX);
+    let window_ms =
+        u64::try_from(order.expires_at_ms.saturating_sub(order.placed_at_ms)).unwrap_or(u64::MAX);
     let placed_ns = case.reach.committed_by(order.placed.log_index).unwrap_or(u64::MAX);
     let by_tool = (scan_ns.saturating_sub(placed_ns) / MS).saturating_sub(window_ms);
     by_ledger.max(by_tool)
@@ -87,7 +100,11 @@ fn overdue_ms(case: &Case, scan: &Scan, scan_ns: u64, order: &OrderSeen) -> u64 
 
 /// The orders that the log shows as placed.
 fn placed(case: &Case) -> Set<OrderId> {
-    let placed = case.lot.commands.iter().filter(|command| matches!(command.reply.answer, Answer::Placed { .. }));
+    let placed = case
+        .lot
+        .commands
+        .iter()
+        .filter(|command| matches!(command.reply.answer, Answer::Placed { .. }));
     placed.filter_map(|command| command.request.placed_order()).collect()
 }
 
@@ -96,7 +113,9 @@ mod tests {
     use super::*;
     use crate::checks::Evidence;
     use crate::checks::evidence::{Command, Expiry};
-    use crate::checks::fixtures::{ORDER, at, call, order, place, records, run_check, scan, shard_with, unknown};
+    use crate::checks::fixtures::{
+        ORDER, at, call, order, place, records, run_check, scan, shard_with, unknown,
+    };
     use crate::model::Reply;
     use crate::proto::admin::Totals;
 
@@ -109,9 +128,16 @@ mod tests {
         let mut shard = shard_with(vec![call(1, [2_000 * MS, 2_001 * MS], place(3), unknown())]);
         let answer = Answer::Placed { amount_idr: 1, expires_at_ms: 1 };
         let reply = Reply { place: at(2), replayed: false, answer };
-        shard.commands.extend(is_placed.then(|| Command { place: at(2), request: place(3), reply }));
-        shard.expired.extend(expires.then_some((ORDER, Expiry { place: at(8), window_ms: WINDOW_MS })));
-        let finding = run_check(&Evidence { shown, ..Evidence::default() }, &shard, orders_expire_in_time);
+        shard.commands.extend(is_placed.then(|| Command {
+            place: at(2),
+            request: place(3),
+            reply,
+        }));
+        shard
+            .expired
+            .extend(expires.then_some((ORDER, Expiry { place: at(8), window_ms: WINDOW_MS })));
+        let finding =
+            run_check(&Evidence { shown, ..Evidence::default() }, &shard, orders_expire_in_time);
         (finding.checked, finding.violations)
     }
 
@@ -129,7 +155,12 @@ mod tests {
 
     /// Counts overdue orders. One order with a one-minute window was placed at index 2, which was
     /// reported at one second. The first of two replicas has applied nine entries.
-    fn waiting(state: OrderState, [fresh_ms, scan_ms]: [u64; 2], ledger_time_ms: i64, other_applied: u64) -> u64 {
+    fn waiting(
+        state: OrderState,
+        [fresh_ms, scan_ms]: [u64; 2],
+        ledger_time_ms: i64,
+        other_applied: u64,
+    ) -> u64 {
         let mut scans = [scan(1, 9), scan(2, other_applied)];
         scans[0].header.totals = Some(Totals { ledger_time_ms, ..Totals::default() });
         let mut shard = shard_with(Vec::new());
@@ -147,10 +178,18 @@ mod tests {
     #[test]
     fn unpaid_order_is_inconclusive_without_a_fresh_write() {
         let mut shard = shard_with(Vec::new());
-        shard.scans = [(1, records(&[order(OrderState::AwaitingPayment)], &[], &[]))].into_iter().collect();
-        let evidence = Evidence { scans: [(1, scan(1, 9))].into(), phases: vec![(0, Phase::Scan)], ..Evidence::default() };
+        shard.scans =
+            [(1, records(&[order(OrderState::AwaitingPayment)], &[], &[]))].into_iter().collect();
+        let evidence = Evidence {
+            scans: [(1, scan(1, 9))].into(),
+            phases: vec![(0, Phase::Scan)],
+            ..Evidence::default()
+        };
         let finding = run_check(&evidence, &shard, orders_expire_in_time).conclude();
-        assert!(finding.violations == 0 && finding.inconclusive[0].starts_with("1 orders still await"), "{finding:?}");
+        assert!(
+            finding.violations == 0 && finding.inconclusive[0].starts_with("1 orders still await"),
+            "{finding:?}"
+        );
     }
 
     #[test]
@@ -159,16 +198,29 @@ mod tests {
         let placed_ms = 1_000;
         let window_ms = 60_000;
         let over_ms = placed_ms + window_ms;
-        let waits = |times, ledger_time_ms| waiting(OrderState::AwaitingPayment, times, ledger_time_ms, 9);
+        let waits =
+            |times, ledger_time_ms| waiting(OrderState::AwaitingPayment, times, ledger_time_ms, 9);
         assert_eq!(waits([2_000, over_ms + LATE_MS], 0), 0);
         assert_eq!(waits([2_000, over_ms + LATE_MS + 1], 0), 1, "the ledger's clock stalled");
         let took_writes_again_ms = over_ms + 2 * LATE_MS;
-        assert_eq!(waits([took_writes_again_ms, took_writes_again_ms + LATE_MS], 0), 0, "there may have been no leader before");
+        assert_eq!(
+            waits([took_writes_again_ms, took_writes_again_ms + LATE_MS], 0),
+            0,
+            "there may have been no leader before"
+        );
         let expires_at_ms = order(OrderState::AwaitingPayment).expires_at_ms;
         let late_ms = i64::try_from(LATE_MS).unwrap();
         assert_eq!(waits([2_000, 20_000], expires_at_ms + late_ms), 0);
-        assert_eq!(waits([2_000, 20_000], expires_at_ms + late_ms + 1), 1, "by the ledger's own time");
+        assert_eq!(
+            waits([2_000, 20_000], expires_at_ms + late_ms + 1),
+            1,
+            "by the ledger's own time"
+        );
         assert_eq!(waiting(OrderState::Expired, [2_000, 90_000], 0, 9), 0);
-        assert_eq!(waiting(OrderState::AwaitingPayment, [2_000, 90_000], 0, 10), 0, "this replica is lagging");
+        assert_eq!(
+            waiting(OrderState::AwaitingPayment, [2_000, 90_000], 0, 10),
+            0,
+            "this replica is lagging"
+        );
     }
 }

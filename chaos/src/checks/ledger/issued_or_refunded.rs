@@ -6,8 +6,9 @@ use crate::checks::case::{IN_A_SCAN, Mistakes, Transfers};
 use crate::checks::evidence::{Listed, Op, Page, Scan, ScanRecords};
 use crate::checks::{Case, Evidence, Finding, Invariant};
 use crate::history::{
-    OrderId, OrderSeen, OrderState, Outcome, PaymentName, PaymentOutcome, PaymentSeen, Place, Read, ReadAnswer, RefundReason,
-    RefundSeen, Request, SettlementSeen, WriteAnswer, Written, undone_reversals, withdrawn_idr,
+    OrderId, OrderSeen, OrderState, Outcome, PaymentName, PaymentOutcome, PaymentSeen, Place, Read,
+    ReadAnswer, RefundReason, RefundSeen, Request, SettlementSeen, WriteAnswer, Written,
+    undone_reversals, withdrawn_idr,
 };
 use crate::model::order_text;
 use crate::util::hash::{Map, Set};
@@ -33,9 +34,23 @@ struct Observations<'a> {
 }
 
 impl<'a> Observations<'a> {
-    fn new(mistakes: &'a Mistakes<'a>, transfers: &'a Transfers<'a>, revocable: &'a Set<OrderId>) -> Self {
+    fn new(
+        mistakes: &'a Mistakes<'a>,
+        transfers: &'a Transfers<'a>,
+        revocable: &'a Set<OrderId>,
+    ) -> Self {
         let (outcomes, applied, refunds, voided, stamped, with_surplus) = Default::default();
-        Self { mistakes, transfers, revocable, outcomes, applied, refunds, voided, stamped, with_surplus }
+        Self {
+            mistakes,
+            transfers,
+            revocable,
+            outcomes,
+            applied,
+            refunds,
+            voided,
+            stamped,
+            with_surplus,
+        }
     }
 
     fn payment_key(&self, name: &'a PaymentName, recorded: Place) -> Key<'a> {
@@ -49,7 +64,14 @@ impl<'a> Observations<'a> {
         (&refund.payment, is_separate.then_some(refund.due))
     }
 
-    fn see(&mut self, finding: &mut Finding, key @ (name, _): Key<'a>, order: OrderId, outcome: PaymentOutcome, op: u64) {
+    fn see(
+        &mut self,
+        finding: &mut Finding,
+        key @ (name, _): Key<'a>,
+        order: OrderId,
+        outcome: PaymentOutcome,
+        op: u64,
+    ) {
         finding.checked += 1;
         let id = &name.payment_id;
         let first = *self.outcomes.entry(key).or_insert((outcome, op));
@@ -64,7 +86,11 @@ impl<'a> Observations<'a> {
         let first = *self.applied.entry(order).or_insert((name, op));
         if first.0 != name {
             finding.violated(&op_ids([first.1, op]), None, || {
-                format!("order {} was issued both for payment {} and for payment {id}", order_text(order), first.0.payment_id)
+                format!(
+                    "order {} was issued both for payment {} and for payment {id}",
+                    order_text(order),
+                    first.0.payment_id
+                )
             });
         }
     }
@@ -80,15 +106,21 @@ impl<'a> Observations<'a> {
         let may_grow = self.transfers.has_undone_reversal(&shown.payment);
         if owed(first.0) != owed(shown) && !may_grow {
             finding.violated(&op_ids([first.1, op]), None, || {
-                format!("the refund due for payment {id} was reported both as {:?} and as {:?}", owed(first.0), owed(shown))
+                format!(
+                    "the refund due for payment {id} was reported both as {:?} and as {:?}",
+                    owed(first.0),
+                    owed(shown)
+                )
             });
         }
-        let stands = |it: &SettlementSeen| self.transfers.failed_at(&shown.payment, &it.reference).is_none();
+        let stands =
+            |it: &SettlementSeen| self.transfers.failed_at(&shown.payment, &it.reference).is_none();
         match (&first.0.settled, &shown.settled) {
             (Some(one), Some(two)) if one != two && stands(one) && stands(two) => {
                 finding.violated(&op_ids([first.1, op]), None, || {
                     format!(
-                        "the refund of payment {id} was reported as settled with two references, {} and {}",
+                        "the refund of payment {id} was reported as settled with two references, \
+                         {} and {}",
                         one.reference, two.reference
                     )
                 })
@@ -119,25 +151,44 @@ impl<'a> Observations<'a> {
     fn see_call(&mut self, finding: &mut Finding, op: &'a Op) {
         for answer in &op.answers {
             match &answer.outcome {
-                Outcome::Written(written) => self.see_write(finding, &op.invoke.request, written, op.id()),
+                Outcome::Written(written) => {
+                    self.see_write(finding, &op.invoke.request, written, op.id())
+                }
                 Outcome::Read(read) => self.see_read(finding, read, op.id()),
                 _ => {}
             }
         }
     }
 
-    fn see_write(&mut self, finding: &mut Finding, request: &'a Request, written: &'a Written, op: u64) {
+    fn see_write(
+        &mut self,
+        finding: &mut Finding,
+        request: &'a Request,
+        written: &'a Written,
+        op: u64,
+    ) {
         match (request, &written.answer) {
             (
                 Request::RecordPayment { payment, order, .. },
                 WriteAnswer::Recorded { outcome, .. } | WriteAnswer::Noticed { outcome },
             ) => {
-                self.see(finding, self.payment_key(payment, written.receipt.place), *order, *outcome, op);
+                self.see(
+                    finding,
+                    self.payment_key(payment, written.receipt.place),
+                    *order,
+                    *outcome,
+                    op,
+                );
             }
-            (Request::VoidOrder { order } | Request::VoidForSellerFault { order }, WriteAnswer::Voided { .. }) => {
+            (
+                Request::VoidOrder { order } | Request::VoidForSellerFault { order },
+                WriteAnswer::Voided { .. },
+            ) => {
                 self.voided.entry(*order).or_insert((written.receipt.place.log_index, op));
             }
-            (Request::StampDocument { order, .. }, WriteAnswer::Stamped { .. }) if !self.with_surplus.contains(order) => {
+            (Request::StampDocument { order, .. }, WriteAnswer::Stamped { .. })
+                if !self.with_surplus.contains(order) =>
+            {
                 self.stamped.entry(*order).or_insert(op);
             }
             _ => {}
@@ -159,7 +210,13 @@ impl<'a> Observations<'a> {
     }
 
     fn see_payment(&mut self, finding: &mut Finding, shown: &'a PaymentSeen, op: u64) {
-        self.see(finding, self.payment_key(&shown.payment, shown.recorded), shown.order, shown.outcome, op);
+        self.see(
+            finding,
+            self.payment_key(&shown.payment, shown.recorded),
+            shown.order,
+            shown.outcome,
+            op,
+        );
         if let Some(refund) = &shown.refund {
             self.see_refund(finding, refund, op);
         }
@@ -168,14 +225,22 @@ impl<'a> Observations<'a> {
     /// Cross-checks all observations, regardless of when they were made.
     fn conclude(&self, finding: &mut Finding) {
         for ((payment, _), (refund, op)) in &self.refunds {
-            let Some((outcome, other)) = self.outcomes.get(&self.payment_key(payment, refund.due)) else { continue };
+            let Some((outcome, other)) = self.outcomes.get(&self.payment_key(payment, refund.due))
+            else {
+                continue;
+            };
             finding.checked += 1;
-            let is_for_reversal = refund.reason == RefundReason::ReversalUndone && self.transfers.has_undone_reversal(payment);
-            if !RefundReason::of(*outcome).map_or(refund.reason.is_void() || is_for_reversal, |reason| reason == refund.reason)
+            let is_for_reversal = refund.reason == RefundReason::ReversalUndone
+                && self.transfers.has_undone_reversal(payment);
+            if !RefundReason::of(*outcome)
+                .map_or(refund.reason.is_void() || is_for_reversal, |reason| {
+                    reason == refund.reason
+                })
             {
                 finding.violated(&op_ids([*op, *other]), None, || {
                     format!(
-                        "payment {} was reported as {outcome:?}, but its refund has the reason {:?}",
+                        "payment {} was reported as {outcome:?}, but its refund has the reason \
+                         {:?}",
                         payment.payment_id, refund.reason
                     )
                 });
@@ -185,7 +250,10 @@ impl<'a> Observations<'a> {
             finding.checked += 1;
             if let Some(other) = self.stamped.get(order) {
                 finding.violated(&op_ids([*op, *other]), None, || {
-                    format!("order {} was voided, but one of its stamps is on a document", order_text(*order))
+                    format!(
+                        "order {} was voided, but one of its stamps is on a document",
+                        order_text(*order)
+                    )
                 });
             }
         }
@@ -196,9 +264,17 @@ impl<'a> Observations<'a> {
     fn stays_void(&self, finding: &mut Finding, (node, scan, records): (u16, &Scan, &ScanRecords)) {
         let applied = scan.header.applied_index;
         for (order, (index, op)) in self.voided.iter().filter(|(_, (index, _))| *index <= applied) {
-            let Some(there) = records.orders.get(order).filter(|there| there.state != OrderState::Voided) else { continue };
+            let Some(there) =
+                records.orders.get(order).filter(|there| there.state != OrderState::Voided)
+            else {
+                continue;
+            };
             finding.violated(&op_ids([*op, IN_A_SCAN]), Some(*index), || {
-                format!("order {} was voided, but node {node} holds it as {:?}", order_text(*order), there.state)
+                format!(
+                    "order {} was voided, but node {node} holds it as {:?}",
+                    order_text(*order),
+                    there.state
+                )
             });
         }
     }
@@ -216,7 +292,8 @@ pub fn no_policy_twice(evidence: &Evidence) -> Finding {
         let mut versions: Vec<u32> = scan.policies.iter().map(|policy| policy.version).collect();
         versions.sort_unstable();
         for pair in versions.windows(2).filter(|pair| pair[0] == pair[1]) {
-            finding.violated(&[], None, || format!("node {node}: policy {} is stored twice", pair[0]));
+            finding
+                .violated(&[], None, || format!("node {node}: policy {} is stored twice", pair[0]));
         }
     }
     finding
@@ -228,8 +305,12 @@ pub fn issued_or_refunded(case: &Case) -> Finding {
     let outcomes = case.lot.map();
     let applied = case.lot.map();
     let with_surplus = case.lot.surplus_documents().map(|(order, _)| order).collect();
-    let mut seen =
-        Observations { outcomes, applied, with_surplus, ..Observations::new(&case.mistakes, &case.transfers, &case.revocable) };
+    let mut seen = Observations {
+        outcomes,
+        applied,
+        with_surplus,
+        ..Observations::new(&case.mistakes, &case.transfers, &case.revocable)
+    };
     case.lot.ops.iter().for_each(|op| seen.see_call(&mut finding, op));
     for Listed { op, shown, .. } in &case.lot.listed {
         match shown {
@@ -240,7 +321,13 @@ pub fn issued_or_refunded(case: &Case) -> Finding {
     }
     for (node, _, records) in case.scans() {
         for shown in records.payments.values() {
-            seen.see(&mut finding, seen.payment_key(&shown.payment, shown.recorded), shown.order, shown.outcome, IN_A_SCAN);
+            seen.see(
+                &mut finding,
+                seen.payment_key(&shown.payment, shown.recorded),
+                shown.order,
+                shown.outcome,
+                IN_A_SCAN,
+            );
         }
         records.orders.values().for_each(|shown| seen.see_order(&mut finding, shown, IN_A_SCAN));
         records.refunds.values().for_each(|shown| seen.see_refund(&mut finding, shown, IN_A_SCAN));
@@ -260,23 +347,38 @@ fn op_ids(ops: [u64; 2]) -> Vec<u64> {
 /// In a scan, an order is issued if and only if a payment was applied to it, even one that was
 /// corrected since.
 fn orders_match_payments(finding: &mut Finding, node: u16, records: &ScanRecords) {
-    let corrected = records.corrections.values().filter(|correction| correction.outcome == Some(PaymentOutcome::Applied));
-    let corrected: Map<OrderId, &PaymentName> = corrected.map(|correction| (correction.order, &correction.payment)).collect();
+    let corrected = records
+        .corrections
+        .values()
+        .filter(|correction| correction.outcome == Some(PaymentOutcome::Applied));
+    let corrected: Map<OrderId, &PaymentName> =
+        corrected.map(|correction| (correction.order, &correction.payment)).collect();
     for order in records.orders.values() {
         let payment = order.paid_by.as_ref().and_then(|name| records.payments.get(name));
-        let paid = payment.is_some_and(|payment| payment.outcome == PaymentOutcome::Applied && payment.order == order.order)
-            || corrected.get(&order.order).is_some_and(|name| order.paid_by.as_ref() == Some(name));
+        let paid = payment.is_some_and(|payment| {
+            payment.outcome == PaymentOutcome::Applied && payment.order == order.order
+        }) || corrected
+            .get(&order.order)
+            .is_some_and(|name| order.paid_by.as_ref() == Some(name));
         if paid != matches!(order.state, OrderState::Issued | OrderState::Voided) {
             finding.violated(&[], None, || {
-                format!("node {node}: order {} is {:?}, paid: {paid}", order_text(order.order), order.state)
+                format!(
+                    "node {node}: order {} is {:?}, paid: {paid}",
+                    order_text(order.order),
+                    order.state
+                )
             });
         }
     }
-    for payment in records.payments.values().filter(|payment| payment.outcome == PaymentOutcome::Applied) {
+    for payment in
+        records.payments.values().filter(|payment| payment.outcome == PaymentOutcome::Applied)
+    {
         let order = records.orders.get(&payment.order);
         if order.is_none_or(|order| order.paid_by.as_ref() != Some(&payment.payment)) {
             let id = &payment.payment.payment_id;
-            finding.violated(&[], None, || format!("node {node}: payment {id} is applied, but its order does not name it"));
+            finding.violated(&[], None, || {
+                format!("node {node}: payment {id} is applied, but its order does not name it")
+            });
         }
     }
     for doubled in &records.doubled {
@@ -294,24 +396,36 @@ fn refunds_match_payments(finding: &mut Finding, node: u16, records: &ScanRecord
         let refund = records.refunds.get(&payment.payment);
         let state = records.orders.get(&payment.order).map(|order| order.state);
         let fits = match (payment.outcome, refund) {
-            (PaymentOutcome::Applied, _) if undone_reversals(&payment.failures).next().is_some() => {
-                records.orders.get(&payment.order).is_some_and(|order| fits_undone_reversal(payment, order, refund))
+            (PaymentOutcome::Applied, _)
+                if undone_reversals(&payment.failures).next().is_some() =>
+            {
+                records
+                    .orders
+                    .get(&payment.order)
+                    .is_some_and(|order| fits_undone_reversal(payment, order, refund))
             }
             (PaymentOutcome::Applied, None) => {
                 state == Some(OrderState::Issued)
                     || (state == Some(OrderState::Voided) && withdrawn_idr(&payment.reversals) > 0)
             }
-            (PaymentOutcome::Applied, Some(refund)) if refund.reason == RefundReason::SellerFault => {
-                let returned_idr = withdrawn_idr(payment.reversals.iter().filter(|reversal| reversal.place < refund.due));
-                state == Some(OrderState::Voided) && refund.total_idr().wrapping_add(returned_idr) == payment.amount_idr
+            (PaymentOutcome::Applied, Some(refund))
+                if refund.reason == RefundReason::SellerFault =>
+            {
+                let returned_idr = withdrawn_idr(
+                    payment.reversals.iter().filter(|reversal| reversal.place < refund.due),
+                );
+                state == Some(OrderState::Voided)
+                    && refund.total_idr().wrapping_add(returned_idr) == payment.amount_idr
             }
             (PaymentOutcome::Applied, Some(refund)) => {
                 state == Some(OrderState::Voided)
                     && refund.reason == RefundReason::Void
-                    && (1..=payment.amount_idr.wrapping_sub(payment.fee_idr)).contains(&refund.total_idr())
+                    && (1..=payment.amount_idr.wrapping_sub(payment.fee_idr))
+                        .contains(&refund.total_idr())
             }
             (outcome, Some(refund)) => {
-                refund.total_idr() == payment.amount_idr && Some(refund.reason) == RefundReason::of(outcome)
+                refund.total_idr() == payment.amount_idr
+                    && Some(refund.reason) == RefundReason::of(outcome)
             }
             (_, None) => false,
         };
@@ -319,14 +433,17 @@ fn refunds_match_payments(finding: &mut Finding, node: u16, records: &ScanRecord
             let owed = refund.map(|refund| (refund.amount_idr, refund.reason));
             finding.violated(&[], None, || {
                 format!(
-                    "node {node}: payment {id} is {:?} and its order is {state:?}, but its refund is {owed:?}",
+                    "node {node}: payment {id} is {:?} and its order is {state:?}, but its refund \
+                     is {owed:?}",
                     payment.outcome
                 )
             });
         }
     }
     for name in records.refunds.keys().filter(|name| !records.payments.contains_key(*name)) {
-        finding.violated(&[], None, || format!("node {node}: payment {} is missing, but has a refund", name.payment_id));
+        finding.violated(&[], None, || {
+            format!("node {node}: payment {} is missing, but has a refund", name.payment_id)
+        });
     }
 }
 

@@ -19,7 +19,9 @@ fn finding() -> Finding {
 pub fn recovered(case: &Case) -> u64 {
     let Some(runs) = &case.evidence.facts.reconciliations else { return 0 };
     let is_recovered = |Command { place, reply, .. }: &&Command| {
-        matches!(reply.answer, Answer::Recorded { .. }) && !reply.replayed && runs.iter().any(|run| run.wrote(place.log_index))
+        matches!(reply.answer, Answer::Recorded { .. })
+            && !reply.replayed
+            && runs.iter().any(|run| run.wrote(place.log_index))
     };
     case.lot.commands.iter().filter(is_recovered).count() as u64
 }
@@ -29,11 +31,15 @@ pub fn lost_notices_are_recovered(case: &Case) -> Option<Finding> {
     let runs = case.evidence.facts.reconciliations.as_ref()?;
     let mut finding = finding();
     // A scenario without reconciliation has had its chance too.
-    let has_had_its_chance = !case.evidence.history_is_cut && (runs.is_empty() || runs.iter().any(ReconcileRun::is_complete));
-    let last_index = runs.iter().map(|run| run.through_index).fold(case.evidence.final_index(), u64::max);
+    let has_had_its_chance = !case.evidence.history_is_cut
+        && (runs.is_empty() || runs.iter().any(ReconcileRun::is_complete));
+    let last_index =
+        runs.iter().map(|run| run.through_index).fold(case.evidence.final_index(), u64::max);
     for lost in case.lot.provider.iter().filter(|event| event.step == ProviderStep::NoticeLost) {
         // V1 reports a replica that was scanned too early.
-        for (node, _, records) in case.scans().filter(|(_, scan, _)| scan.header.applied_index >= last_index) {
+        for (node, _, records) in
+            case.scans().filter(|(_, scan, _)| scan.header.applied_index >= last_index)
+        {
             finding.checked += 1;
             if has_stamps_or_money(records, &lost.payment) {
                 continue;
@@ -43,18 +49,30 @@ pub fn lost_notices_are_recovered(case: &Case) -> Option<Finding> {
                 let amount_idr = lost.amount_idr;
                 finding.violated(&[], Some(last_index), || {
                     format!(
-                        "node {node}: payment {id} of {amount_idr} was charged, but its buyer has neither stamps nor a refund"
+                        "node {node}: payment {id} of {amount_idr} was charged, but its buyer has \
+                         neither stamps nor a refund"
                     )
                 });
             } else {
-                finding.doubt(1, "lost payments are not in the ledger, and no reconciliation finished");
+                finding.doubt(
+                    1,
+                    "lost payments are not in the ledger, and no reconciliation finished",
+                );
             }
         }
     }
     let repeats = || runs.iter().skip_while(|run| !run.is_complete()).skip(1);
-    for command in case.lot.commands.iter().filter(|command| repeats().any(|run| run.wrote(command.place.log_index))) {
+    for command in case
+        .lot
+        .commands
+        .iter()
+        .filter(|command| repeats().any(|run| run.wrote(command.place.log_index)))
+    {
         finding.violated(&[], Some(command.place.log_index), || {
-            format!("a repeated reconciliation wrote to the log: {}", describe::request(&command.request))
+            format!(
+                "a repeated reconciliation wrote to the log: {}",
+                describe::request(&command.request)
+            )
         });
     }
     Some(finding)
@@ -69,13 +87,16 @@ pub fn reconciliation_completes(evidence: &Evidence, recovered: u64) -> Option<F
         match run.exit {
             Some(0) => {}
             Some(ReconcileRun::DIFFERS) => finding.violated(&[], Some(run.through_index), || {
-                format!("reconciliation {nth} left differences between the statement and the ledger")
+                format!(
+                    "reconciliation {nth} left differences between the statement and the ledger"
+                )
             }),
             _ => finding.mark_inconclusive(format!("reconciliation {nth} did not finish")),
         }
     }
     if recovered == 0 {
-        finding.mark_inconclusive("there was nothing to check: reconciliation recovered no payment");
+        finding
+            .mark_inconclusive("there was nothing to check: reconciliation recovered no payment");
     }
     Some(finding)
 }

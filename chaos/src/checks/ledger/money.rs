@@ -4,7 +4,8 @@ use super::reversals::given_idr;
 use crate::checks::evidence::ScanRecords;
 use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
 use crate::history::{
-    CorrectionSeen, LedgerTotals, OrderState, PaymentOutcome, PaymentSeen, undone_reversals, wire, withdrawn_idr,
+    CorrectionSeen, LedgerTotals, OrderState, PaymentOutcome, PaymentSeen, undone_reversals, wire,
+    withdrawn_idr,
 };
 use crate::util::hash::Map;
 
@@ -32,13 +33,16 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
         finding.mark_inconclusive(hole.clone());
     }
     if let Some(index) = replay.unbalanced_at {
-        finding.violated(&[], Some(index), || "the totals of the replayed log do not balance".into());
+        finding
+            .violated(&[], Some(index), || "the totals of the replayed log do not balance".into());
     }
-    let samples = evidence.statuses.iter().filter_map(|sample| Some((sample.node, sample.applied_index, sample.totals?)));
-    let scans = evidence
-        .scans
+    let samples = evidence
+        .statuses
         .iter()
-        .filter_map(|(node, scan)| Some((*node, scan.header.applied_index, wire::totals(scan.header.totals.as_ref()?))));
+        .filter_map(|sample| Some((sample.node, sample.applied_index, sample.totals?)));
+    let scans = evidence.scans.iter().filter_map(|(node, scan)| {
+        Some((*node, scan.header.applied_index, wire::totals(scan.header.totals.as_ref()?)))
+    });
     for (node, index, totals) in samples.chain(scans) {
         if evidence.log.entry(index).is_none() && (index > 0 || evidence.log.hole.is_some()) {
             continue;
@@ -46,7 +50,10 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
         finding.checked += 1;
         if !balances(&totals) {
             finding.violated(&[], Some(index), || {
-                format!("node {node}: received + lost does not equal issued + fees + held + refund due + refunded + reversed: {totals:?}")
+                format!(
+                    "node {node}: received + lost does not equal issued + fees + held + refund \
+                     due + refunded + reversed: {totals:?}"
+                )
             });
         } else if let Some(expected) = replay.totals_at(index)
             && *expected != totals
@@ -59,14 +66,18 @@ pub fn money_adds_up(evidence: &Evidence, replay: &Replay, sums: &Sums) -> Findi
     for (node, scan) in &evidence.scans {
         finding.checked += 1;
         let mut counted = sums.0.get(&scan.kept_as).copied().unwrap_or_default();
-        counted.policy_version = scan.policies.iter().map(|policy| policy.version).max().unwrap_or(0);
+        counted.policy_version =
+            scan.policies.iter().map(|policy| policy.version).max().unwrap_or(0);
         // No record shows a settlement whose refund fell due again, so that count is the log's.
         counted.refunds_settled += replay.reopened.get(&scan.header.applied_index).unwrap_or(&0);
         let kept = scan.header.totals.as_ref().map(wire::totals);
         if kept != Some(counted) {
             let index = Some(scan.header.applied_index);
             finding.violated(&[], index, || {
-                format!("node {node}: its records sum to {counted:?}, but its stored totals are {kept:?}")
+                format!(
+                    "node {node}: its records sum to {counted:?}, but its stored totals are \
+                     {kept:?}"
+                )
             });
         }
     }
@@ -83,7 +94,8 @@ fn count_payment(totals: &mut LedgerTotals, records: &ScanRecords, payment: &Pay
     add(&mut totals.received_idr, payment.amount_idr);
     add(&mut totals.reversed_idr, withdrawn_idr(&payment.reversals));
     add(&mut totals.lost_idr, payment.lost_idr);
-    totals.reversals += (payment.reversals.len() + undone_reversals(&payment.failures).count()) as u64;
+    totals.reversals +=
+        (payment.reversals.len() + undone_reversals(&payment.failures).count()) as u64;
     if payment.outcome != PaymentOutcome::Applied {
         totals.payments_refund_due += 1;
         return;
@@ -107,7 +119,8 @@ fn count_correction(totals: &mut LedgerTotals, correction: &CorrectionSeen) {
 }
 
 fn count(records: &ScanRecords) -> LedgerTotals {
-    let mut totals = LedgerTotals { stampings: records.stampings.len() as u64, ..LedgerTotals::default() };
+    let mut totals =
+        LedgerTotals { stampings: records.stampings.len() as u64, ..LedgerTotals::default() };
     for order in records.orders.values() {
         let state = match order.state {
             OrderState::AwaitingPayment => &mut totals.orders_awaiting_payment,

@@ -13,17 +13,22 @@ use smallvec::SmallVec;
 use crate::checks::case::NaturalId;
 use crate::checks::evidence::Op;
 use crate::checks::{Case, Finding, Invariant};
-use crate::history::{Outcome, PaymentName, ProviderEvent, ProviderStep, RefundSeen, Request, Text};
+use crate::history::{
+    Outcome, PaymentName, ProviderEvent, ProviderStep, RefundSeen, Request, Text,
+};
 use crate::util::hash::{Map, Set};
 
 #[must_use]
 pub fn provider_and_ledger_agree(case: &Case) -> Finding {
     let mut finding = Finding::of(Invariant::Reconciliation);
     let mut charges: Map<&PaymentName, &ProviderEvent> = case.lot.map();
-    for event in case.lot.provider.iter().filter(|event| event.step == ProviderStep::ChargeAccepted) {
+    for event in case.lot.provider.iter().filter(|event| event.step == ProviderStep::ChargeAccepted)
+    {
         if charges.insert(&event.payment, event).is_some() {
             let id = &event.payment.payment_id;
-            finding.mark_inconclusive(format!("payment {id} was charged twice under one id, which is a bug in the tool"));
+            finding.mark_inconclusive(format!(
+                "payment {id} was charged twice under one id, which is a bug in the tool"
+            ));
         }
     }
     charged_is_recorded(case, &charges, &mut finding);
@@ -36,7 +41,11 @@ pub fn provider_and_ledger_agree(case: &Case) -> Finding {
     finding.inconclusive_if_empty("nothing was charged and no payment was recorded")
 }
 
-fn charged_is_recorded(case: &Case, charges: &Map<&PaymentName, &ProviderEvent>, finding: &mut Finding) {
+fn charged_is_recorded(
+    case: &Case,
+    charges: &Map<&PaymentName, &ProviderEvent>,
+    finding: &mut Finding,
+) {
     let mut undelivered = 0;
     for (name, charge) in charges {
         let calls = case.groups.get(&NaturalId::Payment(name)).map_or(&[][..], SmallVec::as_slice);
@@ -47,7 +56,8 @@ fn charged_is_recorded(case: &Case, charges: &Map<&PaymentName, &ProviderEvent>,
             let id = &name.payment_id;
             let index = Some(scan.header.applied_index);
             match records.payments.get(*name) {
-                Some(seen) if (seen.order, seen.amount_idr) == (charge.order, charge.amount_idr) => {}
+                Some(seen)
+                    if (seen.order, seen.amount_idr) == (charge.order, charge.amount_idr) => {}
                 Some(seen) => finding.violated(&ops(), index, || {
                     format!(
                         "node {node}: payment {id} was charged as {}, but recorded as {}",
@@ -59,18 +69,21 @@ fn charged_is_recorded(case: &Case, charges: &Map<&PaymentName, &ProviderEvent>,
                     let ops: Vec<u64> = calls.iter().map(|op| op.id()).collect();
                     finding.violated(&ops, index, || {
                         format!(
-                            "node {node}: payment {id} of {} is missing: it was charged, and its notification was refused",
+                            "node {node}: payment {id} of {} is missing: it was charged, and its \
+                             notification was refused",
                             charge.amount_idr
                         )
                     });
                 }
                 None if accepted().next().is_none() => {
-                    undelivered += u64::from(is_recovered(case) || !calls.iter().any(|op| was_lost(case, op)))
+                    undelivered +=
+                        u64::from(is_recovered(case) || !calls.iter().any(|op| was_lost(case, op)))
                 }
                 None if accepted().any(|(log_index, _)| log_index <= scan.header.applied_index) => {
                     finding.violated(&ops(), index, || {
                         format!(
-                            "node {node}: payment {id} of {} is missing, although it was charged and accepted",
+                            "node {node}: payment {id} of {} is missing, although it was charged \
+                             and accepted",
                             charge.amount_idr
                         )
                     });
@@ -80,27 +93,44 @@ fn charged_is_recorded(case: &Case, charges: &Map<&PaymentName, &ProviderEvent>,
             }
         }
     }
-    finding.doubt(undelivered, "charges are not in the ledger, and no notification of them was accepted");
+    finding.doubt(
+        undelivered,
+        "charges are not in the ledger, and no notification of them was accepted",
+    );
 }
 
-fn recorded_is_charged(case: &Case, charges: &Map<&PaymentName, &ProviderEvent>, finding: &mut Finding) {
+fn recorded_is_charged(
+    case: &Case,
+    charges: &Map<&PaymentName, &ProviderEvent>,
+    finding: &mut Finding,
+) {
     let noticed: LazyCell<Set<&PaymentName>, _> =
         LazyCell::new(|| case.lot.provider.iter().map(|event| &event.payment).collect());
     let mut uncharged = 0;
     for (node, scan, records) in case.scans() {
-        for (name, seen) in records.payments.iter().filter(|(name, _)| !charges.contains_key(*name)) {
+        for (name, seen) in records.payments.iter().filter(|(name, _)| !charges.contains_key(*name))
+        {
             finding.checked += 1;
             // The charge is in the missing part of the history.
-            if case.evidence.history_is_cut || noticed.contains(name) || case.mistakes.is_left_uncorrected(seen.recorded) {
+            if case.evidence.history_is_cut
+                || noticed.contains(name)
+                || case.mistakes.is_left_uncorrected(seen.recorded)
+            {
                 uncharged += 1;
                 continue;
             }
             finding.violated(&[], Some(scan.header.applied_index), || {
-                format!("node {node}: payment {} is recorded, but was never charged", name.payment_id)
+                format!(
+                    "node {node}: payment {} is recorded, but was never charged",
+                    name.payment_id
+                )
             });
         }
     }
-    finding.doubt(uncharged, "payments have no charge in the provider's records, which are incomplete");
+    finding.doubt(
+        uncharged,
+        "payments have no charge in the provider's records, which are incomplete",
+    );
 }
 
 /// The reference and amount of each payout, by payment.
@@ -119,10 +149,14 @@ fn paid_out<'a>(case: &'a Case, finding: &mut Finding) -> PaidOut<'a> {
             let id = &event.payment.payment_id;
             // In a run with a recovery, the clerk pays whatever a list offers.
             if case.evidence.log.recovery_began.is_some() {
-                finding.violated(&[], None, || format!("the refund of payment {id} was paid out twice"));
+                finding.violated(&[], None, || {
+                    format!("the refund of payment {id} was paid out twice")
+                });
                 continue;
             }
-            finding.mark_inconclusive(format!("the refund of payment {id} was paid out twice, which is a bug in the tool"));
+            finding.mark_inconclusive(format!(
+                "the refund of payment {id} was paid out twice, which is a bug in the tool"
+            ));
         }
     }
     paid_out
@@ -135,12 +169,14 @@ fn paid_out_is_settled(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
         let index = Some(scan.header.applied_index);
         let is_behind = scan.header.applied_index < final_index;
         let is_kept = |name: &PaymentName| {
-            is_recovered(case) || !case.evidence.loss.as_ref().is_some_and(|loss| loss.covers_refund(name))
+            is_recovered(case)
+                || !case.evidence.loss.as_ref().is_some_and(|loss| loss.covers_refund(name))
         };
         for (name, (reference, amount_idr)) in paid_out.iter().filter(|(name, _)| is_kept(name)) {
             finding.checked += 1;
             let id = &name.payment_id;
-            let is_settled = records.refunds.get(*name).is_some_and(|refund| refund.settled.is_some());
+            let is_settled =
+                records.refunds.get(*name).is_some_and(|refund| refund.settled.is_some());
             // This replica was scanned before it reached that index, which V1 reports.
             if is_behind && !is_settled {
                 continue;
@@ -150,25 +186,36 @@ fn paid_out_is_settled(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
             if parts.any(|part| (&part.reference, part.amount_idr) == (*reference, *amount_idr)) {
                 continue;
             }
-            let calls = case.groups.get(&NaturalId::Settlement(name)).map_or(&[][..], SmallVec::as_slice);
+            let calls =
+                case.groups.get(&NaturalId::Settlement(name)).map_or(&[][..], SmallVec::as_slice);
             let has_bounced = |op: &Op| matches!(&op.invoke.request, Request::SettleRefund { reference, .. } if case.transfers.failed_at(name, reference).is_some());
-            let accepted: Vec<u64> =
-                calls.iter().filter(|op| op.accepted_at().is_some() && !has_bounced(op)).map(|op| op.id()).collect();
+            let accepted: Vec<u64> = calls
+                .iter()
+                .filter(|op| op.accepted_at().is_some() && !has_bounced(op))
+                .map(|op| op.id())
+                .collect();
             match records.refunds.get(*name) {
                 None => finding.violated(&accepted, index, || {
-                    format!("node {node}: {amount_idr} was paid out for payment {id}, which has no refund due")
-                }),
-                Some(refund) if refund.amount_idr != *amount_idr => finding.violated(&accepted, index, || {
                     format!(
-                        "node {node}: {amount_idr} was paid out for payment {id}, but the refund due is {}",
-                        refund.amount_idr
+                        "node {node}: {amount_idr} was paid out for payment {id}, which has no \
+                         refund due"
                     )
                 }),
+                Some(refund) if refund.amount_idr != *amount_idr => {
+                    finding.violated(&accepted, index, || {
+                        format!(
+                            "node {node}: {amount_idr} was paid out for payment {id}, but the \
+                             refund due is {}",
+                            refund.amount_idr
+                        )
+                    })
+                }
                 Some(refund) => match &refund.settled {
                     Some(settled) if settled.reference == **reference => {}
                     Some(settled) => finding.violated(&accepted, index, || {
                         format!(
-                            "node {node}: the refund of payment {id} was paid out as {reference}, but settled as {}",
+                            "node {node}: the refund of payment {id} was paid out as {reference}, \
+                             but settled as {}",
                             settled.reference
                         )
                     }),
@@ -176,34 +223,43 @@ fn paid_out_is_settled(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
                     None if accepted.is_empty() => untold += 1,
                     None => finding.violated(&accepted, index, || {
                         format!(
-                            "node {node}: the refund of payment {id} is still due after its payout and an accepted settlement"
+                            "node {node}: the refund of payment {id} is still due after its \
+                             payout and an accepted settlement"
                         )
                     }),
                 },
             }
         }
     }
-    finding.doubt(untold, "payouts are not settled in the ledger, and no settlement of them was accepted");
+    finding.doubt(
+        untold,
+        "payouts are not settled in the ledger, and no settlement of them was accepted",
+    );
 }
 
 fn settled_is_paid_out(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
     for (node, scan, records) in case.scans() {
         let index = Some(scan.header.applied_index);
-        let is_unpaid = |name: &PaymentName| !paid_out.contains_key(name) && !case.transfers.is_automatic(name);
+        let is_unpaid =
+            |name: &PaymentName| !paid_out.contains_key(name) && !case.transfers.is_automatic(name);
         for (name, refund) in records.refunds.iter().filter(|(name, _)| is_unpaid(name)) {
             finding.checked += 1;
             if let Some(part) = refund.parts().first() {
                 finding.violated(&[], index, || {
                     format!(
-                        "node {node}: a part of the refund of payment {} is settled as {}, but was never paid out",
+                        "node {node}: a part of the refund of payment {} is settled as {}, but \
+                         was never paid out",
                         name.payment_id, part.reference
                     )
                 });
             }
             let Some(settled) = &refund.settled else { continue };
             // The gateway paid it, which the comparison of the reversals confirms.
-            let mut reversals = records.payments.get(name).into_iter().flat_map(|payment| &payment.reversals);
-            if reversals.any(|reversal| reversal.place == settled.place && reversal.effect.amount_idr >= refund.amount_idr) {
+            let mut reversals =
+                records.payments.get(name).into_iter().flat_map(|payment| &payment.reversals);
+            if reversals.any(|reversal| {
+                reversal.place == settled.place && reversal.effect.amount_idr >= refund.amount_idr
+            }) {
                 continue;
             }
             // V1 covers a report of the failure that was accepted.
@@ -212,12 +268,18 @@ fn settled_is_paid_out(case: &Case, paid_out: &PaidOut, finding: &mut Finding) {
                 continue;
             }
             if case.evidence.history_is_cut || case.mistakes.is_left_uncorrected(settled.place) {
-                finding.mark_inconclusive("settled refunds have no payout in the provider's records, which are incomplete");
+                finding.mark_inconclusive(
+                    "settled refunds have no payout in the provider's records, which are \
+                     incomplete",
+                );
                 continue;
             }
             let id = &name.payment_id;
-            finding
-                .violated(&[], index, || format!("node {node}: the refund of payment {id} is settled, but was never paid out"));
+            finding.violated(&[], index, || {
+                format!(
+                    "node {node}: the refund of payment {id} is settled, but was never paid out"
+                )
+            });
         }
     }
 }
@@ -230,10 +292,17 @@ fn deliveries_match_calls(case: &Case, finding: &mut Finding) {
         let ProviderStep::NoticeAnswered { op, accepted, .. } = event.step else { continue };
         finding.checked += 1;
         let was_accepted = |call: &Op| call.accepted_at().is_some() || was_lost(case, call);
-        if by_id.get(&op.0).is_none_or(|call| was_accepted(call) != accepted && !accepted_late(call, accepted)) {
+        if by_id
+            .get(&op.0)
+            .is_none_or(|call| was_accepted(call) != accepted && !accepted_late(call, accepted))
+        {
             let id = &event.payment.payment_id;
-            let record = format!("the provider's record of notification {id} (accepted: {accepted})");
-            finding.mark_inconclusive(format!("{record} contradicts op {}, which is a bug in the tool", op.0));
+            let record =
+                format!("the provider's record of notification {id} (accepted: {accepted})");
+            finding.mark_inconclusive(format!(
+                "{record} contradicts op {}, which is a bug in the tool",
+                op.0
+            ));
         }
     }
 }
@@ -252,7 +321,8 @@ fn was_lost(case: &Case, op: &Op) -> bool {
 /// the same id is rightly refused.
 fn is_refused(op: &Op, charge: &ProviderEvent) -> bool {
     let Request::RecordPayment { order, amount_idr, .. } = op.invoke.request else { return false };
-    let is_refusal = matches!(op.known().map(|answer| &answer.outcome), Some(Outcome::Refused { .. }));
+    let is_refusal =
+        matches!(op.known().map(|answer| &answer.outcome), Some(Outcome::Refused { .. }));
     is_refusal && (order, amount_idr) == (charge.order, charge.amount_idr)
 }
 

@@ -5,7 +5,8 @@
 use crate::checks::Finding;
 use crate::checks::evidence::ScanRecords;
 use crate::history::{
-    OrderSeen, OrderState, PaymentOutcome, PaymentSeen, RefundReason, RefundSeen, undone_reversals, withdrawn_idr,
+    OrderSeen, OrderState, PaymentOutcome, PaymentSeen, RefundReason, RefundSeen, undone_reversals,
+    withdrawn_idr,
 };
 
 /// The order that this payment issued.
@@ -25,27 +26,46 @@ pub(super) fn money_is_given_once(finding: &mut Finding, node: u16, records: &Sc
         let of_stamps = issued_by(records, payment).and_then(|order| stamps_fault(payment, order));
         let of_refund = || refund_fault(records, payment);
         if let Some(fault) = of_stamps.or_else(of_refund).or_else(|| loss_fault(records, payment)) {
-            finding.violated(&[], None, || format!("node {node}: payment {}: {fault}", payment.payment.payment_id));
+            finding.violated(&[], None, || {
+                format!("node {node}: payment {}: {fault}", payment.payment.payment_id)
+            });
         }
     }
-    for correction in records.corrections.values().filter(|correction| correction.outcome == Some(PaymentOutcome::Applied)) {
-        if records.orders.get(&correction.order).is_some_and(|order| order.valid_stamps() > order.stamped) {
+    for correction in records
+        .corrections
+        .values()
+        .filter(|correction| correction.outcome == Some(PaymentOutcome::Applied))
+    {
+        if records
+            .orders
+            .get(&correction.order)
+            .is_some_and(|order| order.valid_stamps() > order.stamped)
+        {
             let id = &correction.payment.payment_id;
-            finding.violated(&[], None, || format!("node {node}: payment {id} was corrected, but its unused stamps are valid"));
+            finding.violated(&[], None, || {
+                format!("node {node}: payment {id} was corrected, but its unused stamps are valid")
+            });
         }
     }
 }
 
 /// Stamps stay void when their reversal is undone. The buyer then has or is owed their money, and
 /// is owed nothing that would be a loss.
-pub(super) fn fits_undone_reversal(payment: &PaymentSeen, order: &OrderSeen, refund: Option<&RefundSeen>) -> bool {
+pub(super) fn fits_undone_reversal(
+    payment: &PaymentSeen,
+    order: &OrderSeen,
+    refund: Option<&RefundSeen>,
+) -> bool {
     let total_idr = refund.map_or(0, RefundSeen::total_idr);
     let back_idr = total_idr.wrapping_add(withdrawn_idr(&payment.reversals));
-    let for_stamps_idr = payment.failures.iter().map(|failure| failure.newly_owed_idr).fold(0, i64::wrapping_add);
+    let for_stamps_idr =
+        payment.failures.iter().map(|failure| failure.newly_owed_idr).fold(0, i64::wrapping_add);
     let fits_its_reason = match refund.map(|refund| refund.reason) {
         None | Some(RefundReason::ReversalUndone) => total_idr == for_stamps_idr,
         Some(RefundReason::Void) => order.state == OrderState::Voided,
-        Some(RefundReason::SellerFault) => order.state == OrderState::Voided && back_idr >= payment.amount_idr,
+        Some(RefundReason::SellerFault) => {
+            order.state == OrderState::Voided && back_idr >= payment.amount_idr
+        }
         Some(_) => false,
     };
     let is_due = refund.is_some_and(|refund| refund.settled.is_none());
@@ -57,7 +77,10 @@ pub(super) fn fits_undone_reversal(payment: &PaymentSeen, order: &OrderSeen, ref
 fn stamps_fault(payment: &PaymentSeen, order: &OrderSeen) -> Option<String> {
     let price_idr = payment.amount_idr.wrapping_sub(payment.fee_idr);
     if price_idr != order.amount_idr {
-        return Some(format!("without its fee it is {price_idr}, but it issued stamps for {}", order.amount_idr));
+        return Some(format!(
+            "without its fee it is {price_idr}, but it issued stamps for {}",
+            order.amount_idr
+        ));
     }
     let paid_for = withdrawn_idr(&payment.reversals) / order.face_value_idr().max(1);
     let mut expected = paid_for.min(order.quantity.saturating_sub(order.stamped).into());
@@ -69,8 +92,9 @@ fn stamps_fault(payment: &PaymentSeen, order: &OrderSeen) -> Option<String> {
     }
     // A void of the whole order may come before the reversals.
     let is_void_anyway = order.valid_stamps() == 0 && i64::from(order.revoked) <= expected;
-    (i64::from(order.revoked) != expected && !is_void_anyway)
-        .then(|| format!("its reversals pay for {expected} unused stamps, but {} are void", order.revoked))
+    (i64::from(order.revoked) != expected && !is_void_anyway).then(|| {
+        format!("its reversals pay for {expected} unused stamps, but {} are void", order.revoked)
+    })
 }
 
 /// Money that goes back while a refund is due pays that refund, so that it is not owed twice.
@@ -82,31 +106,54 @@ fn refund_fault(records: &ScanRecords, payment: &PaymentSeen) -> Option<String> 
     }
     // Not the refund's own position, which the correction of a settlement moves.
     let due = issued_by(records, payment).map_or(Some(payment.recorded), |order| order.settled)?;
-    let is_while_due = |place| place > due && refund.settled.as_ref().is_none_or(|settled| place < settled.place);
+    let is_while_due =
+        |place| place > due && refund.settled.as_ref().is_none_or(|settled| place < settled.place);
     let while_due = payment.reversals.iter().filter(|reversal| is_while_due(reversal.place));
-    let returned_idr = while_due.map(|reversal| reversal.effect.amount_idr).fold(by_hand_idr, i64::wrapping_add);
-    (returned_idr != refund.returned_idr)
-        .then(|| format!("{returned_idr} went back while its refund was due, but the refund fell by {}", refund.returned_idr))
+    let returned_idr =
+        while_due.map(|reversal| reversal.effect.amount_idr).fold(by_hand_idr, i64::wrapping_add);
+    (returned_idr != refund.returned_idr).then(|| {
+        format!(
+            "{returned_idr} went back while its refund was due, but the refund fell by {}",
+            refund.returned_idr
+        )
+    })
 }
 
 /// After a failure, what counts as paid is what the remaining transfers paid. A settlement and a
 /// later reversal may be one payout, so their sum is only a bound.
-fn revised_refund_fault(payment: &PaymentSeen, refund: &RefundSeen, by_hand_idr: i64) -> Option<String> {
-    let by_reversals_idr = payment.reversals.iter().map(|reversal| reversal.effect.refund_part_idr).fold(0, i64::wrapping_add);
+fn revised_refund_fault(
+    payment: &PaymentSeen,
+    refund: &RefundSeen,
+    by_hand_idr: i64,
+) -> Option<String> {
+    let by_reversals_idr = payment
+        .reversals
+        .iter()
+        .map(|reversal| reversal.effect.refund_part_idr)
+        .fold(0, i64::wrapping_add);
     let paid_idr = if refund.settled.is_some() { refund.total_idr() } else { refund.returned_idr };
-    let is_failed = |reference: &str| payment.failures.iter().any(|failure| failure.reference == reference);
+    let is_failed =
+        |reference: &str| payment.failures.iter().any(|failure| failure.reference == reference);
     if let Some(settled) = refund.settled.as_ref().filter(|settled| is_failed(&settled.reference)) {
         return Some(format!("its refund is settled as {}, which has failed", settled.reference));
     }
     let left_idr = by_reversals_idr.wrapping_add(by_hand_idr);
-    (paid_idr < by_reversals_idr.max(by_hand_idr) || refund.returned_idr > left_idr)
-        .then(|| format!("its remaining transfers paid {left_idr} of its refund, but that fell by {}", refund.returned_idr))
+    (paid_idr < by_reversals_idr.max(by_hand_idr) || refund.returned_idr > left_idr).then(|| {
+        format!(
+            "its remaining transfers paid {left_idr} of its refund, but that fell by {}",
+            refund.returned_idr
+        )
+    })
 }
 
 fn loss_fault(records: &ScanRecords, payment: &PaymentSeen) -> Option<String> {
     let given_idr = given_idr(records, payment);
     let amount_idr = payment.amount_idr;
     let lost_idr = payment.lost_idr;
-    (given_idr.wrapping_sub(amount_idr).max(0) != lost_idr)
-        .then(|| format!("its buyer paid {amount_idr} and has {given_idr} in stamps and money, but the loss is {lost_idr}"))
+    (given_idr.wrapping_sub(amount_idr).max(0) != lost_idr).then(|| {
+        format!(
+            "its buyer paid {amount_idr} and has {given_idr} in stamps and money, but the loss is \
+             {lost_idr}"
+        )
+    })
 }

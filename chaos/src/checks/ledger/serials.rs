@@ -9,7 +9,10 @@ use crate::checks::evidence::Op;
 use crate::checks::evidence::loss::LostSerials;
 use crate::checks::{Case, Finding, Invariant};
 use crate::history::restore::SpareSale;
-use crate::history::{CodesSeen, Digest, OrderId, Outcome, Query, ReadAnswer, Report, Request, SeriesCode, WriteAnswer};
+use crate::history::{
+    CodesSeen, Digest, OrderId, Outcome, Query, ReadAnswer, Report, Request, SeriesCode,
+    WriteAnswer,
+};
 use crate::model::{order_id, order_text, series_code, series_text};
 use crate::util::hash::{Map, Set};
 
@@ -58,7 +61,9 @@ fn claims_of(sightings: &[Sighting]) -> Vec<Claim> {
             op: sighting.op,
         };
         // Sightings are sorted by their first number.
-        let is_within = |there: &Claim| (there.series, there.order) == (claim.series, claim.order) && claim.end <= there.end;
+        let is_within = |there: &Claim| {
+            (there.series, there.order) == (claim.series, claim.order) && claim.end <= there.end
+        };
         if !claims.last().is_some_and(is_within) {
             claims.push(claim);
         }
@@ -86,7 +91,10 @@ pub fn claims_do_not_overlap(mut claims: Vec<Claim>) -> Finding {
                         let two = order_text(claim.order);
                         let series = series_text(claim.series);
                         let number = claim.first;
-                        format!("serial {series}/{number} was reported both for order {one} and for order {two}")
+                        format!(
+                            "serial {series}/{number} was reported both for order {one} and for \
+                             order {two}"
+                        )
                     });
                 }
                 if claim.end > other.end {
@@ -114,7 +122,9 @@ pub fn serials_are_stable(case: &Case) -> Finding {
             continue;
         }
         let first = *ranges.entry(sighting.order).or_insert(sighting);
-        if (first.series, first.first, first.quantity) != (sighting.series, sighting.first, sighting.quantity) {
+        if (first.series, first.first, first.quantity)
+            != (sighting.series, sighting.first, sighting.quantity)
+        {
             finding.violated(&op_ids([first.op, sighting.op]), None, || {
                 let order = order_text(sighting.order);
                 format!(
@@ -142,11 +152,18 @@ fn bindings(case: &Case) -> Vec<Binding> {
     for op in &case.lot.ops {
         for answer in &op.answers {
             let seen = match (&op.invoke.request, &answer.outcome) {
-                (Request::StampDocument { order, document }, Outcome::Written(written)) => match written.answer {
-                    WriteAnswer::Stamped { series, number, .. } => Some(((series, number), *document, *order)),
-                    _ => None,
-                },
-                (Request::VerifySerial { code, document: Some(document), .. }, Outcome::Read(read)) => match &read.answer {
+                (Request::StampDocument { order, document }, Outcome::Written(written)) => {
+                    match written.answer {
+                        WriteAnswer::Stamped { series, number, .. } => {
+                            Some(((series, number), *document, *order))
+                        }
+                        _ => None,
+                    }
+                }
+                (
+                    Request::VerifySerial { code, document: Some(document), .. },
+                    Outcome::Read(read),
+                ) => match &read.answer {
                     ReadAnswer::SerialStamped { order, document_matches: true, .. } => {
                         case.codes.read(code).map(|stamp| (stamp, *document, *order))
                     }
@@ -154,7 +171,12 @@ fn bindings(case: &Case) -> Vec<Binding> {
                 },
                 _ => None,
             };
-            found.extend(seen.map(|(stamp, document, order)| Binding { stamp, document, order, op: op.id() }));
+            found.extend(seen.map(|(stamp, document, order)| Binding {
+                stamp,
+                document,
+                order,
+                op: op.id(),
+            }));
         }
     }
     for (_, _, records) in case.scans() {
@@ -173,7 +195,8 @@ fn one_document_per_stamp(case: &Case, finding: &mut Finding) {
         Request::RedeemReceipt { stamping: Some(stamping), .. } => Some(**stamping),
         _ => None,
     };
-    let put_back: Set<(Digest, SeriesCode, u64)> = case.lot.ops.iter().filter_map(of_receipt).collect();
+    let put_back: Set<(Digest, SeriesCode, u64)> =
+        case.lot.ops.iter().filter_map(of_receipt).collect();
     let mut by_stamp: Map<(SeriesCode, u64), Binding> = Map::default();
     let mut by_document: Map<(OrderId, Digest), Binding> = Map::default();
     for binding in bindings(case) {
@@ -193,7 +216,11 @@ fn one_document_per_stamp(case: &Case, finding: &mut Finding) {
         if first.stamp != binding.stamp {
             finding.violated(&op_ids([first.op, binding.op]), None, || {
                 let order = order_text(binding.order);
-                format!("a document of order {order} was reported both with serial {} and with {number}", first.stamp.1)
+                format!(
+                    "a document of order {order} was reported both with serial {} and with \
+                     {number}",
+                    first.stamp.1
+                )
             });
         }
     }
@@ -210,8 +237,14 @@ pub fn no_phantom_serial(case: &Case) -> Finding {
     let beyond_the_codes = calls_beyond_code_budget(case);
     for &sighting in &case.sightings {
         finding.checked += 1;
-        let name =
-            || format!("serial {}/{} of order {}", series_text(sighting.series), sighting.first, order_text(sighting.order));
+        let name = || {
+            format!(
+                "serial {}/{} of order {}",
+                series_text(sighting.series),
+                sighting.first,
+                order_text(sighting.order)
+            )
+        };
         match known.phantom(&sighting) {
             None => {}
             // The request may be in the missing part of the history.
@@ -222,15 +255,18 @@ pub fn no_phantom_serial(case: &Case) -> Finding {
         }
         // A call that is missing from the history may have used up its batch's budget of codes.
         let may_lack_codes = || evidence.lacks_calls || beyond_the_codes.contains(&sighting.op);
-        let Some(codes) = sighting.codes.filter(|codes| codes.0 > 0 || !may_lack_codes()) else { continue };
+        let Some(codes) = sighting.codes.filter(|codes| codes.0 > 0 || !may_lack_codes()) else {
+            continue;
+        };
         let range = (sighting.series, sighting.first, sighting.quantity);
         let expected = match folded {
             Some((at, fold)) if at == range => fold,
             _ => folded.insert((range, case.codes.fold(range.0, range.1, range.2))).1,
         };
         if codes != (expected.count, expected.fold) {
-            finding
-                .violated(&sighting.ops(), None, || format!("{}: the printed codes do not match the serial numbers", name()));
+            finding.violated(&sighting.ops(), None, || {
+                format!("{}: the printed codes do not match the serial numbers", name())
+            });
         }
     }
     finding.doubt(unasked, "serials may belong to calls that are missing from the history");
@@ -251,8 +287,8 @@ fn check_stamped_codes(case: &Case, finding: &mut Finding) {
     for op in &case.lot.ops {
         for answer in &op.answers {
             let Outcome::Written(written) = &answer.outcome else { continue };
-            let (WriteAnswer::Stamped { series, number, code } | WriteAnswer::StampUsed { series, number, code, .. }) =
-                &written.answer
+            let (WriteAnswer::Stamped { series, number, code }
+            | WriteAnswer::StampUsed { series, number, code, .. }) = &written.answer
             else {
                 continue;
             };
@@ -260,7 +296,10 @@ fn check_stamped_codes(case: &Case, finding: &mut Finding) {
             if case.codes.code(*series, *number) != **code {
                 let index = Some(written.receipt.place.log_index);
                 finding.violated(&[op.id()], index, || {
-                    format!("the printed code {code} does not match serial {}/{number}", series_text(*series))
+                    format!(
+                        "the printed code {code} does not match serial {}/{number}",
+                        series_text(*series)
+                    )
                 });
             }
         }
@@ -277,8 +316,11 @@ fn check_verifications(case: &Case, finding: &mut Finding) {
             let genuine = case.codes.read(code).is_some();
             let called_forged = matches!(read.answer, ReadAnswer::SerialForged);
             if genuine == called_forged {
-                let what =
-                    if genuine { "genuine, but was reported as forged" } else { "forged, but was not reported as forged" };
+                let what = if genuine {
+                    "genuine, but was reported as forged"
+                } else {
+                    "forged, but was not reported as forged"
+                };
                 finding.violated(&[op.id()], read.read_index, || format!("code {code} is {what}"));
             }
         }
@@ -288,13 +330,20 @@ fn check_verifications(case: &Case, finding: &mut Finding) {
 /// A stamp's QR image leads to the page of its own code.
 fn check_qr_images(case: &Case, finding: &mut Finding) {
     for op in &case.lot.ops {
-        let (Request::Query(query), Some(Outcome::Read(read))) = (&op.invoke.request, op.known().map(|it| &it.outcome)) else {
+        let (Request::Query(query), Some(Outcome::Read(read))) =
+            (&op.invoke.request, op.known().map(|it| &it.outcome))
+        else {
             continue;
         };
-        let (Query::GetStampQr { code }, ReadAnswer::Report(report)) = (&**query, &read.answer) else { continue };
+        let (Query::GetStampQr { code }, ReadAnswer::Report(report)) = (&**query, &read.answer)
+        else {
+            continue;
+        };
         finding.checked += 1;
         if !matches!(&**report, Report::Qr { url, is_png: true } if url.ends_with(&**code)) {
-            finding.violated(&[op.id()], None, || format!("the QR image of code {code} is wrong: {report:?}"));
+            finding.violated(&[op.id()], None, || {
+                format!("the QR image of code {code} is wrong: {report:?}")
+            });
         }
     }
 }
@@ -326,8 +375,12 @@ impl<'a> Requested<'a> {
 
     fn phantom(&self, sighting: &Sighting) -> Option<Phantom> {
         let unasked = |why| Some(Phantom::NotRequested(why));
-        let Some(quantities) = self.orders.get(&sighting.order) else { return unasked("no client placed this order") };
-        let Some((first, capacity)) = self.series.get(&sighting.series) else { return unasked("no client opened this series") };
+        let Some(quantities) = self.orders.get(&sighting.order) else {
+            return unasked("no client placed this order");
+        };
+        let Some((first, capacity)) = self.series.get(&sighting.series) else {
+            return unasked("no client opened this series");
+        };
         // The end is exclusive on both sides: the last number may be the series' last.
         if sighting.first < *first || sighting.end() > first.saturating_add(*capacity) {
             return Some(Phantom::Outside("it lies outside its series"));
@@ -361,20 +414,32 @@ mod tests {
             (vec![claim((0, 9), 1, 1), claim((1, 3), 1, 2), claim((5, 6), 2, 3)], &[&[1, 3]]),
             (vec![claim((0, 3), 1, 1), claim((2, 9), 1, 2), claim((5, 6), 2, 3)], &[&[2, 3]]),
             (vec![claim((0, 3), 1, 1), claim((1, 3), 1, 2), claim((2, 3), 2, 3)], &[&[1, 3]]),
-            (vec![claim((0, 3), 1, 1), claim((1, 4), 2, 2), claim((2, 5), 3, 3)], &[&[1, 2], &[2, 3]]),
+            (
+                vec![claim((0, 3), 1, 1), claim((1, 4), 2, 2), claim((2, 5), 3, 3)],
+                &[&[1, 2], &[2, 3]],
+            ),
             (vec![claim((0, 3), 1, IN_A_SCAN), claim((2, 5), 2, 2)], &[&[2]]),
         ];
         for (claims, expected) in rows {
             let finding = claims_do_not_overlap(claims.clone());
-            let named: Vec<&[u64]> = finding.shown.iter().map(|shown| shown.ops.as_slice()).collect();
+            let named: Vec<&[u64]> =
+                finding.shown.iter().map(|shown| shown.ops.as_slice()).collect();
             assert_eq!(named, expected, "{claims:?}");
         }
     }
 
     #[test]
     fn nested_claim_of_the_same_order_is_omitted() {
-        let sighting = |first, quantity, order: u8| Sighting { quantity, ..Sighting::of_one(*b"A24", first, [order; 16], 1) };
-        let claims = claims_of(&[sighting(0, 3, 1), sighting(1, 1, 1), sighting(1, 1, 2), sighting(2, 2, 1)]);
+        let sighting = |first, quantity, order: u8| Sighting {
+            quantity,
+            ..Sighting::of_one(*b"A24", first, [order; 16], 1)
+        };
+        let claims = claims_of(&[
+            sighting(0, 3, 1),
+            sighting(1, 1, 1),
+            sighting(1, 1, 2),
+            sighting(2, 2, 1),
+        ]);
         assert_eq!(claims, [claim((0, 3), 1, 1), claim((1, 2), 2, 1), claim((2, 4), 1, 1)]);
     }
 
@@ -390,7 +455,10 @@ mod tests {
     }
 
     fn placed_and_issued(codes: CodesSeen) -> Vec<Op> {
-        vec![fixtures::call(6, [10, 20], fixtures::place(QUANTITY), fixtures::unknown()), issue(codes)]
+        vec![
+            fixtures::call(6, [10, 20], fixtures::place(QUANTITY), fixtures::unknown()),
+            issue(codes),
+        ]
     }
 
     fn opened(capacity: u64) -> Evidence {
@@ -407,7 +475,8 @@ mod tests {
 
     #[test]
     fn order_claims_its_observed_serials() {
-        let claimed = fixtures::with_case(&opened(3), &fixtures::shard_with(vec![issue(genuine())]), claims);
+        let claimed =
+            fixtures::with_case(&opened(3), &fixtures::shard_with(vec![issue(genuine())]), claims);
         assert_eq!(claimed, [claim((FIRST_NUMBER, FIRST_NUMBER + 3), 1, 7)]);
     }
 
@@ -419,7 +488,9 @@ mod tests {
 
     #[test]
     fn unrequested_serial_is_a_phantom_only_in_a_complete_history() {
-        for (history_is_cut, lacks_calls, expected) in [(false, false, (1, 0)), (true, false, (0, 1)), (false, true, (0, 1))] {
+        for (history_is_cut, lacks_calls, expected) in
+            [(false, false, (1, 0)), (true, false, (0, 1)), (false, true, (0, 1))]
+        {
             let evidence = Evidence { history_is_cut, lacks_calls, ..opened(3) };
             assert_eq!(phantoms(&evidence, vec![issue(genuine())]), expected);
         }

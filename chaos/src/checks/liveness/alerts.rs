@@ -45,7 +45,9 @@ impl AlertHistory {
     pub fn read(folder: &RunFolder) -> io::Result<Option<Self>> {
         match std::fs::read(folder.root().join(FILE)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            bytes => serde_json::from_slice(&bytes?).map(Some).map_err(|error| io::Error::other(format!("{FILE}: {error}"))),
+            bytes => serde_json::from_slice(&bytes?)
+                .map(Some)
+                .map_err(|error| io::Error::other(format!("{FILE}: {error}"))),
         }
     }
 
@@ -62,7 +64,10 @@ impl AlertHistory {
     /// Whether every expected alert has fired and cleared.
     #[must_use]
     pub fn is_complete(&self) -> bool {
-        self.expected.fire.iter().all(|name| self.spans_of(name).last().is_some_and(|span| span.cleared_ms.is_some()))
+        self.expected
+            .fire
+            .iter()
+            .all(|name| self.spans_of(name).last().is_some_and(|span| span.cleared_ms.is_some()))
     }
 
     /// Returns `None` if the scenario expects nothing.
@@ -72,29 +77,43 @@ impl AlertHistory {
         if fire.is_empty() && quiet.is_empty() {
             return None;
         }
-        let mut finding = Finding::new("A1", "the expected alerts fire and clear, and the others stay quiet");
+        let mut finding =
+            Finding::new("A1", "the expected alerts fire and clear, and the others stay quiet");
         finding.checked = (fire.len() + quiet.len()) as u64;
         let is_blind = self.longest_gap_ms > limits::PROMETHEUS_SILENCE_MAX.as_secs_f64() * 1e3;
         if is_blind {
-            finding.unmeasured(format!("Prometheus did not respond for {}", duration(self.longest_gap_ms)));
+            finding.unmeasured(format!(
+                "Prometheus did not respond for {}",
+                duration(self.longest_gap_ms)
+            ));
         }
         // The injection of a fault that hits several nodes takes a moment, but a scrape takes
         // longer.
-        let first_fault = faults.iter().filter_map(|fault| fault.injected_ms).fold(f64::INFINITY, f64::min);
+        let first_fault =
+            faults.iter().filter_map(|fault| fault.injected_ms).fold(f64::INFINITY, f64::min);
         for name in fire {
             match (self.spans_of(name).next(), self.spans_of(name).last()) {
                 (Some(first), _) if first.fired_ms < first_fault => {
-                    finding.missed(&[], format!("{name} fired at {}, before any fault", timestamp(first.fired_ms)));
+                    finding.missed(
+                        &[],
+                        format!("{name} fired at {}, before any fault", timestamp(first.fired_ms)),
+                    );
                 }
                 (_, Some(last)) if last.cleared_ms.is_some() => {}
                 _ if is_blind => {}
-                (_, Some(_)) => finding.missed(&[], format!("{name} was still firing after alerts.wait ({wait})")),
+                (_, Some(_)) => finding
+                    .missed(&[], format!("{name} was still firing after alerts.wait ({wait})")),
                 (_, None) => finding.missed(&[], format!("{name} never fired")),
             }
         }
-        let must_be_quiet = |name: &String| quiet.contains(name) || (quiet.contains(Alerts::OTHERS) && !fire.contains(name));
+        let must_be_quiet = |name: &String| {
+            quiet.contains(name) || (quiet.contains(Alerts::OTHERS) && !fire.contains(name))
+        };
         for span in self.spans.iter().filter(|span| must_be_quiet(&span.name)) {
-            finding.missed(&[], format!("{} fired at {}, but must stay quiet", span.name, timestamp(span.fired_ms)));
+            finding.missed(
+                &[],
+                format!("{} fired at {}, but must stay quiet", span.name, timestamp(span.fired_ms)),
+            );
         }
         Some(finding.conclude())
     }
@@ -106,15 +125,23 @@ mod tests {
 
     /// The first fault is at 1,000 ms. `Down` must fire.
     fn check(quiet: &str, spans: &[(&str, f64, Option<f64>)], longest_gap_ms: f64) -> Finding {
-        let expected = Alerts { fire: ["Down".to_owned()].into(), quiet: [quiet.to_owned()].into(), ..Alerts::default() };
+        let expected = Alerts {
+            fire: ["Down".to_owned()].into(),
+            quiet: [quiet.to_owned()].into(),
+            ..Alerts::default()
+        };
         let span = |&(name, fired_ms, cleared_ms): &(&str, _, _)| AlertSpan {
             name: name.to_owned(),
             instances: BTreeSet::new(),
             fired_ms,
             cleared_ms,
         };
-        let history =
-            AlertHistory { expected, spans: spans.iter().map(span).collect(), longest_gap_ms, ..AlertHistory::default() };
+        let history = AlertHistory {
+            expected,
+            spans: spans.iter().map(span).collect(),
+            longest_gap_ms,
+            ..AlertHistory::default()
+        };
         history.check(&[FaultTimes { injected_ms: Some(1e3), ..FaultTimes::default() }]).unwrap()
     }
 
@@ -132,13 +159,20 @@ mod tests {
             ("*", vec![down, other], "Other fired at"),
         ] {
             let finding = check(quiet, &spans, 0.0);
-            assert!(finding.only_missed_objectives() && finding.shown[0].text.contains(expected), "{finding:?}");
+            assert!(
+                finding.only_missed_objectives() && finding.shown[0].text.contains(expected),
+                "{finding:?}"
+            );
         }
     }
 
     #[test]
     fn silent_prometheus_is_inconclusive() {
         let finding = check("Lag", &[], 60e3);
-        assert!(finding.violations == 0 && !finding.inconclusive.is_empty() && !finding.is_safety_inconclusive());
+        assert!(
+            finding.violations == 0
+                && !finding.inconclusive.is_empty()
+                && !finding.is_safety_inconclusive()
+        );
     }
 }

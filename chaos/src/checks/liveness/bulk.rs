@@ -36,12 +36,15 @@ impl BulkIssues {
             let Some(known) = op.known() else { continue };
             let Outcome::Written(Written { answer, .. }) = &known.outcome else { continue };
             match (&op.invoke.request, answer) {
-                (Request::RecordPayment { order, .. }, WriteAnswer::Recorded { serials: Some(serials), .. })
-                    if serials.series == bulk.series.as_bytes() =>
-                {
+                (
+                    Request::RecordPayment { order, .. },
+                    WriteAnswer::Recorded { serials: Some(serials), .. },
+                ) if serials.series == bulk.series.as_bytes() => {
                     stamps += if orders.insert(*order) { u64::from(serials.quantity) } else { 0 };
                 }
-                (_, WriteAnswer::Stamped { series, number, .. }) if series == bulk.series.as_bytes() => {
+                (_, WriteAnswer::Stamped { series, number, .. })
+                    if series == bulk.series.as_bytes() =>
+                {
                     stamped.insert(*number);
                 }
                 _ => continue,
@@ -49,9 +52,15 @@ impl BulkIssues {
             last_ns = known.at_ns.max(last_ns);
         }
         let mut requests = case.lot.ops.iter().map(|op| &op.invoke.request);
-        let has_sent_stampings =
-            requests.any(|it| matches!(it, Request::StampDocument { order, .. } if orders.contains(order)));
-        Self { orders: orders.len() as u64, stamps, stampings: stamped.len() as u64, has_sent_stampings, last_ns }
+        let has_sent_stampings = requests
+            .any(|it| matches!(it, Request::StampDocument { order, .. } if orders.contains(order)));
+        Self {
+            orders: orders.len() as u64,
+            stamps,
+            stampings: stamped.len() as u64,
+            has_sent_stampings,
+            last_ns,
+        }
     }
 
     pub(crate) fn merge(&mut self, other: Self) {
@@ -81,7 +90,12 @@ impl BulkIssues {
     pub(crate) fn result(self, evidence: &Evidence) -> Option<BulkResult> {
         let bulk = evidence.facts.bulk.as_ref()?;
         let took_ms = self.last_ns.saturating_sub(arrivals_start(evidence)).div_ceil(MS);
-        Some(BulkResult { orders: bulk.orders, issued: self.orders, took_ms, within_ms: bulk.within_ms })
+        Some(BulkResult {
+            orders: bulk.orders,
+            issued: self.orders,
+            took_ms,
+            within_ms: bulk.within_ms,
+        })
     }
 }
 
@@ -119,9 +133,14 @@ impl BulkResult {
 
 impl fmt::Display for BulkResult {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [issued, orders, per_s] = [self.issued, self.orders, self.issued * 1_000 / self.took_ms.max(1)].map(grouped);
+        let [issued, orders, per_s] =
+            [self.issued, self.orders, self.issued * 1_000 / self.took_ms.max(1)].map(grouped);
         let [took_s, within_s] = [self.took_ms, self.within_ms].map(|ms| float(ms) / 1_000.0);
-        write!(f, "{issued} of {orders} orders issued in {took_s:.1} s, {per_s} orders/s; the objective is {within_s} s")
+        write!(
+            f,
+            "{issued} of {orders} orders issued in {took_s:.1} s, {per_s} orders/s; the objective \
+             is {within_s} s"
+        )
     }
 }
 
@@ -140,7 +159,11 @@ mod tests {
             (11, 100, (false, false, true)),
         ] {
             let it = BulkResult { orders: 10, issued, took_ms, within_ms: 100 }.finding();
-            let found = (it.only_missed_objectives(), !it.objectives.inconclusive.is_empty(), it.is_safety_inconclusive());
+            let found = (
+                it.only_missed_objectives(),
+                !it.objectives.inconclusive.is_empty(),
+                it.is_safety_inconclusive(),
+            );
             assert_eq!(found, expected, "{issued} in {took_ms} ms");
         }
     }
@@ -148,8 +171,13 @@ mod tests {
     #[test]
     fn load_that_stamps_must_use_every_stamp() {
         let result = BulkResult { orders: 2, issued: 2, took_ms: 1, within_ms: 100 };
-        let shard =
-            |has_sent_stampings, stampings| BulkIssues { orders: 1, stamps: 2, stampings, has_sent_stampings, last_ns: 0 };
+        let shard = |has_sent_stampings, stampings| BulkIssues {
+            orders: 1,
+            stamps: 2,
+            stampings,
+            has_sent_stampings,
+            last_ns: 0,
+        };
         for (mut all, other, is_inconclusive) in [
             (shard(false, 0), shard(false, 0), false),
             (shard(true, 2), shard(true, 2), false),
@@ -159,7 +187,11 @@ mod tests {
         ] {
             all.merge(other);
             let it = all.finding(result);
-            assert_eq!([it.is_safety_inconclusive(), !it.objectives.inconclusive.is_empty()], [is_inconclusive; 2], "{all:?}");
+            assert_eq!(
+                [it.is_safety_inconclusive(), !it.objectives.inconclusive.is_empty()],
+                [is_inconclusive; 2],
+                "{all:?}"
+            );
         }
     }
 }

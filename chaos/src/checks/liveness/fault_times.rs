@@ -79,14 +79,19 @@ struct Steps {
 pub fn fault_times(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<FaultTimes> {
     let steps = steps(evidence);
     let impact = Impact::of(evidence, writes);
-    let healthy: BTreeMap<u32, u64> =
-        timeline::windows(evidence).iter().filter_map(|window| Some((window.fault, window.healthy_ns?))).collect();
+    let healthy: BTreeMap<u32, u64> = timeline::windows(evidence)
+        .iter()
+        .filter_map(|window| Some((window.fault, window.healthy_ns?)))
+        .collect();
     let fired: BTreeSet<u64> = steps.values().filter_map(|steps| steps.injected_ns).collect();
     let times = |(fault, steps): (u32, Steps)| {
         let mut times = FaultTimes {
             fault,
             kind: steps.kind.to_string(),
-            nodes: if steps.hit.is_empty() { &steps.meant_for } else { &steps.hit }.iter().copied().collect(),
+            nodes: if steps.hit.is_empty() { &steps.meant_for } else { &steps.hit }
+                .iter()
+                .copied()
+                .collect(),
             role: steps.role.name().into(),
             injected_ms: steps.injected_ns.map(ms),
             effective_ms: steps.effective_ns.map(ms),
@@ -105,7 +110,9 @@ pub fn fault_times(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<FaultTim
 fn steps(evidence: &Evidence) -> BTreeMap<u32, Steps> {
     let mut faults: BTreeMap<u32, Steps> = BTreeMap::new();
     for event in &evidence.faults {
-        let steps = faults.entry(event.fault).or_insert_with(|| Steps { role: event.role, ..Steps::default() });
+        let steps = faults
+            .entry(event.fault)
+            .or_insert_with(|| Steps { role: event.role, ..Steps::default() });
         steps.kind.clone_from(&event.kind);
         // Node 0 stands for a target that was not found.
         if event.node != 0 {
@@ -143,21 +150,33 @@ struct Impact<'a> {
 impl<'a> Impact<'a> {
     fn of(evidence: &'a Evidence, writes: &'a [Acknowledged]) -> Self {
         let calls = || evidence.moments.iter().filter(|call| call.ended_ns != u64::MAX);
-        let broken = calls().filter(|call| matches!(call.ended, OutcomeKind::Unknown | OutcomeKind::NotDone));
+        let broken = calls()
+            .filter(|call| matches!(call.ended, OutcomeKind::Unknown | OutcomeKind::NotDone));
         let mut broken_ns: Vec<u64> = broken.map(|call| call.ended_ns).collect();
         broken_ns.sort_unstable();
         let leaders = evidence.statuses.iter().filter(|sample| sample.role == NodeRole::Leader);
         let written = calls().filter(|call| call.is_written());
-        let answers = written.filter_map(|call| Some((call.known_ns, evidence.log.entry(call.index)?.term)));
-        let mut led: Vec<(u64, u64)> = leaders.map(|sample| (sample.at_ns, sample.term)).chain(answers).collect();
+        let answers =
+            written.filter_map(|call| Some((call.known_ns, evidence.log.entry(call.index)?.term)));
+        let mut led: Vec<(u64, u64)> =
+            leaders.map(|sample| (sample.at_ns, sample.term)).chain(answers).collect();
         led.sort_unstable();
         let quick_ns = recovery::normal_latency_ns(evidence, writes);
         Self { evidence, failed_ns: broken_ns, led, writes, quick_ns }
     }
 
-    fn fill(&self, times: &mut FaultTimes, fired_ns: u64, until_ns: u64, term: u64, healthy_ns: Option<u64>) {
+    fn fill(
+        &self,
+        times: &mut FaultTimes,
+        fired_ns: u64,
+        until_ns: u64,
+        term: u64,
+        healthy_ns: Option<u64>,
+    ) {
         let after = |at_ns: u64| ms(at_ns - fired_ns);
-        let broken_ns = self.failed_ns[self.failed_ns.partition_point(|at_ns| *at_ns < fired_ns)..].first().copied();
+        let broken_ns = self.failed_ns[self.failed_ns.partition_point(|at_ns| *at_ns < fired_ns)..]
+            .first()
+            .copied();
         let led = &self.led[self.led.partition_point(|(at_ns, _)| *at_ns < fired_ns)..];
         let led_ns = led.iter().find(|(_, seen)| *seen > term).map(|(at_ns, _)| *at_ns);
         let in_time = |at_ns: &u64| *at_ns < until_ns;
@@ -168,12 +187,17 @@ impl<'a> Impact<'a> {
         let Some(healthy_ns) = healthy_ns else { return };
         let Some(write_ns) = self.first_write(fired_ns, healthy_ns).filter(in_time) else { return };
         times.writes_after_ms = Some(after(write_ns));
-        times.recovered_after_ms = self.fast_from(fired_ns, healthy_ns, until_ns).map(|quick_ns| after(quick_ns.max(write_ns)));
+        times.recovered_after_ms = self
+            .fast_from(fired_ns, healthy_ns, until_ns)
+            .map(|quick_ns| after(quick_ns.max(write_ns)));
     }
 
     fn first_write(&self, fired_ns: u64, healthy_ns: u64) -> Option<u64> {
         let at = self.writes.partition_point(|write| write.returned_ns < healthy_ns);
-        self.writes[at..].iter().find(|write| write.invoked_ns >= fired_ns).map(|write| write.returned_ns)
+        self.writes[at..]
+            .iter()
+            .find(|write| write.invoked_ns >= fired_ns)
+            .map(|write| write.returned_ns)
     }
 
     /// The start of the first fast second. `None` if there is none, or the rate is too low to tell.
@@ -182,7 +206,9 @@ impl<'a> Impact<'a> {
         let last_ns = self.writes.last()?.returned_ns.min(until_ns.saturating_sub(WINDOW_NS));
         let mut start_ns = healthy_ns;
         while start_ns <= last_ns {
-            if recovery::is_fast_second(self.evidence, self.writes, fired_ns, start_ns, quick_ns) == Some(true) {
+            if recovery::is_fast_second(self.evidence, self.writes, fired_ns, start_ns, quick_ns)
+                == Some(true)
+            {
                 return Some(start_ns);
             }
             start_ns += STEP_NS;
@@ -199,7 +225,9 @@ pub fn by_kind(times: &[FaultTimes]) -> Vec<KindTimes> {
         kinds.entry(&fault.kind).or_default().push(fault);
     }
     let of = |(kind, faults): (&str, Vec<&FaultTimes>)| {
-        let spread = |time: fn(&FaultTimes) -> Option<f64>| Spread::of(faults.iter().copied().filter_map(time));
+        let spread = |time: fn(&FaultTimes) -> Option<f64>| {
+            Spread::of(faults.iter().copied().filter_map(time))
+        };
         KindTimes {
             kind: kind.to_owned(),
             planned: faults.len() as u64,
@@ -220,8 +248,8 @@ mod tests {
 
     use crate::checks::evidence::{Answered, CallSummary, Op};
     use crate::history::{
-        Bounds, FaultEvent, Invoke, OpId, Outcome, Place, ProcessEvent, ProcessStep, Purpose, Receipt, Request, RunFacts,
-        StatusSample, WriteAnswer, Written,
+        Bounds, FaultEvent, Invoke, OpId, Outcome, Place, ProcessEvent, ProcessStep, Purpose,
+        Receipt, Request, RunFacts, StatusSample, WriteAnswer, Written,
     };
 
     /// A write with its send and response times in milliseconds.
@@ -240,7 +268,11 @@ mod tests {
             batch: 0,
             request,
         };
-        CallSummary::of(&Op { nth: 0, invoke, answers: smallvec![Answered { at_ns: ended_ms * MS, outcome, is_late: false }] })
+        CallSummary::of(&Op {
+            nth: 0,
+            invoke,
+            answers: smallvec![Answered { at_ns: ended_ms * MS, outcome, is_late: false }],
+        })
     }
 
     fn times(evidence: &Evidence) -> Vec<FaultTimes> {
@@ -253,7 +285,15 @@ mod tests {
     }
 
     fn event(fault: u32, stage: FaultStage, at_ms: u64) -> FaultEvent {
-        FaultEvent { at_ns: at_ms * MS, fault, stage, kind: "kill-leader".into(), node: 1, role: NodeRole::Leader, term: 1 }
+        FaultEvent {
+            at_ns: at_ms * MS,
+            fault,
+            stage,
+            kind: "kill-leader".into(),
+            node: 1,
+            role: NodeRole::Leader,
+            term: 1,
+        }
     }
 
     /// The leader is killed at 1 s. Nothing is acknowledged until a leader of term 2 responds at
@@ -264,11 +304,26 @@ mod tests {
         let slow = (0..30).map(|nth| write(1_050 + nth, 1_400 + nth * 20, done(2)));
         let after = (0..200).map(|nth| write(2_000 + nth * 10, 2_005 + nth * 10, done(2)));
         let ready = |node| ProcessEvent { at_ns: 0, node, step: ProcessStep::Ready };
-        let leads = StatusSample { at_ns: 1_300 * MS, node: 2, role: NodeRole::Leader, term: 2, ..StatusSample::default() };
+        let leads = StatusSample {
+            at_ns: 1_300 * MS,
+            node: 2,
+            role: NodeRole::Leader,
+            term: 2,
+            ..StatusSample::default()
+        };
         // A candidate is not a leader.
-        let wants = StatusSample { at_ns: 1_200 * MS, node: 3, role: NodeRole::Candidate, term: 2, ..StatusSample::default() };
-        let facts =
-            RunFacts { nodes: vec![1, 2, 3], bounds: Bounds { p99_floor_ms: 20, ..Bounds::default() }, ..RunFacts::default() };
+        let wants = StatusSample {
+            at_ns: 1_200 * MS,
+            node: 3,
+            role: NodeRole::Candidate,
+            term: 2,
+            ..StatusSample::default()
+        };
+        let facts = RunFacts {
+            nodes: vec![1, 2, 3],
+            bounds: Bounds { p99_floor_ms: 20, ..Bounds::default() },
+            ..RunFacts::default()
+        };
         Evidence {
             moments: before.chain([broken]).chain(slow).chain(after).collect(),
             faults: vec![
@@ -307,7 +362,10 @@ mod tests {
     #[test]
     fn next_fault_ends_the_measurement() {
         let mut evidence = a_kill();
-        evidence.faults.extend([event(2, FaultStage::Injected, 1_350), event(2, FaultStage::Effective, 1_351)]);
+        evidence.faults.extend([
+            event(2, FaultStage::Injected, 1_350),
+            event(2, FaultStage::Effective, 1_351),
+        ]);
         let first = &times(&evidence)[0];
         assert_eq!((first.new_leader_after_ms, first.writes_after_ms), (Some(300.0), None));
     }
@@ -332,21 +390,33 @@ mod tests {
             detected_after_ms: Some(detected),
             ..FaultTimes::default()
         };
-        let kinds = by_kind(&[of("pause-leader", 9.0), of("a-kind-of-tomorrow", 5.0), of("pause-leader", 3.0)]);
-        assert_eq!(kinds.iter().map(|kind| kind.kind.as_str()).collect::<Vec<_>>(), ["a-kind-of-tomorrow", "pause-leader"]);
+        let kinds = by_kind(&[
+            of("pause-leader", 9.0),
+            of("a-kind-of-tomorrow", 5.0),
+            of("pause-leader", 3.0),
+        ]);
+        assert_eq!(
+            kinds.iter().map(|kind| kind.kind.as_str()).collect::<Vec<_>>(),
+            ["a-kind-of-tomorrow", "pause-leader"]
+        );
         assert_eq!(kinds[1].detected_ms, Some(Spread { count: 2, p50: 3.0, p95: 9.0, max: 9.0 }));
     }
 
     #[test]
     fn role_is_that_of_the_first_target_or_leader() {
         let role = |steps: &[(FaultStage, NodeRole)]| {
-            let events = steps.iter().map(|(stage, role)| FaultEvent { role: *role, ..event(1, *stage, 1_000) });
+            let events = steps
+                .iter()
+                .map(|(stage, role)| FaultEvent { role: *role, ..event(1, *stage, 1_000) });
             times(&Evidence { faults: events.collect(), ..Evidence::default() })[0].role.clone()
         };
         use FaultStage::{Injected, Planned};
         use NodeRole::{Follower, Leader};
         assert_eq!(role(&[(Planned, Follower), (Injected, Follower)]), "follower");
-        assert_eq!(role(&[(Injected, Follower), (Injected, Leader), (Injected, Follower)]), "leader");
+        assert_eq!(
+            role(&[(Injected, Follower), (Injected, Leader), (Injected, Follower)]),
+            "leader"
+        );
         assert_eq!(role(&[(Planned, Follower), (Planned, Leader)]), "follower");
     }
 
@@ -357,12 +427,22 @@ mod tests {
         assert_eq!(times(&evidence)[0].detected_after_ms, Some(0.0));
         let led_at = |at_ms, term| {
             let mut evidence = a_kill();
-            evidence.statuses =
-                vec![StatusSample { at_ns: at_ms * MS, role: NodeRole::Leader, term, ..StatusSample::default() }];
-            evidence.faults.extend([event(2, FaultStage::Injected, 1_350), event(2, FaultStage::Effective, 1_351)]);
+            evidence.statuses = vec![StatusSample {
+                at_ns: at_ms * MS,
+                role: NodeRole::Leader,
+                term,
+                ..StatusSample::default()
+            }];
+            evidence.faults.extend([
+                event(2, FaultStage::Injected, 1_350),
+                event(2, FaultStage::Effective, 1_351),
+            ]);
             times(&evidence)[0].new_leader_after_ms
         };
-        assert_eq!([led_at(1_000, 2), led_at(1_349, 2), led_at(1_350, 2)], [Some(0.0), Some(349.0), None]);
+        assert_eq!(
+            [led_at(1_000, 2), led_at(1_349, 2), led_at(1_350, 2)],
+            [Some(0.0), Some(349.0), None]
+        );
         assert_eq!(led_at(1_200, 1), None, "its own term");
     }
 
@@ -375,6 +455,9 @@ mod tests {
             evidence.moments.push(write(1_001, ended_ms, done(2)));
             times(&evidence)[0].writes_after_ms
         };
-        assert_eq!([first(1_100), first(1_199), first(1_200)], [Some(400.0), Some(400.0), Some(200.0)]);
+        assert_eq!(
+            [first(1_100), first(1_199), first(1_200)],
+            [Some(400.0), Some(400.0), Some(200.0)]
+        );
     }
 }

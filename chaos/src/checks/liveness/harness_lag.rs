@@ -16,7 +16,10 @@ pub(crate) fn lag_excuse(evidence: &Evidence, window: Range<u64>) -> Option<Stri
         return Some(format!("the tool itself sent calls up to {lag_ms} ms late"));
     }
     let sync_ms = slow_syncs(evidence, &window).map(|sync| length_ms(&sync)).max()?;
-    Some(format!("the machine's own disk took {sync_ms} ms to sync {} bytes", limits::MACHINE_SYNC_BYTES))
+    Some(format!(
+        "the machine's own disk took {sync_ms} ms to sync {} bytes",
+        limits::MACHINE_SYNC_BYTES
+    ))
 }
 
 /// The share of `window`, from 0 to 1, in which neither the tool nor the machine was late. Only the
@@ -25,9 +28,11 @@ pub(crate) fn lag_excuse(evidence: &Evidence, window: Range<u64>) -> Option<Stri
 pub(crate) fn share_on_time(evidence: &Evidence, window: &Range<u64>) -> f64 {
     let sent = send_lags_ms(evidence, window).count();
     let in_time = send_lags_ms(evidence, window).filter(|lag_ms| !is_late(*lag_ms)).count();
-    let within = |sync: Range<u64>| length_ms(&(sync.start.max(window.start)..sync.end.min(window.end)));
+    let within =
+        |sync: Range<u64>| length_ms(&(sync.start.max(window.start)..sync.end.min(window.end)));
     let stalled_ms: u64 = slow_syncs(evidence, window).map(within).sum();
-    (in_time as f64 / sent.max(1) as f64 - stalled_ms as f64 / length_ms(window).max(1) as f64).max(0.0)
+    (in_time as f64 / sent.max(1) as f64 - stalled_ms as f64 / length_ms(window).max(1) as f64)
+        .max(0.0)
 }
 
 /// The delay between when each call was due and when it was sent. Only first attempts of single
@@ -35,8 +40,10 @@ pub(crate) fn share_on_time(evidence: &Evidence, window: &Range<u64>) -> f64 {
 /// stream, and a retry for the previous attempt. Waiting for a slot on a connection is no excuse,
 /// because the slots are held by calls that the node has not answered.
 fn send_lags_ms(evidence: &Evidence, window: &Range<u64>) -> impl Iterator<Item = u64> {
-    let firsts = evidence.moments.iter().filter(|call| call.purpose == Purpose::Traffic && !call.in_batch);
-    let in_window = firsts.filter(|call| call.invoked_ns >= window.start && call.intended_ns < window.end);
+    let firsts =
+        evidence.moments.iter().filter(|call| call.purpose == Purpose::Traffic && !call.in_batch);
+    let in_window =
+        firsts.filter(|call| call.invoked_ns >= window.start && call.intended_ns < window.end);
     in_window.map(|call| length_ms(&(call.intended_ns..call.invoked_ns)))
 }
 

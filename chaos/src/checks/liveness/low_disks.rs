@@ -21,7 +21,10 @@ pub(crate) fn check_responses(evidence: &Evidence, windows: &[Window], finding: 
         let sampled = evidence.statuses.iter().filter(|sample| during.contains(&sample.at_ns));
         let terms: BTreeSet<u64> = sampled.map(|sample| sample.term).collect();
         if terms.len() > 1 || windows.iter().any(|other| other.overlaps(window)) {
-            finding.mark_inconclusive(format!("fault {}: an election or another fault interfered", window.fault));
+            finding.mark_inconclusive(format!(
+                "fault {}: an election or another fault interfered",
+                window.fault
+            ));
             continue;
         }
         for asked in [RequestKind::NewOrder, RequestKind::Payment] {
@@ -33,7 +36,11 @@ pub(crate) fn check_responses(evidence: &Evidence, windows: &[Window], finding: 
 /// The period from when every node had noticed its low disk until the first had space again.
 fn all_disks_low(evidence: &Evidence, fault: u32) -> Option<Range<u64>> {
     let times = |stage| {
-        evidence.faults.iter().filter(move |event| (event.fault, event.stage) == (fault, stage)).map(|event| event.at_ns)
+        evidence
+            .faults
+            .iter()
+            .filter(move |event| (event.fault, event.stage) == (fault, stage))
+            .map(|event| event.at_ns)
     };
     Some(times(FaultStage::Effective).max()?..times(FaultStage::Healed).min()?)
 }
@@ -41,16 +48,28 @@ fn all_disks_low(evidence: &Evidence, fault: u32) -> Option<Range<u64>> {
 /// For each call that is sent early enough, some call of its kind gets the correct response within
 /// `bounds.first_success`. Deliberate duplicates prove nothing, nor does a batched order, which may
 /// be admitted together with a payment.
-fn check_calls(evidence: &Evidence, fault: u32, during: &Range<u64>, asked: RequestKind, finding: &mut Finding) {
+fn check_calls(
+    evidence: &Evidence,
+    fault: u32,
+    during: &Range<u64>,
+    asked: RequestKind,
+    finding: &mut Finding,
+) {
     let bound_ms = evidence.facts.bounds.first_success_ms;
     let is_order = asked == RequestKind::NewOrder;
     let counts = |call: &&CallSummary| {
-        call.asked == asked && matches!(call.purpose, Purpose::Traffic | Purpose::Retry) && !(is_order && call.in_batch)
+        call.asked == asked
+            && matches!(call.purpose, Purpose::Traffic | Purpose::Retry)
+            && !(is_order && call.in_batch)
     };
-    let sent = || evidence.moments.iter().filter(|call| during.contains(&call.invoked_ns)).filter(counts);
-    let is_right = |call: &&CallSummary| if is_order { call.known == Known::DiskLow } else { call.is_written() };
+    let sent =
+        || evidence.moments.iter().filter(|call| during.contains(&call.invoked_ns)).filter(counts);
+    let is_right = |call: &&CallSummary| {
+        if is_order { call.known == Known::DiskLow } else { call.is_written() }
+    };
     let right_ns: BTreeSet<u64> = sent().filter(is_right).map(|call| call.known_ns).collect();
-    let what = if is_order { "new order was rejected with DISK_LOW" } else { "payment was accepted" };
+    let what =
+        if is_order { "new order was rejected with DISK_LOW" } else { "payment was accepted" };
     let mut has_shown = right_ns.range(during.clone()).next().is_some();
     let mut was_slow = false;
     for call in sent() {
@@ -81,7 +100,9 @@ fn check_calls(evidence: &Evidence, fault: u32, during: &Range<u64>, asked: Requ
         }
     }
     if !has_shown {
-        finding.mark_inconclusive(format!("fault {fault}: no {what}, but none was sent early enough to require it"));
+        finding.mark_inconclusive(format!(
+            "fault {fault}: no {what}, but none was sent early enough to require it"
+        ));
     }
 }
 
@@ -91,7 +112,9 @@ mod tests {
     use crate::checks::fixtures;
     use crate::checks::liveness::recovery::bounded_recovery;
     use crate::checks::liveness::timeline::windows;
-    use crate::history::{Bounds, FaultEvent, NodeRole, Outcome, PaymentOutcome, RunFacts, StatusSample, WriteAnswer};
+    use crate::history::{
+        Bounds, FaultEvent, NodeRole, Outcome, PaymentOutcome, RunFacts, StatusSample, WriteAnswer,
+    };
     use crate::util::stats::MS;
 
     fn order(times_ms: [u64; 2], reason: &str) -> CallSummary {
@@ -123,13 +146,23 @@ mod tests {
             role: NodeRole::Leader,
             term: 1,
         };
-        [(Injected, 0), (Effective, 900), (Effective, 1_000), (Healed, 4_000), (Healed, 4_100)].map(event).to_vec()
+        [(Injected, 0), (Effective, 900), (Effective, 1_000), (Healed, 4_000), (Healed, 4_100)]
+            .map(event)
+            .to_vec()
     }
 
     /// Every disk is low from 1 s to 4 s. The bound is 2 s.
     fn low(summaries: &[CallSummary]) -> Evidence {
-        let facts = RunFacts { bounds: Bounds { first_success_ms: 2_000, ..Bounds::default() }, ..RunFacts::default() };
-        Evidence { moments: summaries.to_vec(), faults: fault(1, "low-disk-all"), facts, ..Evidence::default() }
+        let facts = RunFacts {
+            bounds: Bounds { first_success_ms: 2_000, ..Bounds::default() },
+            ..RunFacts::default()
+        };
+        Evidence {
+            moments: summaries.to_vec(),
+            faults: fault(1, "low-disk-all"),
+            facts,
+            ..Evidence::default()
+        }
     }
 
     /// Counts checks, violations and inconclusive reasons.
@@ -144,7 +177,10 @@ mod tests {
         let with = |order| check(&low(&[order, payment([1_000, 1_010])]));
         assert_eq!(with(order([1_000, 3_000], "DISK_LOW")), (2, 0, 0));
         assert_eq!(with(order([1_000, 3_001], "DISK_LOW")), (2, 1, 0));
-        assert_eq!(["OVERLOADED", "NO_LEADER"].map(|reason| with(order([1_000, 1_001], reason))), [(2, 1, 0); 2]);
+        assert_eq!(
+            ["OVERLOADED", "NO_LEADER"].map(|reason| with(order([1_000, 1_001], reason))),
+            [(2, 1, 0); 2]
+        );
     }
 
     #[test]
@@ -158,13 +194,20 @@ mod tests {
         let late = order([1_000, 3_001], "DISK_LOW");
         assert_eq!(safety_violations(&[late]), (1, 0));
         assert_eq!(safety_violations(&[order([1_000, 1_001], "OVERLOADED")]), (0, 1));
-        assert_eq!(safety_violations(&[late, CallSummary { known: Known::Executed, ..refused() }]), (1, 1));
+        assert_eq!(
+            safety_violations(&[late, CallSummary { known: Known::Executed, ..refused() }]),
+            (1, 1)
+        );
     }
 
     #[test]
     fn no_single_order_is_accepted() {
         let with = |in_batch| {
-            check(&low(&[refused(), CallSummary { known: Known::Executed, in_batch, ..refused() }, payment([1_000, 1_010])]))
+            check(&low(&[
+                refused(),
+                CallSummary { known: Known::Executed, in_batch, ..refused() },
+                payment([1_000, 1_010]),
+            ]))
         };
         assert_eq!([with(false), with(true)], [(3, 1, 0), (2, 0, 0)]);
     }
@@ -172,7 +215,10 @@ mod tests {
     #[test]
     fn payment_is_accepted_while_disks_are_low() {
         let with = |payment| check(&low(&[refused(), payment]));
-        assert_eq!([with(payment([2_000, 4_000])), with(payment([2_000, 4_001]))], [(2, 0, 0), (2, 1, 0)]);
+        assert_eq!(
+            [with(payment([2_000, 4_000])), with(payment([2_000, 4_001]))],
+            [(2, 0, 0), (2, 1, 0)]
+        );
         assert_eq!(with(CallSummary { in_batch: true, ..payment([2_000, 2_010]) }), (2, 0, 0));
         assert_eq!(
             [with(payment([2_001, 2_010])), with(payment([2_001, 4_001]))],
@@ -187,7 +233,10 @@ mod tests {
         let rejected = CallSummary { known: Known::NotInTime, ..payment([1_500, 1_900]) };
         let beside = |other| check(&low(&[refused(), rejected, other])).1;
         let later = |purpose| beside(CallSummary { purpose, ..payment([2_500, 2_510]) });
-        assert_eq!([beside(payment([1_000, 1_010])), later(Purpose::Duplicate), later(Purpose::Retry)], [1, 1, 0]);
+        assert_eq!(
+            [beside(payment([1_000, 1_010])), later(Purpose::Duplicate), later(Purpose::Retry)],
+            [1, 1, 0]
+        );
     }
 
     #[test]
@@ -198,7 +247,10 @@ mod tests {
                 term,
                 ..StatusSample::default()
             });
-            check(&Evidence { statuses: statuses.to_vec(), ..low(&[refused(), payment([1_000, 1_010])]) })
+            check(&Evidence {
+                statuses: statuses.to_vec(),
+                ..low(&[refused(), payment([1_000, 1_010])])
+            })
         };
         assert_eq!([3_999, 4_000].map(sampled), [(0, 0, 1), (2, 0, 0)]);
         let faults = [fault(1, "low-disk-all"), fault(2, "isolate-leader")].concat();
@@ -213,6 +265,9 @@ mod tests {
     #[test]
     fn violation_names_the_unanswered_call() {
         let shown = bounded_recovery(&low(&[refused(), payment([2_000, 4_001])]), &[]).shown;
-        assert_eq!((shown[0].text.as_str(), &shown[0].ops[..]), ("fault 1: no payment was accepted for 2000 ms", &[2][..]));
+        assert_eq!(
+            (shown[0].text.as_str(), &shown[0].ops[..]),
+            ("fault 1: no payment was accepted for 2000 ms", &[2][..])
+        );
     }
 }

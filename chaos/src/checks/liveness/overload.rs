@@ -70,9 +70,12 @@ pub fn goodput(evidence: &Evidence) -> Option<Goodput> {
         times
     };
     let issues = of(RequestKind::Payment, |call| call.known_ns, |call| call.known == Known::Issued);
-    let offered = of(RequestKind::NewOrder, |call| call.intended_ns, |call| call.purpose == Purpose::Traffic);
+    let offered =
+        of(RequestKind::NewOrder, |call| call.intended_ns, |call| call.purpose == Purpose::Traffic);
     Some(Goodput {
-        peak_per_s: tenths(peak(&issues, &arrivals, warm_up_ns).max(probed_capacity(&issues, arrivals.start))),
+        peak_per_s: tenths(
+            peak(&issues, &arrivals, warm_up_ns).max(probed_capacity(&issues, arrivals.start)),
+        ),
         surge_per_s: tenths(per_s(&issues, &surge)),
         offered_per_s: tenths(per_s(&offered, &surge)),
     })
@@ -84,21 +87,27 @@ fn check_goodput(evidence: &Evidence, share: f64, finding: &mut Finding) {
         return;
     };
     finding.checked += 1;
-    let is_shed = |call: &&CallSummary| call.asked == RequestKind::NewOrder && call.known == Known::Shed;
-    let has_shed = evidence.moments.iter().filter(is_shed).any(|call| surge.contains(&call.invoked_ns));
+    let is_shed =
+        |call: &&CallSummary| call.asked == RequestKind::NewOrder && call.known == Known::Shed;
+    let has_shed =
+        evidence.moments.iter().filter(is_shed).any(|call| surge.contains(&call.invoked_ns));
     if !has_shed {
         finding.mark_inconclusive("no order was shed, so there was no overload");
     }
     let Goodput { peak_per_s, surge_per_s, offered_per_s } = goodput;
     if surge_per_s < share * peak_per_s {
-        let why = format!("{surge_per_s} orders/s were issued of {offered_per_s} offered; the peak was {peak_per_s}");
+        let why = format!(
+            "{surge_per_s} orders/s were issued of {offered_per_s} offered; the peak was \
+             {peak_per_s}"
+        );
         let counted = counted(&surge);
         let is_explained = surge_per_s >= share * peak_per_s * share_on_time(evidence, &counted);
         finding.missed_unless(lag_excuse(evidence, counted).filter(|_| is_explained), &[], why);
     }
     if has_shed && offered_per_s < OVERLOAD * peak_per_s {
         finding.unmeasured(format!(
-            "{offered_per_s} orders/s were offered against a peak of {peak_per_s}, which is too little for an overload"
+            "{offered_per_s} orders/s were offered against a peak of {peak_per_s}, which is too \
+             little for an overload"
         ));
     }
 }
@@ -114,7 +123,8 @@ fn counted(surge: &Range<u64>) -> Range<u64> {
 
 /// `times_ns` must be sorted.
 fn per_s(times_ns: &[u64], within: &Range<u64>) -> f64 {
-    let count = times_ns.partition_point(|at| *at < within.end) - times_ns.partition_point(|at| *at < within.start);
+    let count = times_ns.partition_point(|at| *at < within.end)
+        - times_ns.partition_point(|at| *at < within.start);
     let length_ms = within.end.saturating_sub(within.start) / MS;
     if length_ms == 0 { 0.0 } else { count as f64 * 1_000.0 / length_ms as f64 }
 }
@@ -170,9 +180,13 @@ mod tests {
         for second in 0..30 {
             let count = issued_per_s(second);
             let at = |nth| second * S + nth * S / count;
-            evidence.moments.extend((0..count).map(|nth| call(at(nth), RequestKind::Payment, Known::Issued)));
+            evidence
+                .moments
+                .extend((0..count).map(|nth| call(at(nth), RequestKind::Payment, Known::Issued)));
             // Three times as many come as are served.
-            evidence.moments.extend((0..3 * count).map(|nth| call(at(nth / 3), RequestKind::NewOrder, Known::Shed)));
+            evidence.moments.extend(
+                (0..3 * count).map(|nth| call(at(nth / 3), RequestKind::NewOrder, Known::Shed)),
+            );
         }
         evidence
     }
@@ -194,7 +208,10 @@ mod tests {
                 _ => rest,
             })
         };
-        assert_eq!(goodput(&falls_to(49)), Some(Goodput { peak_per_s: 100.0, surge_per_s: 49.0, offered_per_s: 147.0 }));
+        assert_eq!(
+            goodput(&falls_to(49)),
+            Some(Goodput { peak_per_s: 100.0, surge_per_s: 49.0, offered_per_s: 147.0 })
+        );
         assert_eq!(check(&falls_to(89)), (1, vec![]));
         assert_eq!(check(&falls_to(90)), (0, vec![]));
     }
@@ -202,8 +219,12 @@ mod tests {
     #[test]
     fn peak_is_at_least_the_probed_capacity() {
         let mut evidence = run(|second| if (2..10).contains(&second) { 100 } else { 67 });
-        evidence.phases = vec![(12 * S, Phase::WarmUp), (20 * S, Phase::Faults), (28 * S, Phase::Heal)];
-        assert_eq!(goodput(&evidence), Some(Goodput { peak_per_s: 100.0, surge_per_s: 67.0, offered_per_s: 201.0 }));
+        evidence.phases =
+            vec![(12 * S, Phase::WarmUp), (20 * S, Phase::Faults), (28 * S, Phase::Heal)];
+        assert_eq!(
+            goodput(&evidence),
+            Some(Goodput { peak_per_s: 100.0, surge_per_s: 67.0, offered_per_s: 201.0 })
+        );
         assert_eq!(check(&evidence), (1, vec![]));
     }
 
@@ -230,29 +251,48 @@ mod tests {
     fn late_tool_excuses_only_its_share_of_late_calls() {
         let late = |seconds: Range<u64>| {
             of_half(|evidence| {
-                let calls = evidence.moments.iter_mut().filter(|call| seconds.contains(&(call.intended_ns / S)));
+                let calls = evidence
+                    .moments
+                    .iter_mut()
+                    .filter(|call| seconds.contains(&(call.intended_ns / S)));
                 calls.for_each(|call| call.invoked_ns += S);
             })
         };
         assert_eq!([late(20..27), late(20..28)], [(1, false), (0, true)]);
-        assert_eq!(of_half(|evidence| evidence.moments.retain(|call| call.invoked_ns < 15 * S)), (0, true), "it sent nothing");
+        assert_eq!(
+            of_half(|evidence| evidence.moments.retain(|call| call.invoked_ns < 15 * S)),
+            (0, true),
+            "it sent nothing"
+        );
     }
 
     #[test]
     fn slow_machine_syncs_excuse_only_their_duration() {
         let syncs = |times_ms: &[(u64, u64)]| {
-            let sync = |(at_ms, took_ms): &(u64, u64)| MachineSync { at_ns: at_ms * MS, took_ns: took_ms * MS };
+            let sync = |(at_ms, took_ms): &(u64, u64)| MachineSync {
+                at_ns: at_ms * MS,
+                took_ns: took_ms * MS,
+            };
             of_half(|evidence| evidence.machine_syncs = times_ms.iter().map(sync).collect())
         };
-        assert_eq!([7_499, 7_500].map(|took_ms| syncs(&[(20_000, took_ms)])), [(1, false), (0, true)]);
-        assert_eq!([26_501, 26_500].map(|at_ms| syncs(&[(10_000, 9_000), (at_ms, 9_000)])), [(1, false), (0, true)]);
+        assert_eq!(
+            [7_499, 7_500].map(|took_ms| syncs(&[(20_000, took_ms)])),
+            [(1, false), (0, true)]
+        );
+        assert_eq!(
+            [26_501, 26_500].map(|at_ms| syncs(&[(10_000, 9_000), (at_ms, 9_000)])),
+            [(1, false), (0, true)]
+        );
     }
 
     #[test]
     fn surge_without_shedding_is_inconclusive() {
         let mut evidence = run(|_| 100);
         evidence.moments.retain(|call| call.known != Known::Shed);
-        assert_eq!(check(&evidence), (0, vec!["no order was shed, so there was no overload".to_owned()]));
+        assert_eq!(
+            check(&evidence),
+            (0, vec!["no order was shed, so there was no overload".to_owned()])
+        );
     }
 
     #[test]
@@ -265,13 +305,16 @@ mod tests {
         let offered = |count: u64, known| {
             let mut evidence = run(|_| 100);
             evidence.moments.retain(|call| call.asked == RequestKind::Payment);
-            evidence.moments.extend((0..30 * count).map(|nth| call(nth * S / count, RequestKind::NewOrder, known)));
+            evidence.moments.extend(
+                (0..30 * count).map(|nth| call(nth * S / count, RequestKind::NewOrder, known)),
+            );
             check(&evidence).1
         };
         assert!(offered(200, Known::Shed).is_empty());
         assert_eq!(
             offered(199, Known::Shed),
-            ["199 orders/s were offered against a peak of 100, which is too little for an overload"]
+            ["199 orders/s were offered against a peak of 100, which is too little for an \
+              overload"]
         );
         assert_eq!(offered(200, Known::Executed), ["no order was shed, so there was no overload"]);
     }
@@ -279,7 +322,9 @@ mod tests {
     #[test]
     fn issues_after_the_surge_are_not_a_peak() {
         let mut evidence = run(|_| 100);
-        evidence.moments.extend((0..2_000).map(|nth| call(30 * S + nth * MS, RequestKind::Payment, Known::Issued)));
+        evidence.moments.extend(
+            (0..2_000).map(|nth| call(30 * S + nth * MS, RequestKind::Payment, Known::Issued)),
+        );
         assert_eq!(check(&evidence), (0, vec![]));
     }
 }

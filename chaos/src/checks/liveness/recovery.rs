@@ -13,7 +13,9 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::harness_lag::lag_excuse;
-use super::timeline::{Acknowledged, Window, arrivals_end, arrivals_start, due_ns, windows, without_majority};
+use super::timeline::{
+    Acknowledged, Window, arrivals_end, arrivals_start, due_ns, windows, without_majority,
+};
 use super::{low_disks, write_stalls};
 use crate::checks::evidence::{CallSummary, Known};
 use crate::checks::replication::corruption::SIGKILL;
@@ -38,26 +40,41 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
     let mut recovering = Vec::new();
     let mut latencies = 0;
     for (at, window) in windows.iter().enumerate() {
-        let next_ns = windows.get(at + 1).map_or(u64::MAX, |next| next.fired_ns).min(arrivals_end_ns);
+        let next_ns =
+            windows.get(at + 1).map_or(u64::MAX, |next| next.fired_ns).min(arrivals_end_ns);
         let Some(healthy_ns) = window.healthy_ns else {
-            finding.mark_inconclusive(format!("fault {}: a majority was never healthy again", window.fault));
+            finding.mark_inconclusive(format!(
+                "fault {}: a majority was never healthy again",
+                window.fault
+            ));
             continue;
         };
         // A bound is checked only if it expires before the next fault and the end of the arrivals.
-        let leaves = |bound_ms: u64| next_ns.saturating_sub(healthy_ns) >= bound_ms.saturating_mul(MS);
+        let leaves =
+            |bound_ms: u64| next_ns.saturating_sub(healthy_ns) >= bound_ms.saturating_mul(MS);
         if leaves(bounds.first_success_ms) {
-            recovering.push(healthy_ns..first_success(evidence, writes, window, healthy_ns, &mut finding));
+            recovering.push(
+                healthy_ns..first_success(evidence, writes, window, healthy_ns, &mut finding),
+            );
         }
         if leaves(bounds.p99_recovery_ms)
             && let Some(quick_ns) = quick_ns
-            && let Some(is_quick) = is_fast_again(evidence, writes, window.fired_ns, healthy_ns, quick_ns)
+            && let Some(is_quick) =
+                is_fast_again(evidence, writes, window.fired_ns, healthy_ns, quick_ns)
         {
             latencies += 1;
             if !is_quick {
                 let quick_ms = quick_ns / MS;
                 let bound_ms = bounds.p99_recovery_ms;
-                let why = format!("p99 latency did not return to {quick_ms} ms within {bound_ms} ms");
-                record_miss(evidence, window.fault, window.fired_ns..due_ns(healthy_ns, bound_ms), &why, &mut finding);
+                let why =
+                    format!("p99 latency did not return to {quick_ms} ms within {bound_ms} ms");
+                record_miss(
+                    evidence,
+                    window.fault,
+                    window.fired_ns..due_ns(healthy_ns, bound_ms),
+                    &why,
+                    &mut finding,
+                );
             }
         }
     }
@@ -66,13 +83,24 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
         finding.unmeasured("no fault left enough time to test the scenario's bounds.first_success");
     }
     if latencies == 0 && !windows.is_empty() {
-        finding.unmeasured("no fault left enough time or enough writes to test the scenario's bounds.p99_back");
+        finding.unmeasured(
+            "no fault left enough time or enough writes to test the scenario's bounds.p99_back",
+        );
     }
     for (fault, pause) in write_stalls::find_stalls(evidence, writes, &windows, recovering) {
         let pause_ms = (pause.end - pause.start) / MS;
         let bound_ms = bounds.first_success_ms;
-        let why = format!("no write succeeded for {pause_ms} ms although a majority was healthy; the bound is {bound_ms} ms");
-        record_miss(evidence, fault, pause.start..due_ns(pause.start, bound_ms), &why, &mut finding);
+        let why = format!(
+            "no write succeeded for {pause_ms} ms although a majority was healthy; the bound is \
+             {bound_ms} ms"
+        );
+        record_miss(
+            evidence,
+            fault,
+            pause.start..due_ns(pause.start, bound_ms),
+            &why,
+            &mut finding,
+        );
     }
     low_disks::check_responses(evidence, &windows, &mut finding);
     fresh_writes(evidence, &mut finding);
@@ -81,36 +109,62 @@ pub fn bounded_recovery(evidence: &Evidence, writes: &[Acknowledged]) -> Finding
 
 /// Checks the first successful write after a fault and returns its time, or `u64::MAX` if there was
 /// none.
-fn first_success(evidence: &Evidence, writes: &[Acknowledged], window: &Window, healthy_ns: u64, finding: &mut Finding) -> u64 {
+fn first_success(
+    evidence: &Evidence,
+    writes: &[Acknowledged],
+    window: &Window,
+    healthy_ns: u64,
+    finding: &mut Finding,
+) -> u64 {
     let bound_ms = evidence.facts.bounds.first_success_ms;
     // The acknowledgement must come after the majority was healthy. The call may be older and have
     // waited.
     let at = writes.partition_point(|write| write.returned_ns < healthy_ns);
-    let first_ns = writes[at..].iter().find(|write| write.invoked_ns >= window.fired_ns).map(|write| write.returned_ns);
+    let first_ns = writes[at..]
+        .iter()
+        .find(|write| write.invoked_ns >= window.fired_ns)
+        .map(|write| write.returned_ns);
     let took_ns = first_ns.map_or(u64::MAX, |first_ns| first_ns - healthy_ns);
     if took_ns > bound_ms.saturating_mul(MS) {
         let took = first_ns.map_or("never".into(), |_| format!("after {} ms", took_ns / MS));
         let why = format!("the first write succeeded {took}; the bound is {bound_ms} ms");
-        record_miss(evidence, window.fault, window.fired_ns..due_ns(healthy_ns, bound_ms), &why, finding);
+        record_miss(
+            evidence,
+            window.fault,
+            window.fired_ns..due_ns(healthy_ns, bound_ms),
+            &why,
+            finding,
+        );
     }
     first_ns.unwrap_or(u64::MAX)
 }
 
 /// Records a missed bound. It counts against the system only if the tool was on time `during` it.
-fn record_miss(evidence: &Evidence, fault: u32, during: Range<u64>, why: &str, finding: &mut Finding) {
+fn record_miss(
+    evidence: &Evidence,
+    fault: u32,
+    during: Range<u64>,
+    why: &str,
+    finding: &mut Finding,
+) {
     finding.missed_unless(lag_excuse(evidence, during), &[], format!("fault {fault}: {why}"));
 }
 
 /// The highest latency that counts as normal. `None` if there were no faults, or too few writes
 /// before them.
 pub(crate) fn normal_latency_ns(evidence: &Evidence, writes: &[Acknowledged]) -> Option<u64> {
-    baseline(evidence, writes).map(|baseline_ns| latency_limit_ns(baseline_ns, &evidence.facts.bounds))
+    baseline(evidence, writes)
+        .map(|baseline_ns| latency_limit_ns(baseline_ns, &evidence.facts.bounds))
 }
 
 /// The 99th percentile from the warm-up to the first fault.
 fn baseline(evidence: &Evidence, writes: &[Acknowledged]) -> Option<u64> {
-    let first_fault =
-        evidence.faults.iter().filter(|event| event.stage == FaultStage::Injected).map(|event| event.at_ns).min()?;
+    let first_fault = evidence
+        .faults
+        .iter()
+        .filter(|event| event.stage == FaultStage::Injected)
+        .map(|event| event.at_ns)
+        .min()?;
     let from_ns = arrivals_start(evidence);
     p99(writes
         .iter()
@@ -119,26 +173,45 @@ fn baseline(evidence: &Evidence, writes: &[Acknowledged]) -> Option<u64> {
         .collect())
 }
 
-#[expect(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a latency, scaled")]
+#[expect(
+    clippy::cast_precision_loss,
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "a latency, scaled"
+)]
 fn latency_limit_ns(baseline_ns: u64, bounds: &Bounds) -> u64 {
     ((baseline_ns as f64 * bounds.p99_factor) as u64).max(bounds.p99_floor_ms.saturating_mul(MS))
 }
 
 /// Whether writes sent after the fault were fast again within the bound. `None` if the rate is too
 /// low to tell.
-fn is_fast_again(evidence: &Evidence, writes: &[Acknowledged], fired_ns: u64, healthy_ns: u64, quick_ns: u64) -> Option<bool> {
+fn is_fast_again(
+    evidence: &Evidence,
+    writes: &[Acknowledged],
+    fired_ns: u64,
+    healthy_ns: u64,
+    quick_ns: u64,
+) -> Option<bool> {
     let bound_ns = evidence.facts.bounds.p99_recovery_ms.saturating_mul(MS);
-    let seconds = (healthy_ns..healthy_ns + bound_ns).step_by(usize::try_from(WINDOW_NS).unwrap_or(usize::MAX));
-    let at_best = seconds.filter_map(|start_ns| is_fast_second(evidence, writes, fired_ns, start_ns, quick_ns)).max();
-    at_best.or_else(|| had_enough_calls(evidence, &(healthy_ns..healthy_ns + bound_ns)).then_some(false))
+    let seconds = (healthy_ns..healthy_ns + bound_ns)
+        .step_by(usize::try_from(WINDOW_NS).unwrap_or(usize::MAX));
+    let at_best = seconds
+        .filter_map(|start_ns| is_fast_second(evidence, writes, fired_ns, start_ns, quick_ns))
+        .max();
+    at_best.or_else(|| {
+        had_enough_calls(evidence, &(healthy_ns..healthy_ns + bound_ns)).then_some(false)
+    })
 }
 
 /// Whether buyers sent twice as many new writes as a percentile needs, at times when the cluster
 /// had to serve them. If so, too few responses cannot be blamed on too few calls.
 fn had_enough_calls(evidence: &Evidence, during: &Range<u64>) -> bool {
-    let is_new = |call: &&CallSummary| call.is_write() && call.purpose == Purpose::Traffic && during.contains(&call.invoked_ns);
+    let is_new = |call: &&CallSummary| {
+        call.is_write() && call.purpose == Purpose::Traffic && during.contains(&call.invoked_ns)
+    };
     let excused = [without_majority(evidence), write_stalls::low_disk_periods(evidence)].concat();
-    let must_be_served = |call: &&CallSummary| !excused.iter().any(|time| time.contains(&call.invoked_ns));
+    let must_be_served =
+        |call: &&CallSummary| !excused.iter().any(|time| time.contains(&call.invoked_ns));
     let sent = evidence.moments.iter().filter(is_new).filter(must_be_served).count() as u64;
     sent >= 2 * WINDOW_WRITES_MIN as u64 * (during.end - during.start).div_ceil(WINDOW_NS)
 }
@@ -154,14 +227,18 @@ pub(crate) fn is_fast_second(
     quick_ns: u64,
 ) -> Option<bool> {
     let answered_ns = p99_of_window(writes, fired_ns, start_ns)?;
-    Some(answered_ns <= quick_ns && p99_of_waits(evidence, start_ns).is_none_or(|waited_ns| waited_ns <= quick_ns))
+    Some(
+        answered_ns <= quick_ns
+            && p99_of_waits(evidence, start_ns).is_none_or(|waited_ns| waited_ns <= quick_ns),
+    )
 }
 
 /// The p99 wait for any response, over the writes that were sent in the second from `start_ns` to
 /// nodes that were able to respond.
 fn p99_of_waits(evidence: &Evidence, start_ns: u64) -> Option<u64> {
     let from = evidence.moments.partition_point(|call| call.invoked_ns < start_ns);
-    let sent = evidence.moments[from..].iter().take_while(|call| call.invoked_ns < start_ns + WINDOW_NS);
+    let sent =
+        evidence.moments[from..].iter().take_while(|call| call.invoked_ns < start_ns + WINDOW_NS);
     let to_running = sent.filter(|call| call.is_write() && !node_cannot_respond(evidence, call));
     p99(to_running.map(|call| call.ended_ns.saturating_sub(call.invoked_ns)).collect())
 }
@@ -170,17 +247,19 @@ fn p99_of_waits(evidence: &Evidence, start_ns: u64) -> Option<u64> {
 /// sent. Such a node cannot even redirect it.
 fn node_cannot_respond(evidence: &Evidence, call: &CallSummary) -> bool {
     let before = |stage| {
-        evidence
-            .faults
-            .iter()
-            .filter(move |event| (event.node, event.stage) == (call.node, stage) && event.at_ns <= call.invoked_ns)
+        evidence.faults.iter().filter(move |event| {
+            (event.node, event.stage) == (call.node, stage) && event.at_ns <= call.invoked_ns
+        })
     };
-    let open =
-        before(FaultStage::Injected).filter(|fired| !before(FaultStage::Healed).any(|healed| healed.fault == fired.fault));
+    let open = before(FaultStage::Injected)
+        .filter(|fired| !before(FaultStage::Healed).any(|healed| healed.fault == fired.fault));
     open.filter_map(|fired| FaultKind::named(&fired.kind)).any(|kind| {
         matches!(
             kind.effect(),
-            FaultEffect::Pauses | FaultEffect::LimitsCpu | FaultEffect::LimitsMemory | FaultEffect::LimitsDescriptors
+            FaultEffect::Pauses
+                | FaultEffect::LimitsCpu
+                | FaultEffect::LimitsMemory
+                | FaultEffect::LimitsDescriptors
         )
     })
 }
@@ -206,30 +285,42 @@ fn p99(mut latencies_ns: Vec<u64>) -> Option<u64> {
 
 /// After the heal, every node accepts a write.
 fn fresh_writes(evidence: &Evidence, finding: &mut Finding) {
-    let fresh: Vec<&CallSummary> = evidence.moments.iter().filter(|call| call.purpose == Purpose::FreshWrite).collect();
+    let fresh: Vec<&CallSummary> =
+        evidence.moments.iter().filter(|call| call.purpose == Purpose::FreshWrite).collect();
     finding.checked += fresh.len() as u64;
     for node in fresh.iter().map(|call| call.node).collect::<BTreeSet<_>>() {
         let there = fresh.iter().filter(|call| call.node == node);
-        if there.clone().any(|call| matches!(call.known, Known::Executed | Known::Replayed | Known::RefusedThere)) {
+        if there.clone().any(|call| {
+            matches!(call.known, Known::Executed | Known::Replayed | Known::RefusedThere)
+        }) {
             continue;
         }
         if evidence.history_is_cut {
-            return finding.mark_inconclusive("the history ends before a fresh write got a response");
+            return finding
+                .mark_inconclusive("the history ends before a fresh write got a response");
         }
         if there.clone().all(|call| was_killed(evidence, call)) {
-            finding.mark_inconclusive(format!("node {node} had been killed before its fresh write"));
+            finding
+                .mark_inconclusive(format!("node {node} had been killed before its fresh write"));
             continue;
         }
         let ops: Vec<u64> = there.map(|call| call.op.into()).collect();
-        finding.violated(&ops, None, || format!("node {node}: no fresh write succeeded after the heal"));
+        finding.violated(&ops, None, || {
+            format!("node {node}: no fresh write succeeded after the heal")
+        });
     }
 }
 
 /// Whether the call's node had died of SIGKILL, which the machine may have sent. Any other exit is
 /// the node's own failure.
 fn was_killed(evidence: &Evidence, call: &CallSummary) -> bool {
-    let last = evidence.processes.iter().rfind(|event| event.node == call.node && event.at_ns <= call.invoked_ns);
-    last.is_some_and(|event| matches!(event.step, ProcessStep::Exited { signal: Some(SIGKILL), .. }))
+    let last = evidence
+        .processes
+        .iter()
+        .rfind(|event| event.node == call.node && event.at_ns <= call.invoked_ns);
+    last.is_some_and(|event| {
+        matches!(event.step, ProcessStep::Exited { signal: Some(SIGKILL), .. })
+    })
 }
 
 #[cfg(test)]

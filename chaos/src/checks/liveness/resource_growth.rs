@@ -29,7 +29,8 @@ pub enum Resource {
 }
 
 impl Resource {
-    const ALL: [Self; 4] = [Self::MemoryKib, Self::Descriptors, Self::LogKib, Self::LedgerBytesPerOrder];
+    const ALL: [Self; 4] =
+        [Self::MemoryKib, Self::Descriptors, Self::LogKib, Self::LedgerBytesPerOrder];
 
     fn name(self) -> &'static str {
         match self {
@@ -86,9 +87,18 @@ pub fn memory_is_bounded(evidence: &Evidence) -> Option<Finding> {
     let mut finding = finding().inconclusive_if_empty("no node's memory was sampled");
     for (node, samples) in &evidence.footprints {
         finding.checked += samples.len() as u64;
-        if let Some(most) = samples.iter().map(|(_, taken)| taken.resident_bytes_max).max().filter(|most| *most > bytes_max) {
+        if let Some(most) = samples
+            .iter()
+            .map(|(_, taken)| taken.resident_bytes_max)
+            .max()
+            .filter(|most| *most > bytes_max)
+        {
             finding.violated(&[], None, || {
-                format!("node {node} had {} MiB resident; the bound is {} MiB", most >> 20, bytes_max >> 20)
+                format!(
+                    "node {node} had {} MiB resident; the bound is {} MiB",
+                    most >> 20,
+                    bytes_max >> 20
+                )
             });
         }
     }
@@ -108,8 +118,14 @@ pub fn nothing_grows(evidence: &Evidence) -> Option<Finding> {
             finding.violated(&[], None, || growth.to_string());
         }
     }
-    for unseen in Resource::ALL.into_iter().filter(|resource| growths.iter().all(|growth| growth.resource != *resource)) {
-        finding.mark_inconclusive(format!("{}: no node was sampled for long enough without a restart", unseen.name()));
+    for unseen in Resource::ALL
+        .into_iter()
+        .filter(|resource| growths.iter().all(|growth| growth.resource != *resource))
+    {
+        finding.mark_inconclusive(format!(
+            "{}: no node was sampled for long enough without a restart",
+            unseen.name()
+        ));
     }
     Some(finding)
 }
@@ -117,7 +133,9 @@ pub fn nothing_grows(evidence: &Evidence) -> Option<Finding> {
 /// The growth of every resource and node that was sampled throughout the fault phase.
 #[must_use]
 pub fn growths(evidence: &Evidence) -> Vec<Growth> {
-    let of_nodes = |resource| evidence.footprints.keys().filter_map(move |node| growth(evidence, *node, resource));
+    let of_nodes = |resource| {
+        evidence.footprints.keys().filter_map(move |node| growth(evidence, *node, resource))
+    };
     Resource::ALL.into_iter().flat_map(of_nodes).collect()
 }
 
@@ -131,8 +149,11 @@ fn growth(evidence: &Evidence, node: u16, resource: Resource) -> Option<Growth> 
     let median = |nth: u64| {
         let third = from_ns + nth * third_ns..from_ns + (nth + 1) * third_ns;
         let within = samples.iter().filter(|(at_ns, _)| third.contains(at_ns));
-        let mut values: Vec<u64> =
-            within.filter_map(|(at_ns, taken)| resource.of(taken, || orders_issued(evidence, node, *at_ns))).collect();
+        let mut values: Vec<u64> = within
+            .filter_map(|(at_ns, taken)| {
+                resource.of(taken, || orders_issued(evidence, node, *at_ns))
+            })
+            .collect();
         values.sort_unstable();
         percentile(&values, 50).filter(|_| values.len() >= SAMPLES_MIN)
     };
@@ -141,7 +162,11 @@ fn growth(evidence: &Evidence, node: u16, resource: Resource) -> Option<Growth> 
 
 /// The count in the node's last status at or before `at_ns`.
 fn orders_issued(evidence: &Evidence, node: u16, at_ns: u64) -> Option<u64> {
-    let before = evidence.statuses.iter().rev().filter(|status| status.node == node && status.at_ns <= at_ns);
+    let before = evidence
+        .statuses
+        .iter()
+        .rev()
+        .filter(|status| status.node == node && status.at_ns <= at_ns);
     before.flat_map(|status| &status.totals).map(|totals| totals.orders_issued).next()
 }
 
@@ -153,11 +178,18 @@ mod tests {
     /// One node, sampled at the times 0 to 89, that issues ten orders between samples. `alter`
     /// receives the time.
     fn run(alter: impl Fn(u64, &mut Footprint)) -> Evidence {
-        let mut evidence = Evidence { phases: vec![(0, Phase::Faults), (90, Phase::Heal)], ..Evidence::default() };
+        let mut evidence =
+            Evidence { phases: vec![(0, Phase::Faults), (90, Phase::Heal)], ..Evidence::default() };
         evidence.facts.bounds.growth_share = Some(0.1);
         for at_ns in 0..90 {
-            let totals = Some(LedgerTotals { orders_issued: 10 * at_ns, ..LedgerTotals::default() });
-            evidence.statuses.push(StatusSample { at_ns, node: 1, totals, ..StatusSample::default() });
+            let totals =
+                Some(LedgerTotals { orders_issued: 10 * at_ns, ..LedgerTotals::default() });
+            evidence.statuses.push(StatusSample {
+                at_ns,
+                node: 1,
+                totals,
+                ..StatusSample::default()
+            });
             let mut taken = Footprint {
                 pid: 7,
                 resident_bytes: 100 << 20,
@@ -179,10 +211,14 @@ mod tests {
     #[test]
     fn one_sample_above_the_memory_bound_is_a_violation() {
         for (more_bytes, violations) in [(0, 0), (1, 1)] {
-            let mut evidence = run(|at, taken| taken.resident_bytes_max += more_bytes * u64::from(at == 5));
+            let mut evidence =
+                run(|at, taken| taken.resident_bytes_max += more_bytes * u64::from(at == 5));
             evidence.facts.bounds.memory_bytes = Some(100 << 20);
             let found = memory_is_bounded(&evidence).unwrap();
-            assert_eq!((found.id.as_str(), found.checked, found.violations), ("V23", 90, violations));
+            assert_eq!(
+                (found.id.as_str(), found.checked, found.violations),
+                ("V23", 90, violations)
+            );
         }
     }
 
@@ -221,7 +257,8 @@ mod tests {
     #[test]
     fn growth_is_limited_to_the_share() {
         for (in_the_end, violations) in [(75, 0), (76, 1)] {
-            let mut evidence = run(|at, taken| taken.descriptors = if at < 60 { 50 } else { in_the_end });
+            let mut evidence =
+                run(|at, taken| taken.descriptors = if at < 60 { 50 } else { in_the_end });
             evidence.facts.bounds.growth_share = Some(0.5);
             assert_eq!(nothing_grows(&evidence).unwrap().violations, violations);
         }

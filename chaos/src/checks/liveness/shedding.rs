@@ -29,12 +29,16 @@ const EVIDENCE_WINDOW_NS: u64 = 250 * MS;
 pub(crate) fn payments_are_admitted(evidence: &Evidence, is_overload: bool, finding: &mut Finding) {
     // Only a payment outranks the orders of other callers too, and each portal is a caller.
     let has_portals = !evidence.facts.required_portals.is_empty();
-    let outranks = |call: &&CallSummary| outranks_new_orders(call) && (!has_portals || call.asked == RequestKind::Payment);
+    let outranks = |call: &&CallSummary| {
+        outranks_new_orders(call) && (!has_portals || call.asked == RequestKind::Payment)
+    };
     let calls = || evidence.moments.iter().filter(outranks);
     finding.checked += calls().count() as u64;
     // In other drills, a payment may time out at a leader whose disk or process has stalled.
-    let timed_out = |call: &CallSummary| call.known == Known::NotInTime && call.asked == RequestKind::Payment;
-    let is_rejected = |call: &&CallSummary| call.known == Known::Shed || is_overload && timed_out(call);
+    let timed_out =
+        |call: &CallSummary| call.known == Known::NotInTime && call.asked == RequestKind::Payment;
+    let is_rejected =
+        |call: &&CallSummary| call.known == Known::Shed || is_overload && timed_out(call);
     if calls().any(|call| is_rejected(&call)) {
         let orders = AdmittedOrders::of(&evidence.moments);
         for call in calls().filter(is_rejected) {
@@ -60,7 +64,12 @@ const fn outranks_new_orders(call: &CallSummary) -> bool {
 }
 
 /// Checks one call that was shed or timed out.
-fn check_rejected_call(call: &CallSummary, orders: &AdmittedOrders, is_overload: bool, finding: &mut Finding) {
+fn check_rejected_call(
+    call: &CallSummary,
+    orders: &AdmittedOrders,
+    is_overload: bool,
+    finding: &mut Finding,
+) {
     let id = u64::from(call.op);
     let node = call.node;
     let is_shed = call.known == Known::Shed;
@@ -76,7 +85,10 @@ fn check_rejected_call(call: &CallSummary, orders: &AdmittedOrders, is_overload:
         });
     } else if is_shed && is_payment && is_overload {
         finding.violated(&[id], None, || {
-            format!("node {node} shed a payment, although it has capacity for all payments at this load")
+            format!(
+                "node {node} shed a payment, although it has capacity for all payments at this \
+                 load"
+            )
         });
     }
 }
@@ -85,7 +97,10 @@ fn check_rejected_call(call: &CallSummary, orders: &AdmittedOrders, is_overload:
 /// the write. One can so time out while a later order completes, without having waited behind it.
 fn check_slow_payment(call: &CallSummary, orders: &AdmittedOrders, finding: &mut Finding) {
     if let Some(order) = orders.meanwhile(call) {
-        let why = format!("a payment timed out at node {} during the flood, while a later order was served", call.node);
+        let why = format!(
+            "a payment timed out at node {} during the flood, while a later order was served",
+            call.node
+        );
         finding.missed(&[call.op.into(), order.op.into()], why);
     }
 }
@@ -95,7 +110,9 @@ fn check_slow_payment(call: &CallSummary, orders: &AdmittedOrders, finding: &mut
 fn check_shed_metrics(evidence: &Evidence, finding: &mut Finding) {
     for (node, shed) in &evidence.facts.payments_shed {
         if *shed > 0 {
-            finding.violated(&[], None, || format!("the metrics of node {node} count {shed} shed calls with payments"));
+            finding.violated(&[], None, || {
+                format!("the metrics of node {node} count {shed} shed calls with payments")
+            });
         }
     }
 }
@@ -106,20 +123,27 @@ struct AdmittedOrders<'a>(Vec<&'a CallSummary>);
 impl<'a> AdmittedOrders<'a> {
     fn of(summaries: &'a [CallSummary]) -> Self {
         let is_admitted = |call: &&CallSummary| {
-            call.asked == RequestKind::NewOrder && !call.in_batch && matches!(call.known, Known::Executed | Known::Replayed)
+            call.asked == RequestKind::NewOrder
+                && !call.in_batch
+                && matches!(call.known, Known::Executed | Known::Replayed)
         };
         let mut orders: Vec<&CallSummary> = summaries.iter().filter(is_admitted).collect();
-        orders.sort_unstable_by_key(|order| (order.node, order.invoked_ns, order.ended_ns, order.op));
+        orders
+            .sort_unstable_by_key(|order| (order.node, order.invoked_ns, order.ended_ns, order.op));
         Self(orders)
     }
 
     /// The last order that was sent to the same node no later than the payment, and within
     /// [`EVIDENCE_WINDOW_NS`] of the payment's response.
     fn before(&self, payment: &CallSummary) -> Option<&'a CallSummary> {
-        let until = self.0.partition_point(|order| (order.node, order.invoked_ns) <= (payment.node, payment.invoked_ns));
+        let until = self.0.partition_point(|order| {
+            (order.node, order.invoked_ns) <= (payment.node, payment.invoked_ns)
+        });
         let earliest_ns = payment.ended_ns.saturating_sub(EVIDENCE_WINDOW_NS);
-        let recent =
-            self.0[..until].iter().rev().take_while(|order| order.node == payment.node && order.invoked_ns >= earliest_ns);
+        let recent = self.0[..until]
+            .iter()
+            .rev()
+            .take_while(|order| order.node == payment.node && order.invoked_ns >= earliest_ns);
         // A replayed order needed no capacity.
         recent.copied().find(|order| order.known == Known::Executed)
     }
@@ -130,7 +154,8 @@ impl<'a> AdmittedOrders<'a> {
         let from = payment.invoked_ns;
         let until = payment.ended_ns;
         let at = self.0.partition_point(|order| (order.node, order.invoked_ns) < (node, from));
-        let meanwhile = self.0[at..].iter().take_while(|order| order.node == node && order.invoked_ns <= until);
+        let meanwhile =
+            self.0[at..].iter().take_while(|order| order.node == node && order.invoked_ns <= until);
         meanwhile.copied().filter(|order| order.ended_ns <= until).last()
     }
 }
@@ -141,7 +166,13 @@ mod tests {
     use crate::checks::evidence::OutcomeKind;
     use crate::history::Purpose;
 
-    fn call(op: u32, node: u16, asked: RequestKind, (sent_ms, ended_ms): (u64, u64), known: Known) -> CallSummary {
+    fn call(
+        op: u32,
+        node: u16,
+        asked: RequestKind,
+        (sent_ms, ended_ms): (u64, u64),
+        known: Known,
+    ) -> CallSummary {
         CallSummary {
             invoked_ns: sent_ms * MS,
             intended_ns: sent_ms * MS,
@@ -181,7 +212,11 @@ mod tests {
     #[test]
     fn payment_shed_right_after_an_admitted_order_is_a_violation() {
         assert_eq!(found(shed(), &[order(2, (999, 1_900), Known::Executed)], false), [[1, 7]]);
-        assert_eq!(found(shed(), &[order(2, (751, 900), Known::Executed)], false), [[1, 7]], "a quarter of a second before");
+        assert_eq!(
+            found(shed(), &[order(2, (751, 900), Known::Executed)], false),
+            [[1, 7]],
+            "a quarter of a second before"
+        );
     }
 
     #[test]
@@ -189,7 +224,11 @@ mod tests {
         let order = || order(2, (999, 1_900), Known::Executed);
         let stamp = call(1, 2, RequestKind::OtherWrite, (1_000, 1_001), Known::Shed);
         assert_eq!(found(stamp, &[order()], false), [[1, 7]]);
-        assert_eq!(found(stamp, &[], true), Vec::<Vec<u64>>::new(), "capacity is not guaranteed for such calls");
+        assert_eq!(
+            found(stamp, &[], true),
+            Vec::<Vec<u64>>::new(),
+            "capacity is not guaranteed for such calls"
+        );
         let read = call(1, 2, RequestKind::Read, (1_000, 1_001), Known::Shed);
         for other in [CallSummary { in_batch: true, ..stamp }, read] {
             let evidence = Evidence { moments: vec![other, order()], ..Evidence::default() };
@@ -205,8 +244,14 @@ mod tests {
         let rows = [
             (order(2, (999, 1_000), Known::Shed), "it was shed too"),
             (order(3, (999, 1_900), Known::Executed), "at another node"),
-            (order(2, (750, 900), Known::Executed), "so much earlier that the queue may have filled since"),
-            (order(2, (1_002, 1_900), Known::Executed), "after the payment: losing the leader frees capacity at once"),
+            (
+                order(2, (750, 900), Known::Executed),
+                "so much earlier that the queue may have filled since",
+            ),
+            (
+                order(2, (1_002, 1_900), Known::Executed),
+                "after the payment: losing the leader frees capacity at once",
+            ),
             (order(2, (999, 1_900), Known::Replayed), "a replay needs no capacity"),
             (batch, "a batch has the priority of the payments in it"),
         ];
@@ -229,8 +274,12 @@ mod tests {
     #[test]
     fn beside_a_flood_only_a_shed_payment_is_unsafe() {
         let check = |rejected| {
-            let orders = [order(2, (999, 1_900), Known::Executed), order(2, (2_000, 3_000), Known::Executed)];
-            let mut evidence = Evidence { moments: [&[rejected][..], &orders].concat(), ..Evidence::default() };
+            let orders = [
+                order(2, (999, 1_900), Known::Executed),
+                order(2, (2_000, 3_000), Known::Executed),
+            ];
+            let mut evidence =
+                Evidence { moments: [&[rejected][..], &orders].concat(), ..Evidence::default() };
             evidence.facts.required_portals.insert("portals".into(), 3);
             let mut finding = Finding::new("V22", "");
             payments_are_admitted(&evidence, true, &mut finding);

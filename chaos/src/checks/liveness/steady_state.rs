@@ -32,12 +32,18 @@ pub fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged]) -> F
     // Runs of earlier versions have no such bound.
     let Some(whole_again_ms) = evidence.facts.bounds.whole_again_ms else { return finding };
     let Some(quick_ns) = recovery::normal_latency_ns(evidence, writes) else {
-        finding.unmeasured("there were too few writes before the first fault for a latency baseline");
+        finding
+            .unmeasured("there were too few writes before the first fault for a latency baseline");
         return finding;
     };
-    let is_healed = |fault: u32, node: u16| at(FaultStage::Healed).any(|event| (event.fault, event.node) == (fault, node));
+    let is_healed = |fault: u32, node: u16| {
+        at(FaultStage::Healed).any(|event| (event.fault, event.node) == (fault, node))
+    };
     if let Some(open) = at(FaultStage::Injected).find(|event| !is_healed(event.fault, event.node)) {
-        finding.mark_inconclusive(format!("fault {} was never healed at node {}", open.fault, open.node));
+        finding.mark_inconclusive(format!(
+            "fault {} was never healed at node {}",
+            open.fault, open.node
+        ));
         return finding;
     }
     let last_ns = at(FaultStage::Healed).map(|event| event.at_ns).max().unwrap_or(first_ns);
@@ -57,12 +63,19 @@ pub fn no_lasting_degradation(evidence: &Evidence, writes: &[Acknowledged]) -> F
     finding
 }
 
-fn compare(evidence: &Evidence, before: &Served, (after, window): (Served, Range<u64>), what: &str, finding: &mut Finding) {
+fn compare(
+    evidence: &Evidence,
+    before: &Served,
+    (after, window): (Served, Range<u64>),
+    what: &str,
+    finding: &mut Finding,
+) {
     if before.asked < ASKED_MIN || after.asked < ASKED_MIN {
         let then = before.asked;
         let now = after.asked;
         finding.unmeasured(format!(
-            "too few {what} to compare: {then} before the first fault and {now} once the last had settled"
+            "too few {what} to compare: {then} before the first fault and {now} once the last had \
+             settled"
         ));
         return;
     }
@@ -72,8 +85,10 @@ fn compare(evidence: &Evidence, before: &Served, (after, window): (Served, Range
     }
     let now = after.share() * 100.0;
     let then = before.share() * 100.0;
-    let why =
-        format!("{now:.1} % of the {what} were served in time after the last fault, against {then:.1} % before the first");
+    let why = format!(
+        "{now:.1} % of the {what} were served in time after the last fault, against {then:.1} % \
+         before the first"
+    );
     finding.missed_unless(harness_lag::lag_excuse(evidence, window), &after.late, why);
 }
 
@@ -91,18 +106,22 @@ impl Served {
 
     fn of(evidence: &Evidence, asked: RequestKind, came: Range<u64>, quick_ns: u64) -> Self {
         let is_wanted = |call: &&CallSummary| {
-            call.asked == asked && matches!(call.purpose, Purpose::Traffic | Purpose::Retry) && came.contains(&call.intended_ns)
+            call.asked == asked
+                && matches!(call.purpose, Purpose::Traffic | Purpose::Retry)
+                && came.contains(&call.intended_ns)
         };
         // A retry has the same session and intended time as the first attempt.
         let mut requests: Map<(u32, u64), (bool, u32)> = Map::default();
         for call in evidence.moments.iter().filter(is_wanted) {
             let is_answer = call.is_written() || call.known == Known::RefusedThere;
             let in_time = is_answer && call.known_ns <= call.intended_ns.saturating_add(quick_ns);
-            let (served, _) = requests.entry((call.session, call.intended_ns)).or_insert((false, call.op));
+            let (served, _) =
+                requests.entry((call.session, call.intended_ns)).or_insert((false, call.op));
             *served |= in_time;
         }
         let in_time = requests.values().filter(|(served, _)| *served).count();
-        let mut late: Vec<u64> = requests.values().filter(|(served, _)| !served).map(|(_, op)| u64::from(*op)).collect();
+        let mut late: Vec<u64> =
+            requests.values().filter(|(served, _)| !served).map(|(_, op)| u64::from(*op)).collect();
         late.sort_unstable();
         late.truncate(Self::LATE_SHOWN_MAX);
         Self { asked: requests.len(), in_time, late }

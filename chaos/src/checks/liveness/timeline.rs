@@ -6,7 +6,10 @@ use std::ops::Range;
 
 use crate::checks::Evidence;
 use crate::checks::evidence::{CallSummary, Op, OutcomeKind, RequestKind};
-use crate::history::{FaultStage, NodeRole, OrderId, Outcome, PaymentOutcome, Phase, ProcessStep, Purpose, Request, Text};
+use crate::history::{
+    FaultStage, NodeRole, OrderId, Outcome, PaymentOutcome, Phase, ProcessStep, Purpose, Request,
+    Text,
+};
 use crate::scenario::{FaultEffect, FaultKind};
 use crate::util::hash::Map;
 pub use crate::util::stats::MS;
@@ -39,7 +42,9 @@ impl Acknowledged {
 /// Returns the writes in acknowledgement order.
 #[must_use]
 pub fn acknowledged_writes(evidence: &Evidence) -> Vec<Acknowledged> {
-    let acknowledged = |call: &&CallSummary| matches!(call.ended, OutcomeKind::Written | OutcomeKind::RefusedThere);
+    let acknowledged = |call: &&CallSummary| {
+        matches!(call.ended, OutcomeKind::Written | OutcomeKind::RefusedThere)
+    };
     let of = |call: &CallSummary| Acknowledged {
         intended_ns: call.intended_ns,
         invoked_ns: call.invoked_ns,
@@ -76,7 +81,9 @@ pub(crate) fn arrivals_start(evidence: &Evidence) -> u64 {
 /// The time of the last arrival. Arrivals are open-loop, so an outage is noticed until then.
 #[must_use]
 pub fn arrivals_end(evidence: &Evidence) -> u64 {
-    let is_arrival = |call: &&CallSummary| call.purpose == Purpose::Traffic && call.asked == RequestKind::NewOrder;
+    let is_arrival = |call: &&CallSummary| {
+        call.purpose == Purpose::Traffic && call.asked == RequestKind::NewOrder
+    };
     evidence.moments.iter().filter(is_arrival).map(|call| call.invoked_ns).max().unwrap_or(0)
 }
 
@@ -106,7 +113,9 @@ impl Window {
     }
 
     pub(crate) fn overlaps(&self, other: &Self) -> bool {
-        self.fault != other.fault && self.fired_ns <= other.undone_ns && other.fired_ns <= self.undone_ns
+        self.fault != other.fault
+            && self.fired_ns <= other.undone_ns
+            && other.fired_ns <= self.undone_ns
     }
 }
 
@@ -140,8 +149,9 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
             FaultStage::Effective => {
                 effective.insert(event.fault);
                 // These faults are armed first, and fire only when they take effect.
-                let is_triggered = FaultKind::named(&event.kind)
-                    .is_some_and(|kind| matches!(kind.effect(), FaultEffect::Crashes | FaultEffect::FillsDisks));
+                let is_triggered = FaultKind::named(&event.kind).is_some_and(|kind| {
+                    matches!(kind.effect(), FaultEffect::Crashes | FaultEffect::FillsDisks)
+                });
                 if let Some(window) = windows.get_mut(&event.fault).filter(|_| is_triggered) {
                     window.fired_ns = event.at_ns;
                 }
@@ -156,8 +166,9 @@ pub fn windows(evidence: &Evidence) -> Vec<Window> {
     }
     let health = Health::of(evidence);
     let windows = windows.into_values().filter(|window| effective.contains(&window.fault));
-    let mut windows: Vec<Window> =
-        windows.map(|window| Window { healthy_ns: health.from(window.fired_ns), ..window }).collect();
+    let mut windows: Vec<Window> = windows
+        .map(|window| Window { healthy_ns: health.from(window.fired_ns), ..window })
+        .collect();
     windows.sort_by_key(|window| window.fired_ns);
     windows
 }
@@ -212,7 +223,10 @@ impl Health {
             let is_held = |node: u16| held.range((node, 0)..=(node, u32::MAX)).next().is_some();
             let available = || up.iter().filter(|node| !is_held(**node));
             let is_complete = available().count() == evidence.facts.nodes.len();
-            changes.push((at_ns, available().filter(|node| is_complete || !in_repair.contains(node)).count()));
+            changes.push((
+                at_ns,
+                available().filter(|node| is_complete || !in_repair.contains(node)).count(),
+            ));
         }
         Self { changes, majority: evidence.facts.majority() }
     }
@@ -247,12 +261,17 @@ fn changes_of(evidence: &Evidence) -> Vec<(u64, u16, Change)> {
     }
     for event in &evidence.faults {
         // A kind from another version of the tool is treated as a kill.
-        let (takes_away, ends) = FaultKind::named(&event.kind).map_or((true, true), |kind| (kind.takes_away(), kind.ends()));
+        let (takes_away, ends) = FaultKind::named(&event.kind)
+            .map_or((true, true), |kind| (kind.takes_away(), kind.ends()));
         match event.stage {
             // A node is down from the signal on, although its exit is noticed later. It is healthy
             // again from its first response.
-            FaultStage::Injected if takes_away && ends => changes.push((event.at_ns, event.node, Change::Down)),
-            FaultStage::Injected if takes_away => changes.push((event.at_ns, event.node, Change::Isolated(event.fault))),
+            FaultStage::Injected if takes_away && ends => {
+                changes.push((event.at_ns, event.node, Change::Down))
+            }
+            FaultStage::Injected if takes_away => {
+                changes.push((event.at_ns, event.node, Change::Isolated(event.fault)))
+            }
             FaultStage::Healed if takes_away && !ends => {
                 changes.push((event.at_ns, event.node, Change::Reconnected(event.fault)))
             }
@@ -262,7 +281,10 @@ fn changes_of(evidence: &Evidence) -> Vec<(u64, u16, Change)> {
     let mut previous: Map<u16, (u64, bool)> = Map::default();
     for sample in &evidence.statuses {
         let is_in_repair = sample.repair.is_in_progress();
-        match (previous.insert(sample.node, (sample.at_ns, is_in_repair)).unwrap_or_default(), is_in_repair) {
+        match (
+            previous.insert(sample.node, (sample.at_ns, is_in_repair)).unwrap_or_default(),
+            is_in_repair,
+        ) {
             // The repair began at some time since the previous sample.
             ((before_ns, false), true) => changes.push((before_ns, sample.node, Change::InRepair)),
             ((_, true), false) => changes.push((sample.at_ns, sample.node, Change::Repaired)),
@@ -282,14 +304,20 @@ pub fn write_pauses(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<u64> {
     let mut pauses = Vec::new();
     let is_alone = |window: &Window| !windows.iter().any(|other| window.overlaps(other));
     let left_majority = |window: &Window| window.healthy_ns == Some(window.fired_ns);
-    let counts = |window: &Window| window.is_leader_kill() && left_majority(window) && is_alone(window);
+    let counts =
+        |window: &Window| window.is_leader_kill() && left_majority(window) && is_alone(window);
     for (at, window) in windows.iter().enumerate().filter(|(_, window)| counts(window)) {
         let next_ns = windows.get(at + 1).map_or(u64::MAX, |next| next.fired_ns);
-        let until_ns = next_ns.min(traffic_end_ns).min(window.fired_ns.saturating_add(PAUSE_HORIZON_NS));
+        let until_ns =
+            next_ns.min(traffic_end_ns).min(window.fired_ns.saturating_add(PAUSE_HORIZON_NS));
         // Start from the last acknowledgement before the kill, so that a stall that spans the kill
         // counts in full.
-        let from = writes.partition_point(|write| write.returned_ns <= window.fired_ns).saturating_sub(1);
-        let around = writes[from..].iter().take_while(|write| write.returned_ns <= until_ns).map(|write| write.returned_ns);
+        let from =
+            writes.partition_point(|write| write.returned_ns <= window.fired_ns).saturating_sub(1);
+        let around = writes[from..]
+            .iter()
+            .take_while(|write| write.returned_ns <= until_ns)
+            .map(|write| write.returned_ns);
         let times: Vec<u64> = around.collect();
         let pause = times.windows(2).map(|pair| pair[1] - pair[0]).max();
         // No acknowledgement until the next fault: the pause lasted at least so long.
@@ -309,8 +337,22 @@ mod tests {
         numbered(1, at_ns, stage, kind, node)
     }
 
-    fn numbered(fault: u32, at_ns: u64, stage: FaultStage, kind: FaultKind, node: u16) -> FaultEvent {
-        FaultEvent { at_ns, fault, stage, kind: kind.name().into(), node, role: NodeRole::Leader, term: 1 }
+    fn numbered(
+        fault: u32,
+        at_ns: u64,
+        stage: FaultStage,
+        kind: FaultKind,
+        node: u16,
+    ) -> FaultEvent {
+        FaultEvent {
+            at_ns,
+            fault,
+            stage,
+            kind: kind.name().into(),
+            node,
+            role: NodeRole::Leader,
+            term: 1,
+        }
     }
 
     fn ready(at_ns: u64, node: u16) -> ProcessEvent {
@@ -320,7 +362,11 @@ mod tests {
     /// Three nodes that are ready from the start, and again at the given events.
     fn evidence(faults: Vec<FaultEvent>, ready_again: &[ProcessEvent]) -> Evidence {
         let facts = RunFacts { nodes: vec![1, 2, 3], ..RunFacts::default() };
-        let processes = [1, 2, 3].map(|node| ready(0, node)).into_iter().chain(ready_again.iter().copied()).collect();
+        let processes = [1, 2, 3]
+            .map(|node| ready(0, node))
+            .into_iter()
+            .chain(ready_again.iter().copied())
+            .collect();
         Evidence { faults, processes, last_ns: 300, facts, ..Evidence::default() }
     }
 
@@ -328,7 +374,8 @@ mod tests {
     fn majority_is_healthy_when_two_of_three_are_back() {
         let hits = (1..=3).flat_map(|node| {
             let at_ns = 100 + u64::from(node);
-            [FaultStage::Injected, FaultStage::Effective].map(|stage| fault(at_ns, stage, FaultKind::KillAll, node))
+            [FaultStage::Injected, FaultStage::Effective]
+                .map(|stage| fault(at_ns, stage, FaultKind::KillAll, node))
         });
         let evidence = evidence(hits.collect(), &[ready(200, 1), ready(210, 3), ready(220, 2)]);
         let window = &windows(&evidence)[0];
@@ -337,30 +384,52 @@ mod tests {
 
     #[test]
     fn node_in_repair_counts_only_while_every_node_is_up() {
-        let exit = |node| ProcessEvent { at_ns: 90, node, step: ProcessStep::Exited { code: None, signal: Some(9) } };
+        let exit = |node| ProcessEvent {
+            at_ns: 90,
+            node,
+            step: ProcessStep::Exited { code: None, signal: Some(9) },
+        };
         let healthy_ns = |causes: [&str; 2]| {
             let faults = hit(1, FaultKind::LoseTailInOutage, 2, [100, 290]).to_vec();
-            let mut evidence = evidence(faults, &[exit(1), exit(2), exit(3), ready(110, 2), ready(120, 3), ready(250, 1)]);
+            let mut evidence = evidence(
+                faults,
+                &[exit(1), exit(2), exit(3), ready(110, 2), ready(120, 3), ready(250, 1)],
+            );
             for (at_ns, cause) in [80, 130, 200].into_iter().zip(["", causes[0], causes[1]]) {
                 let repair = RepairSample { cause: cause.into(), ..RepairSample::default() };
-                evidence.statuses.push(StatusSample { at_ns, node: 2, repair, ..StatusSample::default() });
+                evidence.statuses.push(StatusSample {
+                    at_ns,
+                    node: 2,
+                    repair,
+                    ..StatusSample::default()
+                });
             }
             windows(&evidence)[0].healthy_ns
         };
-        assert_eq!([["lost_writes"; 2], ["lost_writes", ""], ["", ""]].map(healthy_ns), [Some(250), Some(200), Some(120)]);
+        assert_eq!(
+            [["lost_writes"; 2], ["lost_writes", ""], ["", ""]].map(healthy_ns),
+            [Some(250), Some(200), Some(120)]
+        );
     }
 
     #[test]
     fn minority_fault_keeps_the_majority_healthy() {
         for kind in FaultKind::ALL.into_iter().filter(|kind| kind.nodes_left(3) >= 2) {
-            let hit = [FaultStage::Injected, FaultStage::Effective].map(|stage| fault(100, stage, kind, 1));
-            assert_eq!(windows(&evidence(hit.to_vec(), &[]))[0].healthy_ns, Some(100), "{}", kind.name());
+            let hit = [FaultStage::Injected, FaultStage::Effective]
+                .map(|stage| fault(100, stage, kind, 1));
+            assert_eq!(
+                windows(&evidence(hit.to_vec(), &[]))[0].healthy_ns,
+                Some(100),
+                "{}",
+                kind.name()
+            );
         }
     }
 
     #[test]
     fn isolated_node_is_back_when_the_partition_heals() {
-        let stages = [(100, FaultStage::Injected), (100, FaultStage::Effective), (150, FaultStage::Healed)];
+        let stages =
+            [(100, FaultStage::Injected), (100, FaultStage::Effective), (150, FaultStage::Healed)];
         let cut = stages.map(|(at_ns, stage)| fault(at_ns, stage, FaultKind::IsolateLeader, 1));
         let evidence = evidence(cut.to_vec(), &[]);
         let outage = partial_outages(&evidence).pop();
@@ -368,8 +437,17 @@ mod tests {
     }
 
     /// Injected, effective and healed.
-    fn hit(fault: u32, kind: FaultKind, node: u16, [at_ns, healed_ns]: [u64; 2]) -> [FaultEvent; 3] {
-        let stages = [(at_ns, FaultStage::Injected), (at_ns, FaultStage::Effective), (healed_ns, FaultStage::Healed)];
+    fn hit(
+        fault: u32,
+        kind: FaultKind,
+        node: u16,
+        [at_ns, healed_ns]: [u64; 2],
+    ) -> [FaultEvent; 3] {
+        let stages = [
+            (at_ns, FaultStage::Injected),
+            (at_ns, FaultStage::Effective),
+            (healed_ns, FaultStage::Healed),
+        ];
         stages.map(|(at_ns, stage)| numbered(fault, at_ns, stage, kind, node))
     }
 
@@ -378,8 +456,10 @@ mod tests {
         let pause = hit(1, FaultKind::PauseLeader, 1, [100, 150]);
         let mute = hit(2, FaultKind::MuteLeader, 1, [110, 200]);
         let evidence = evidence([pause, mute].concat(), &[]);
-        let after_start = partial_outages(&evidence).into_iter().filter(|outage| outage.start >= 100);
-        let (starts, ends): (Vec<u64>, Vec<u64>) = after_start.map(|outage| (outage.start, outage.end)).unzip();
+        let after_start =
+            partial_outages(&evidence).into_iter().filter(|outage| outage.start >= 100);
+        let (starts, ends): (Vec<u64>, Vec<u64>) =
+            after_start.map(|outage| (outage.start, outage.end)).unzip();
         assert_eq!((starts.first(), ends.last()), (Some(&100), Some(&200)));
     }
 
@@ -390,7 +470,8 @@ mod tests {
         let pause = hit(1, FaultKind::PauseLeader, 1, [100, 150]);
         let kill = hit(2, FaultKind::KillFollower, 2, [120, 190]);
         let evidence = evidence([pause, kill].concat(), &[ready(190, 2)]);
-        let healthy: Vec<_> = windows(&evidence).iter().map(|window| (window.fault, window.healthy_ns)).collect();
+        let healthy: Vec<_> =
+            windows(&evidence).iter().map(|window| (window.fault, window.healthy_ns)).collect();
         assert_eq!(healthy, [(1, Some(100)), (2, Some(150))]);
     }
 
@@ -409,13 +490,17 @@ mod tests {
         let by_condition = hit(7, FaultKind::PauseLeader, 1, [100, 110]);
         let timed = hit(1, FaultKind::PauseLeader, 1, [200, 210]);
         let evidence = evidence([timed, by_condition].concat(), &[]);
-        assert_eq!(windows(&evidence).iter().map(|window| window.fault).collect::<Vec<_>>(), [7, 1]);
+        assert_eq!(
+            windows(&evidence).iter().map(|window| window.fault).collect::<Vec<_>>(),
+            [7, 1]
+        );
     }
 
     #[test]
     fn overlapped_leader_kill_has_no_write_pause() {
         let kill = hit(1, FaultKind::KillLeader, 1, [100, 150]);
-        let write = |at_ns| Acknowledged { intended_ns: at_ns, invoked_ns: at_ns, returned_ns: at_ns };
+        let write =
+            |at_ns| Acknowledged { intended_ns: at_ns, invoked_ns: at_ns, returned_ns: at_ns };
         let pauses = |other_ns: [u64; 2]| {
             let other = hit(2, FaultKind::PauseFollower, 2, other_ns);
             let evidence = evidence([kill.clone(), other].concat(), &[ready(150, 1)]);
@@ -445,9 +530,15 @@ mod tests {
     fn pause_lasts_until_the_next_write_or_the_end() {
         let kill = hit(1, FaultKind::KillLeader, 1, [100, 150]);
         let evidence = evidence(kill.to_vec(), &[ready(150, 1)]);
-        let write = |at_ns| Acknowledged { intended_ns: at_ns, invoked_ns: at_ns, returned_ns: at_ns };
-        let pauses = |times: &[u64]| write_pauses(&evidence, &times.iter().map(|at_ns| write(*at_ns)).collect::<Vec<_>>());
-        assert_eq!([pauses(&[90, 130]), pauses(&[90, 130, 135]), pauses(&[90]), pauses(&[])], [[40], [40], [210], [0]]);
+        let write =
+            |at_ns| Acknowledged { intended_ns: at_ns, invoked_ns: at_ns, returned_ns: at_ns };
+        let pauses = |times: &[u64]| {
+            write_pauses(&evidence, &times.iter().map(|at_ns| write(*at_ns)).collect::<Vec<_>>())
+        };
+        assert_eq!(
+            [pauses(&[90, 130]), pauses(&[90, 130, 135]), pauses(&[90]), pauses(&[])],
+            [[40], [40], [210], [0]]
+        );
     }
 
     #[test]
@@ -468,9 +559,19 @@ mod tests {
             call(3, [10, 70], pay("one"), applied()),
             call(4, [10, 20], pay("two"), paid(PaymentOutcome::AlreadyPaid)),
             call(5, [10, 30], pay("one"), unknown()),
-            call(6, [10, 20], place(3), written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 })),
+            call(
+                6,
+                [10, 20],
+                place(3),
+                written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 }),
+            ),
             call(7, [10, 90], other, applied()),
-            call(8, [10, 20], Request::CancelOrder { order: ORDER }, written(5, WriteAnswer::Cancelled)),
+            call(
+                8,
+                [10, 20],
+                Request::CancelOrder { order: ORDER },
+                written(5, WriteAnswer::Cancelled),
+            ),
         ];
         let mut issued = issues(&ops);
         issued.sort_unstable();
@@ -497,7 +598,8 @@ mod tests {
     #[test]
     fn endless_pause_counts_as_ten_seconds() {
         let kill = hit(1, FaultKind::KillLeader, 1, [100, 150]);
-        let evidence = Evidence { last_ns: 60_000 * MS, ..evidence(kill.to_vec(), &[ready(150, 1)]) };
+        let evidence =
+            Evidence { last_ns: 60_000 * MS, ..evidence(kill.to_vec(), &[ready(150, 1)]) };
         let last = Acknowledged { intended_ns: 100, invoked_ns: 100, returned_ns: 100 };
         assert_eq!(write_pauses(&evidence, &[last]), [10_000 * MS]);
     }

@@ -26,20 +26,34 @@ pub(crate) fn find_stalls(
     recovering: Vec<Range<u64>>,
 ) -> Vec<(u32, Range<u64>)> {
     let excused = [recovering, without_majority(evidence), low_disk_periods(evidence)].concat();
-    let fired = injected(evidence).map(|event| event.at_ns).chain(windows.iter().map(|window| window.fired_ns));
-    let edges: BTreeSet<u64> = fired.chain(excused.iter().flat_map(|time| [time.start, time.end])).collect();
+    let fired = injected(evidence)
+        .map(|event| event.at_ns)
+        .chain(windows.iter().map(|window| window.fired_ns));
+    let edges: BTreeSet<u64> =
+        fired.chain(excused.iter().flat_map(|time| [time.start, time.end])).collect();
     // An armed fault is watched until it triggers, even after the last arrival, because payments
     // still come then.
-    let end_ns = windows.iter().map(|window| window.fired_ns).fold(arrivals_end(evidence), u64::max);
+    let end_ns =
+        windows.iter().map(|window| window.fired_ns).fold(arrivals_end(evidence), u64::max);
     let stretches = between(edges.range(..end_ns).copied().chain([end_ns]));
-    let is_long =
-        |time: &Range<u64>| time.end.saturating_sub(time.start) > evidence.facts.bounds.first_success_ms.saturating_mul(MS);
+    let is_long = |time: &Range<u64>| {
+        time.end.saturating_sub(time.start)
+            > evidence.facts.bounds.first_success_ms.saturating_mul(MS)
+    };
     let of_stretch = |stretch: Range<u64>| {
-        let fault = injected(evidence).filter(|event| event.at_ns <= stretch.start).max_by_key(|event| event.at_ns)?.fault;
-        let mut waits = pauses(writes, stretch).filter(is_long).filter_map(|pause| noticed_part(evidence, &pause));
+        let fault = injected(evidence)
+            .filter(|event| event.at_ns <= stretch.start)
+            .max_by_key(|event| event.at_ns)?
+            .fault;
+        let mut waits = pauses(writes, stretch)
+            .filter(is_long)
+            .filter_map(|pause| noticed_part(evidence, &pause));
         Some((fault, waits.find(is_long)?))
     };
-    stretches.filter(|stretch| !excused.iter().any(|time| time.contains(&stretch.start))).filter_map(of_stretch).collect()
+    stretches
+        .filter(|stretch| !excused.iter().any(|time| time.contains(&stretch.start)))
+        .filter_map(of_stretch)
+        .collect()
 }
 
 fn injected(evidence: &Evidence) -> impl Iterator<Item = &FaultEvent> {
@@ -49,16 +63,27 @@ fn injected(evidence: &Evidence) -> impl Iterator<Item = &FaultEvent> {
 /// The periods in which every disk is low, so that new orders are rightly rejected.
 pub(crate) fn low_disk_periods(evidence: &Evidence) -> Vec<Range<u64>> {
     let until_healed = |fired: &FaultEvent| {
-        let healed = evidence.faults.iter().filter(|event| (event.fault, event.stage) == (fired.fault, FaultStage::Healed));
+        let healed = evidence
+            .faults
+            .iter()
+            .filter(|event| (event.fault, event.stage) == (fired.fault, FaultStage::Healed));
         fired.at_ns..healed.map(|event| event.at_ns).max().unwrap_or(u64::MAX)
     };
-    injected(evidence).filter(|event| *event.kind == *FaultKind::LowDiskAll.name()).map(until_healed).collect()
+    injected(evidence)
+        .filter(|event| *event.kind == *FaultKind::LowDiskAll.name())
+        .map(until_healed)
+        .collect()
 }
 
 /// The gaps between acknowledgements. The ends of `during` count as acknowledgements.
 fn pauses(writes: &[Acknowledged], during: Range<u64>) -> impl Iterator<Item = Range<u64>> {
-    let [from, to] = [during.start, during.end].map(|at_ns| writes.partition_point(|write| write.returned_ns < at_ns));
-    between(once(during.start).chain(writes[from..to].iter().map(|write| write.returned_ns)).chain([during.end]))
+    let [from, to] = [during.start, during.end]
+        .map(|at_ns| writes.partition_point(|write| write.returned_ns < at_ns));
+    between(
+        once(during.start)
+            .chain(writes[from..to].iter().map(|write| write.returned_ns))
+            .chain([during.end]),
+    )
 }
 
 fn between(times: impl Iterator<Item = u64> + Clone) -> impl Iterator<Item = Range<u64>> {
@@ -68,10 +93,12 @@ fn between(times: impl Iterator<Item = u64> + Clone) -> impl Iterator<Item = Ran
 /// The part of a stall that clients noticed. It starts when a write was first due and, after the
 /// last arrival, lasts only while a client is waiting.
 fn noticed_part(evidence: &Evidence, pause: &Range<u64>) -> Option<Range<u64>> {
-    let writes = evidence.moments.iter().filter(|call| call.is_write() && call.purpose != Purpose::Forged);
+    let writes =
+        evidence.moments.iter().filter(|call| call.is_write() && call.purpose != Purpose::Forged);
     let writes = writes.filter(|call| call.ended_ns > pause.start);
     let wanted_ns = writes.clone().map(|call| call.intended_ns).min()?.max(pause.start);
-    let go_on =
-        |until_ns: u64, call: &CallSummary| if call.intended_ns <= until_ns { until_ns.max(call.ended_ns) } else { until_ns };
+    let go_on = |until_ns: u64, call: &CallSummary| {
+        if call.intended_ns <= until_ns { until_ns.max(call.ended_ns) } else { until_ns }
+    };
     Some(wanted_ns..writes.fold(arrivals_end(evidence).max(wanted_ns), go_on).min(pause.end))
 }

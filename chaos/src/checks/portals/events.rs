@@ -40,7 +40,12 @@ fn describe(event: &Event) -> String {
     format!("{} of order {}", event.r#type, event.order_id)
 }
 
-pub(super) fn check(seen: &[Seen], expected: &Expected, results: &mut PortalResults, finding: &mut Finding) {
+pub(super) fn check(
+    seen: &[Seen],
+    expected: &Expected,
+    results: &mut PortalResults,
+    finding: &mut Finding,
+) {
     let mut check = EventCheck::of(expected);
     let mut secrets: BTreeMap<&str, Vec<&Secret>> = BTreeMap::new();
     for seen in seen {
@@ -58,13 +63,18 @@ pub(super) fn check(seen: &[Seen], expected: &Expected, results: &mut PortalResu
             Seen::Delivery(delivery) => {
                 let secrets = secrets.get(delivery.portal.as_str()).map_or(&[][..], Vec::as_slice);
                 results.add(delivery.reaction().name(), 1);
-                results.add("after_rotation", secrets.get(1).is_some_and(|new| is_signed_with(&new.secret, delivery)).into());
+                results.add(
+                    "after_rotation",
+                    secrets.get(1).is_some_and(|new| is_signed_with(&new.secret, delivery)).into(),
+                );
                 check.check_delivery(delivery, secrets, finding);
             }
             _ => {}
         }
     }
-    let read_through = seen.iter().find_map(|seen| if let Seen::FeedsReadThrough(index) = seen { Some(*index) } else { None });
+    let read_through = seen.iter().find_map(|seen| {
+        if let Seen::FeedsReadThrough(index) = seen { Some(*index) } else { None }
+    });
     for portal in secrets.into_keys() {
         let progress = seen.iter().find_map(|seen| match seen {
             Seen::Progress(progress) if progress.portal == portal => Some(progress),
@@ -79,14 +89,22 @@ pub(super) fn check(seen: &[Seen], expected: &Expected, results: &mut PortalResu
 }
 
 /// The objective: endpoints that fail do not slow down one that accepts everything.
-pub(super) fn check_delays(seen: &[Seen], results: &PortalResults, within_ms: u64, finding: &mut Finding) {
+pub(super) fn check_delays(
+    seen: &[Seen],
+    results: &PortalResults,
+    within_ms: u64,
+    finding: &mut Finding,
+) {
     let has_failed = |portal: &str| {
         seen.iter().any(|seen| matches!(seen, Seen::Delivery(it) if it.portal == portal && it.reaction() != Reaction::Accepted))
     };
     for (portal, delay) in results.delivery_ms.iter().filter(|(portal, _)| !has_failed(portal)) {
         finding.checked += 1;
         if delay.p95 > float(within_ms) {
-            let why = format!("the p95 of the webhooks' delay is {} ms for {portal}; the bound is {within_ms} ms", delay.p95);
+            let why = format!(
+                "the p95 of the webhooks' delay is {} ms for {portal}; the bound is {within_ms} ms",
+                delay.p95
+            );
             finding.missed(&[], why);
         }
     }
@@ -96,7 +114,9 @@ impl<'a> EventCheck<'a> {
     fn of(expected: &'a Expected) -> Self {
         let mut by_index: Map<u64, Vec<Known>> = Map::default();
         for (portal, events) in &expected.events {
-            events.iter().enumerate().for_each(|(at, event)| by_index.entry(log_index(event)).or_default().push((portal, at)));
+            events.iter().enumerate().for_each(|(at, event)| {
+                by_index.entry(log_index(event)).or_default().push((portal, at))
+            });
         }
         let (ids, events, bodies, accepted_at_ms, read) = Default::default();
         Self { expected, by_index, ids, events, bodies, accepted_at_ms, read }
@@ -107,7 +127,13 @@ impl<'a> EventCheck<'a> {
     }
 
     /// Finds an event that `portal` got in the model, and checks its id. Reports why it cannot.
-    fn recognise(&mut self, portal: &str, how: &str, event: &Event, finding: &mut Finding) -> Option<Known<'a>> {
+    fn recognise(
+        &mut self,
+        portal: &str,
+        how: &str,
+        event: &Event,
+        finding: &mut Finding,
+    ) -> Option<Known<'a>> {
         let index = log_index(event);
         if index > self.expected.last_index {
             finding.doubt(1, "events are beyond the exported log");
@@ -120,39 +146,66 @@ impl<'a> EventCheck<'a> {
             None => "that the log does not have",
             Some((owner, _)) if owner != portal => "of another portal",
             Some(_) if event.id.is_empty() => "without an id",
-            Some(known) if *self.ids.entry(known).or_insert_with(|| event.id.clone()) != event.id => "under a second id",
-            Some(known) if *self.events.entry(event.id.clone()).or_insert(known) != known => "with the id of another",
+            Some(known)
+                if *self.ids.entry(known).or_insert_with(|| event.id.clone()) != event.id =>
+            {
+                "under a second id"
+            }
+            Some(known) if *self.events.entry(event.id.clone()).or_insert(known) != known => {
+                "with the id of another"
+            }
             known => return known,
         };
-        finding.violated(&[], Some(index), || format!("{portal} got an event {fault}, {how}: {}", describe(event)));
+        finding.violated(&[], Some(index), || {
+            format!("{portal} got an event {fault}, {how}: {}", describe(event))
+        });
         None
     }
 
     fn check_read(&mut self, portal: &str, event: &Event, finding: &mut Finding) {
-        let Some((portal, at)) = self.recognise(portal, "from its feed", event, finding) else { return };
+        let Some((portal, at)) = self.recognise(portal, "from its feed", event, finding) else {
+            return;
+        };
         let events = self.events_of(portal);
         let next = self.read.entry(portal).or_default();
         if at < *next {
-            let text = || format!("the feed of {portal} has an event twice or out of order: {}", describe(event));
+            let text = || {
+                format!(
+                    "the feed of {portal} has an event twice or out of order: {}",
+                    describe(event)
+                )
+            };
             return finding.violated(&[], Some(log_index(event)), text);
         }
         if at > *next {
             let skipped = &events[*next];
-            finding.violated(&[], Some(log_index(skipped)), || format!("the feed of {portal} skipped {}", describe(skipped)));
+            finding.violated(&[], Some(log_index(skipped)), || {
+                format!("the feed of {portal} skipped {}", describe(skipped))
+            });
         }
         *next = at + 1;
     }
 
-    fn check_delivery(&mut self, delivery: &'a Delivery, secrets: &[&Secret], finding: &mut Finding) {
+    fn check_delivery(
+        &mut self,
+        delivery: &'a Delivery,
+        secrets: &[&Secret],
+        finding: &mut Finding,
+    ) {
         let Delivery { portal, id, body, .. } = delivery;
         let Some(event) = event_in(body).filter(|event| event.id == *id) else {
-            return finding
-                .violated(&[], None, || format!("{portal} got webhook {id}, whose body is not an event with that id"));
+            return finding.violated(&[], None, || {
+                format!("{portal} got webhook {id}, whose body is not an event with that id")
+            });
         };
         let has_changed = *self.bodies.entry(id).or_insert(body) != body.as_slice();
         let fault = has_changed.then_some("has another body than before");
-        if let Some(fault) = fault.or_else(|| self.wrong_signature(delivery, log_index(&event), secrets)) {
-            finding.violated(&[], Some(log_index(&event)), || format!("{portal} got webhook {id}, which {fault}"));
+        if let Some(fault) =
+            fault.or_else(|| self.wrong_signature(delivery, log_index(&event), secrets))
+        {
+            finding.violated(&[], Some(log_index(&event)), || {
+                format!("{portal} got webhook {id}, which {fault}")
+            });
         }
         let known = self.recognise(portal, "as a webhook", &event, finding);
         if let Some(known) = known.filter(|_| delivery.reaction() == Reaction::Accepted) {
@@ -161,8 +214,14 @@ impl<'a> EventCheck<'a> {
     }
 
     /// A receiver may still have the old secret during the overlap, and only the new one after it.
-    fn wrong_signature(&self, delivery: &Delivery, event_index: u64, secrets: &[&Secret]) -> Option<&'static str> {
-        let sent_at_ms = delivery.timestamp.parse::<i64>().unwrap_or_default().saturating_mul(1_000);
+    fn wrong_signature(
+        &self,
+        delivery: &Delivery,
+        event_index: u64,
+        secrets: &[&Secret],
+    ) -> Option<&'static str> {
+        let sent_at_ms =
+            delivery.timestamp.parse::<i64>().unwrap_or_default().saturating_mul(1_000);
         if sent_at_ms.abs_diff(delivery.received_at_ms) > limits::WEBHOOK_AGE_MS_MAX {
             return Some("has a timestamp that a receiver would reject");
         }
@@ -175,7 +234,9 @@ impl<'a> EventCheck<'a> {
         // A deposed leader may not know of the rotation, but then it has no later event either.
         let knows_of_it = is_signed(new) || event_index > new.log_index;
         match is_signed(old) {
-            false if sent_at_ms + limits::SECRET_SLACK_MS < overlap_ends_ms => Some("lacks the old secret within the overlap"),
+            false if sent_at_ms + limits::SECRET_SLACK_MS < overlap_ends_ms => {
+                Some("lacks the old secret within the overlap")
+            }
             true if knows_of_it && sent_at_ms > overlap_ends_ms + limits::SECRET_SLACK_MS => {
                 Some("has the old secret after the overlap")
             }
@@ -185,10 +246,14 @@ impl<'a> EventCheck<'a> {
 
     /// The cluster must not have passed an event, unless it was accepted or is listed as a failure.
     fn check_complete(&self, progress: &Progress, read_through: u64, finding: &mut Finding) {
-        let Some((portal, events)) = self.expected.events.get_key_value(&progress.portal) else { return };
+        let Some((portal, events)) = self.expected.events.get_key_value(&progress.portal) else {
+            return;
+        };
         let read = self.read.get(portal.as_str()).copied().unwrap_or(0);
         if let Some(unread) = events.get(read).filter(|event| log_index(event) <= read_through) {
-            finding.violated(&[], Some(log_index(unread)), || format!("the feed of {portal} ends before {}", describe(unread)));
+            finding.violated(&[], Some(log_index(unread)), || {
+                format!("the feed of {portal} ends before {}", describe(unread))
+            });
         }
         for (at, event) in events.iter().enumerate() {
             let known = (portal.as_str(), at);
@@ -201,7 +266,8 @@ impl<'a> EventCheck<'a> {
             if index < progress.next_log_index && !is_listed {
                 finding.violated(&[], Some(index), || {
                     format!(
-                        "the endpoint of {portal} never accepted {}, which the cluster counts as delivered",
+                        "the endpoint of {portal} never accepted {}, which the cluster counts as \
+                         delivered",
                         describe(event)
                     )
                 });
@@ -213,7 +279,9 @@ impl<'a> EventCheck<'a> {
 
     fn delays(&self, portal: &str) -> Option<Spread> {
         let accepted = self.accepted_at_ms.iter().filter(|((owner, _), _)| *owner == portal);
-        let delay_ms = |at: usize, at_ms: i64| (at_ms - self.events_of(portal)[at].time_ms).max(0).cast_unsigned();
+        let delay_ms = |at: usize, at_ms: i64| {
+            (at_ms - self.events_of(portal)[at].time_ms).max(0).cast_unsigned()
+        };
         Spread::of(accepted.map(|((_, at), at_ms)| float(delay_ms(*at, *at_ms))))
     }
 }

@@ -22,17 +22,22 @@ pub(super) fn check(evidence: &Evidence, finding: &mut Finding) -> Option<FloodR
     let portals = u32::try_from(term(PORTALS)?).ok()?.max(1);
     let wanted_multiple = term(FLOOD_MULTIPLE)?;
     let wanted_share = float(term(KEPT_PPM)?) / f64::from(Share::WHOLE);
-    let Some((from_ns, until_ns)) = evidence.phase_start(Phase::Faults).zip(evidence.phase_start(Phase::Heal)) else {
+    let Some((from_ns, until_ns)) =
+        evidence.phase_start(Phase::Faults).zip(evidence.phase_start(Phase::Heal))
+    else {
         finding.unmeasured("the history does not record all phases of the run");
         return None;
     };
     let time = from_ns..until_ns;
-    let per_s = |count: u64| tenths(float(count) * 1e9 / float(until_ns.saturating_sub(from_ns).max(1)));
+    let per_s =
+        |count: u64| tenths(float(count) * 1e9 / float(until_ns.saturating_sub(from_ns).max(1)));
     let mut flooded = 0;
     let mut decided = 0;
     let mut shed = 0;
     let mut others = vec![(0, 0); portals as usize];
-    let is_order = |call: &&CallSummary| call.asked == RequestKind::NewOrder && time.contains(&call.intended_ns);
+    let is_order = |call: &&CallSummary| {
+        call.asked == RequestKind::NewOrder && time.contains(&call.intended_ns)
+    };
     for call in evidence.moments.iter().filter(is_order) {
         decided += u64::from(call.is_written() || call.known == Known::RefusedThere);
         shed += u64::from(call.known == Known::Shed);
@@ -56,17 +61,31 @@ pub(super) fn check(evidence: &Evidence, finding: &mut Finding) -> Option<FloodR
         finding.checked += 1;
         let share = float(served) / float(offered);
         if share < wanted_share {
-            let excuse = lag_excuse(evidence, time.clone()).filter(|_| share >= wanted_share * share_on_time(evidence, &time));
-            let why =
-                format!("{portal} kept {kept_percent} % of its rate; the objective is {} %", tenths(100.0 * wanted_share));
+            let excuse = lag_excuse(evidence, time.clone())
+                .filter(|_| share >= wanted_share * share_on_time(evidence, &time));
+            let why = format!(
+                "{portal} kept {kept_percent} % of its rate; the objective is {} %",
+                tenths(100.0 * wanted_share)
+            );
             finding.missed_unless(excuse, &[], why);
         }
-        kept.push(Kept { portal, offered_per_s: per_s(offered), served_per_s: per_s(served), kept_percent });
+        kept.push(Kept {
+            portal,
+            offered_per_s: per_s(offered),
+            served_per_s: per_s(served),
+            kept_percent,
+        });
     }
     if shed == 0 || multiple < OFFERED_SHARE_MIN * float(wanted_multiple) {
         finding.unmeasured(format!(
-            "the flood offered {multiple} times the capacity, not {wanted_multiple}; {shed} orders were shed"
+            "the flood offered {multiple} times the capacity, not {wanted_multiple}; {shed} \
+             orders were shed"
         ));
     }
-    Some(FloodResult { offered_per_s: per_s(flooded), capacity_per_s: per_s(decided), multiple, others: kept })
+    Some(FloodResult {
+        offered_per_s: per_s(flooded),
+        capacity_per_s: per_s(decided),
+        multiple,
+        others: kept,
+    })
 }

@@ -40,7 +40,10 @@ struct Expected {
 }
 
 impl Expected {
-    fn of(entries: impl Iterator<Item = io::Result<(u64, model::Entry)>>, seen: &[Seen]) -> io::Result<Self> {
+    fn of(
+        entries: impl Iterator<Item = io::Result<(u64, model::Entry)>>,
+        seen: &[Seen],
+    ) -> io::Result<Self> {
         let mut expected = Self::default();
         let mut ledger = Ledger::default();
         let named = seen.iter().filter_map(|seen| match seen {
@@ -56,10 +59,16 @@ impl Expected {
                 let place = Place { log_index, offset };
                 let reply = ledger.apply(place, entry.proposed_at_ms, &command);
                 for event in ledger.portal_events(place, &command, &reply) {
-                    expected.events.entry(model::portal_of(&event.account_id).to_owned()).or_default().push(event);
+                    expected
+                        .events
+                        .entry(model::portal_of(&event.account_id).to_owned())
+                        .or_default()
+                        .push(event);
                 }
                 match (command, &reply.answer) {
-                    (LoggedCommand::SetQuota(request), _) => expected.quota_sets.push((log_index, *request, reply)),
+                    (LoggedCommand::SetQuota(request), _) => {
+                        expected.quota_sets.push((log_index, *request, reply))
+                    }
                     (_, Answer::Refused { reason, .. }) if is_quota_refusal(reason) => {
                         *expected.refusals.entry(reason.to_string()).or_default() += 1;
                     }
@@ -76,32 +85,48 @@ impl Expected {
 }
 
 /// Adds V32 to the `findings`, and completes V33. Does nothing unless the scenario has portals.
-pub(crate) fn check_portals(folder: &RunFolder, evidence: &Evidence, findings: &mut Vec<Finding>) -> Option<PortalResults> {
-    let required = Some(&evidence.facts.required_portals).filter(|required| !required.is_empty())?;
+pub(crate) fn check_portals(
+    folder: &RunFolder,
+    evidence: &Evidence,
+    findings: &mut Vec<Finding>,
+) -> Option<PortalResults> {
+    let required =
+        Some(&evidence.facts.required_portals).filter(|required| !required.is_empty())?;
     let mut of_events = Finding::of(Invariant::PortalEvents);
     let mut of_shares = Finding::of(Invariant::PortalShares);
     findings
         .extract_if(.., |finding| finding.id == Invariant::PortalShares.id())
         .for_each(|of_orders| of_shares.merge(of_orders));
     let has_webhooks = required.contains_key("events");
-    let mut results = PortalResults { flood: fairness::check(evidence, &mut of_shares), ..PortalResults::default() };
+    let mut results = PortalResults {
+        flood: fairness::check(evidence, &mut of_shares),
+        ..PortalResults::default()
+    };
     match read(folder, evidence) {
         Ok((seen, expected)) => {
             quotas::check_calls(&seen, &expected, &mut of_shares);
             results.counts.clone_from(&expected.refusals);
             if has_webhooks {
-                let kills = timeline::windows(evidence).iter().filter(|fault| fault.is_leader_kill()).count();
+                let kills = timeline::windows(evidence)
+                    .iter()
+                    .filter(|fault| fault.is_leader_kill())
+                    .count();
                 results.counts.insert("leader_kills".to_owned(), kills as u64);
                 events::check(&seen, &expected, &mut results, &mut of_events);
                 if let Some(within_ms) = required.get(DELIVERY_MS) {
                     events::check_delays(&seen, &results, *within_ms, &mut of_events);
                 }
             }
-            let counts =
-                required.iter().filter(|(name, _)| ![PORTALS, FLOOD_MULTIPLE, KEPT_PPM, DELIVERY_MS].contains(&name.as_str()));
+            let counts = required.iter().filter(|(name, _)| {
+                ![PORTALS, FLOOD_MULTIPLE, KEPT_PPM, DELIVERY_MS].contains(&name.as_str())
+            });
             for (name, least) in counts.filter(|(name, least)| results.count(name) < **least) {
-                let why = format!("the count of `{name}` is {}, but the scenario needs at least {least}", results.count(name));
-                if is_quota_refusal(name) { &mut of_shares } else { &mut of_events }.mark_inconclusive(why);
+                let why = format!(
+                    "the count of `{name}` is {}, but the scenario needs at least {least}",
+                    results.count(name)
+                );
+                if is_quota_refusal(name) { &mut of_shares } else { &mut of_events }
+                    .mark_inconclusive(why);
             }
         }
         Err(cause) => {
@@ -110,7 +135,9 @@ pub(crate) fn check_portals(folder: &RunFolder, evidence: &Evidence, findings: &
             }
         }
     }
-    findings.extend(has_webhooks.then_some(of_events).into_iter().chain([of_shares]).map(Finding::conclude));
+    findings.extend(
+        has_webhooks.then_some(of_events).into_iter().chain([of_shares]).map(Finding::conclude),
+    );
     Some(results)
 }
 
@@ -118,8 +145,11 @@ fn read(folder: &RunFolder, evidence: &Evidence) -> io::Result<(Vec<Seen>, Expec
     if let Some(hole) = &evidence.log.hole {
         return Err(io::Error::other(hole.clone()));
     }
-    let known = |entry: io::Result<Entry>| entry?.seen.ok_or_else(|| io::Error::other("a record is of an unknown kind"));
-    let seen = DelimitedReader::open(&folder.portals()).and_then(|entries| entries.map(known).collect::<io::Result<Vec<_>>>());
+    let known = |entry: io::Result<Entry>| {
+        entry?.seen.ok_or_else(|| io::Error::other("a record is of an unknown kind"))
+    };
+    let seen = DelimitedReader::open(&folder.portals())
+        .and_then(|entries| entries.map(known).collect::<io::Result<Vec<_>>>());
     let seen = seen.map_err(|cause| io::Error::other(format!("portals.bin: {cause}")))?;
     let expected = Expected::of(evidence.log.read_entries()?, &seen)?;
     Ok((seen, expected))

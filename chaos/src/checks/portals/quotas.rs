@@ -10,20 +10,32 @@ use crate::proto::admin::ListQuotasResponse;
 
 /// Returns `None` unless the log sets a quota. V11 makes the same comparison, without the name.
 pub(crate) fn orders_obey_quotas(case: &Case) -> Option<Finding> {
-    let mut finding = case.evidence.log.sets_quotas.then(|| Finding::of(Invariant::PortalShares))?;
+    let mut finding =
+        case.evidence.log.sets_quotas.then(|| Finding::of(Invariant::PortalShares))?;
     for op in &case.lot.ops {
         let Request::PlaceOrder { account, quantity, .. } = &op.invoke.request else { continue };
         let (place, seen) = match op.known().map(|answer| &answer.outcome) {
             Some(Outcome::Written(written)) => (written.receipt.place, None),
-            Some(Outcome::Refused { reason, place: Some(place), .. }) => (*place, Some(reason.as_str())),
+            Some(Outcome::Refused { reason, place: Some(place), .. }) => {
+                (*place, Some(reason.as_str()))
+            }
             _ => continue,
         };
-        let Some(command) = case.lot.at(place).filter(|command| command.request == op.invoke.request) else { continue };
-        let due = if let Answer::Refused { reason, .. } = &command.reply.answer { Some(reason.as_str()) } else { None };
+        let Some(command) =
+            case.lot.at(place).filter(|command| command.request == op.invoke.request)
+        else {
+            continue;
+        };
+        let due = if let Answer::Refused { reason, .. } = &command.reply.answer {
+            Some(reason.as_str())
+        } else {
+            None
+        };
         finding.checked += 1;
         if seen != due && seen.into_iter().chain(due).any(is_quota_refusal) {
             finding.violated(&[op.id()], Some(place.log_index), || {
-                let [seen, due] = [seen, due].map(|it| it.map_or("accepted".to_owned(), |it| format!("refused with {it}")));
+                let [seen, due] = [seen, due]
+                    .map(|it| it.map_or("accepted".to_owned(), |it| format!("refused with {it}")));
                 format!("an order of {quantity} stamps for {account} was {seen}, but must be {due}")
             });
         }
@@ -40,9 +52,13 @@ pub(super) fn check_calls(seen: &[Seen], expected: &Expected, finding: &mut Find
             Seen::QuotaSet(set) => {
                 finding.checked += 1;
                 let mut later = expected.quota_sets.iter().enumerate().skip(next);
-                match later.find(|(_, (_, request, reply))| *request == set.request && is_response(reply, set)) {
+                match later.find(|(_, (_, request, reply))| {
+                    *request == set.request && is_response(reply, set)
+                }) {
                     Some((at, (log_index, ..))) => (after, next) = (*log_index, at + 1),
-                    None => finding.violated(&[], Some(set.position.log_index), || format!("the log does not explain {set:?}")),
+                    None => finding.violated(&[], Some(set.position.log_index), || {
+                        format!("the log does not explain {set:?}")
+                    }),
                 }
             }
             Seen::QuotaList(list) => check_list(list, after, expected, finding),
@@ -51,14 +67,18 @@ pub(super) fn check_calls(seen: &[Seen], expected: &Expected, finding: &mut Find
     }
     for (log_index, request, _) in &expected.quota_sets {
         if !seen.iter().any(|seen| matches!(seen, Seen::QuotaSet(set) if set.request == *request)) {
-            finding.mark_inconclusive(format!("the `SetQuota` at log index {log_index} has no recorded call"));
+            finding.mark_inconclusive(format!(
+                "the `SetQuota` at log index {log_index} has no recorded call"
+            ));
         }
     }
 }
 
 fn is_response(reply: &Reply, set: &QuotaSet) -> bool {
-    let refusal = if let Answer::Refused { reason, .. } = &reply.answer { reason.as_str() } else { "" };
-    (reply.place, reply.replayed, refusal) == (wire::place(set.position), set.replayed, set.refusal.as_str())
+    let refusal =
+        if let Answer::Refused { reason, .. } = &reply.answer { reason.as_str() } else { "" };
+    (reply.place, reply.replayed, refusal)
+        == (wire::place(set.position), set.replayed, set.refusal.as_str())
 }
 
 fn check_list(list: &ListQuotasResponse, after: u64, expected: &Expected, finding: &mut Finding) {
@@ -68,16 +88,27 @@ fn check_list(list: &ListQuotasResponse, after: u64, expected: &Expected, findin
     }
     finding.checked += 1;
     let fault = match expected.states.get(&index).filter(|_| index >= after) {
-        None => format!("a list of quotas is older than the `SetQuota` at log index {after}, which came before it"),
+        None => format!(
+            "a list of quotas is older than the `SetQuota` at log index {after}, which came \
+             before it"
+        ),
         Some((_, due)) if *due == (ListQuotasResponse { mark: None, ..list.clone() }) => return,
         Some((_, due)) => match list.portals.iter().find(|listed| !due.portals.contains(listed)) {
             Some(listed) => {
-                let unpaid = due.portals.iter().find(|it| it.portal == listed.portal).map_or(0, |it| it.unpaid_stamps);
+                let unpaid = due
+                    .portals
+                    .iter()
+                    .find(|it| it.portal == listed.portal)
+                    .map_or(0, |it| it.unpaid_stamps);
                 let portal = &listed.portal;
                 let shown = listed.unpaid_stamps;
-                format!("the listed quota of {portal} is wrong: it shows {shown} unpaid stamps, and the log gives {unpaid}")
+                format!(
+                    "the listed quota of {portal} is wrong: it shows {shown} unpaid stamps, and \
+                     the log gives {unpaid}"
+                )
             }
-            None => "a list of quotas lacks a portal, is out of order or has the wrong default".to_owned(),
+            None => "a list of quotas lacks a portal, is out of order or has the wrong default"
+                .to_owned(),
         },
     };
     finding.violated(&[], Some(index), || fault);

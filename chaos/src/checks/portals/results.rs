@@ -50,21 +50,47 @@ impl PortalResults {
         let count = |name| grouped(self.count(name));
         let of_portals = count(PORTAL_QUOTA_EXCEEDED);
         let of_accounts = count(ACCOUNT_QUOTA_EXCEEDED);
-        let mut lines =
-            vec![("quotas", format!("refused {of_portals} orders for a portal's limit, {of_accounts} for an account's"))];
+        let mut lines = vec![(
+            "quotas",
+            format!(
+                "refused {of_portals} orders for a portal's limit, {of_accounts} for an account's"
+            ),
+        )];
         if let Some(FloodResult { offered_per_s, capacity_per_s, multiple, others }) = &self.flood {
-            lines.push(("flood", format!("{offered_per_s} orders/s, {multiple} times the {capacity_per_s} that were decided")));
-            lines.extend(others.iter().map(|Kept { portal, offered_per_s, served_per_s, kept_percent }| {
-                ("kept", format!("{portal}: {kept_percent} %, {served_per_s} of {offered_per_s} orders/s"))
-            }));
+            lines.push((
+                "flood",
+                format!(
+                    "{offered_per_s} orders/s, {multiple} times the {capacity_per_s} that were \
+                     decided"
+                ),
+            ));
+            lines.extend(others.iter().map(
+                |Kept { portal, offered_per_s, served_per_s, kept_percent }| {
+                    (
+                        "kept",
+                        format!(
+                            "{portal}: {kept_percent} %, {served_per_s} of {offered_per_s} \
+                             orders/s"
+                        ),
+                    )
+                },
+            ));
         }
         if self.counts.contains_key("events") {
-            let [events, accepted, errors, lost] = ["events", "accepted", "errors", "lost_responses"].map(count);
+            let [events, accepted, errors, lost] =
+                ["events", "accepted", "errors", "lost_responses"].map(count);
             lines.push((
                 "events",
-                format!("{events} in the feeds; {accepted} webhooks accepted, {errors} errors, {lost} lost responses"),
+                format!(
+                    "{events} in the feeds; {accepted} webhooks accepted, {errors} errors, {lost} \
+                     lost responses"
+                ),
             ));
-            lines.extend(self.delivery_ms.iter().map(|(portal, delay)| ("delay", format!("{portal}: {}", delay.durations()))));
+            lines.extend(
+                self.delivery_ms
+                    .iter()
+                    .map(|(portal, delay)| ("delay", format!("{portal}: {}", delay.durations()))),
+            );
         }
         lines
     }

@@ -9,14 +9,19 @@ use crate::history::wire::portals::Delivery;
 use crate::proto::v1::{Event, PaymentName, Position, StampedDocument};
 
 /// The signature that `secret` gives a delivery, as it appears in the header.
-pub(super) fn signature(secret: &str, Delivery { id, timestamp, body, .. }: &Delivery) -> Option<String> {
-    let key = hmac::Key::new(hmac::HMAC_SHA256, &STANDARD.decode(secret.strip_prefix("whsec_")?).ok()?);
+pub(super) fn signature(
+    secret: &str,
+    Delivery { id, timestamp, body, .. }: &Delivery,
+) -> Option<String> {
+    let key =
+        hmac::Key::new(hmac::HMAC_SHA256, &STANDARD.decode(secret.strip_prefix("whsec_")?).ok()?);
     let content = [id.as_bytes(), timestamp.as_bytes(), body].join(&b'.');
     Some(format!("v1,{}", STANDARD.encode(hmac::sign(&key, &content))))
 }
 
 pub(super) fn is_signed_with(secret: &str, delivery: &Delivery) -> bool {
-    signature(secret, delivery).is_some_and(|due| delivery.signatures.split(' ').any(|seen| seen == due))
+    signature(secret, delivery)
+        .is_some_and(|due| delivery.signatures.split(' ').any(|seen| seen == due))
 }
 
 /// Returns `None` if the body lacks a field, or its envelope contradicts its event.
@@ -38,8 +43,12 @@ pub(super) fn event_in(body: &[u8]) -> Option<Event> {
         amount_idr: data["amount_idr"].as_i64()?,
         document: data.get("document").and_then(document),
     };
-    let time = humantime::parse_rfc3339(body["timestamp"].as_str()?).ok()?.duration_since(std::time::UNIX_EPOCH).ok()?;
-    (body["type"] == event.r#type.as_str() && time.as_secs().cast_signed() == event.time_ms / 1_000).then_some(event)
+    let time = humantime::parse_rfc3339(body["timestamp"].as_str()?)
+        .ok()?
+        .duration_since(std::time::UNIX_EPOCH)
+        .ok()?;
+    (body["type"] == event.r#type.as_str() && time.as_secs().cast_signed() == event.time_ms / 1_000)
+        .then_some(event)
 }
 
 fn text(value: &Value) -> Option<String> {
@@ -53,7 +62,10 @@ fn payment(json: &Value) -> Option<PaymentName> {
 fn document(json: &Value) -> Option<StampedDocument> {
     Some(StampedDocument {
         // It parses any 64 hexadecimal digits.
-        document_sha256: blake3::Hash::from_hex(json["document_sha256"].as_str()?).ok()?.as_bytes().to_vec(),
+        document_sha256: blake3::Hash::from_hex(json["document_sha256"].as_str()?)
+            .ok()?
+            .as_bytes()
+            .to_vec(),
         document_ref: text(&json["document_ref"])?,
         series_code: text(&json["series_code"])?,
         number: json["number"].as_u64()?,

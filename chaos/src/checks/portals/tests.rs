@@ -21,13 +21,20 @@ const ROTATION: u64 = 7;
 
 fn quota(version: u32) -> SetQuotaRequest {
     let portal_limit = Some(QuotaLimit { limit: Some(Limit::Stamps(2)) });
-    SetQuotaRequest { portal: String::new(), terms: Some(QuotaTerms { version, portal_limit, account_limit: None }) }
+    SetQuotaRequest {
+        portal: String::new(),
+        terms: Some(QuotaTerms { version, portal_limit, account_limit: None }),
+    }
 }
 
 /// Portal `a` has events at the indexes 6, 8, 8 and 9, and portal `b` has one at 10.
 fn expected(seen: &[Seen]) -> Expected {
-    let place =
-        |order, account: &str| Request::PlaceOrder { order: [order; 16], account: account.into(), series: SERIES, quantity: 1 };
+    let place = |order, account: &str| Request::PlaceOrder {
+        order: [order; 16],
+        account: account.into(),
+        series: SERIES,
+        quantity: 1,
+    };
     let payment = name("one");
     let order = [1; 16];
     let client = LoggedCommand::Client;
@@ -36,25 +43,40 @@ fn expected(seen: &[Seen]) -> Expected {
     let face_value_idr = 10_000;
     let payment_window_ms = 50_000;
     let log = [
-        vec![client(Request::OpenSeries { series: SERIES, first_number: 1, capacity, face_value_idr, payment_window_ms })],
+        vec![client(Request::OpenSeries {
+            series: SERIES,
+            first_number: 1,
+            capacity,
+            face_value_idr,
+            payment_window_ms,
+        })],
         vec![set(1)],
         vec![set(1), set(3)],
         vec![client(place(1, "a.x"))],
         vec![client(place(2, "b.x"))],
-        vec![client(Request::RecordPayment { payment: payment.clone(), order, amount_idr: 10_000, details: None })],
+        vec![client(Request::RecordPayment {
+            payment: payment.clone(),
+            order,
+            amount_idr: 10_000,
+            details: None,
+        })],
         vec![LoggedCommand::Endpoint],
         vec![client(Request::VoidOrder { order })],
         vec![client(Request::SettleRefund { payment, amount_idr: 7_500, reference: "r".into() })],
         vec![LoggedCommand::ExpireOrders { limit: 9 }],
     ];
     let entry = |(index, commands): (u64, _)| {
-        Ok((index, model::Entry { term: 1, proposed_at_ms: STEP_MS * index.cast_signed(), commands }))
+        Ok((
+            index,
+            model::Entry { term: 1, proposed_at_ms: STEP_MS * index.cast_signed(), commands },
+        ))
     };
     Expected::of((1..).zip(log).map(entry), seen).unwrap()
 }
 
 fn events_of(portal: &str) -> Vec<Event> {
-    let with_id = |(nth, event): (usize, &Event)| Event { id: format!("{portal}{nth}"), ..event.clone() };
+    let with_id =
+        |(nth, event): (usize, &Event)| Event { id: format!("{portal}{nth}"), ..event.clone() };
     expected(&[]).events[portal].iter().enumerate().map(with_id).collect()
 }
 
@@ -69,7 +91,8 @@ fn delivery(portal: &str, event: &Event, secrets: &[&str]) -> Delivery {
     if let Some(payment) = &event.payment {
         data["payment"] = json!({ "gateway": payment.gateway, "payment_id": payment.payment_id });
     }
-    let time = std::time::UNIX_EPOCH + std::time::Duration::from_millis(event.time_ms.cast_unsigned());
+    let time =
+        std::time::UNIX_EPOCH + std::time::Duration::from_millis(event.time_ms.cast_unsigned());
     let body = json!({ "type": event.r#type, "timestamp": humantime::format_rfc3339(time).to_string(), "data": data });
     let unsigned = Delivery {
         portal: portal.into(),
@@ -84,7 +107,8 @@ fn delivery(portal: &str, event: &Event, secrets: &[&str]) -> Delivery {
 }
 
 fn signed(delivery: Delivery, secrets: &[&str]) -> Delivery {
-    let signatures: Vec<String> = secrets.iter().map(|secret| signature(secret, &delivery).unwrap()).collect();
+    let signatures: Vec<String> =
+        secrets.iter().map(|secret| signature(secret, &delivery).unwrap()).collect();
     Delivery { signatures: signatures.join(" "), ..delivery }
 }
 
@@ -99,22 +123,45 @@ struct Record {
 fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
     let feed = events_of("a");
     let signers = [&SECRETS[..1], &SECRETS, &SECRETS, &SECRETS[1..]];
-    let deliveries = feed.iter().zip(signers).map(|(event, secrets)| delivery("a", event, secrets)).collect();
-    let mut record =
-        Record { feed, deliveries, progress: Progress { portal: "a".into(), next_log_index: 11, ..Progress::default() } };
+    let deliveries =
+        feed.iter().zip(signers).map(|(event, secrets)| delivery("a", event, secrets)).collect();
+    let mut record = Record {
+        feed,
+        deliveries,
+        progress: Progress { portal: "a".into(), next_log_index: 11, ..Progress::default() },
+    };
     alter(&mut record);
     let secret = |portal: &str, secret: &str, log_index| {
-        Seen::Secret(Secret { portal: portal.into(), secret: secret.into(), log_index, overlap_ms: STEP_MS })
+        Seen::Secret(Secret {
+            portal: portal.into(),
+            secret: secret.into(),
+            log_index,
+            overlap_ms: STEP_MS,
+        })
     };
-    let mut seen = vec![secret("a", SECRETS[0], 1), secret("b", SECRETS[0], 1), secret("a", SECRETS[1], ROTATION)];
+    let mut seen = vec![
+        secret("a", SECRETS[0], 1),
+        secret("b", SECRETS[0], 1),
+        secret("a", SECRETS[1], ROTATION),
+    ];
     seen.extend(
-        [("a", record.feed), ("b", events_of("b"))].map(|(portal, events)| Seen::Page(Page { portal: portal.into(), events })),
+        [("a", record.feed), ("b", events_of("b"))]
+            .map(|(portal, events)| Seen::Page(Page { portal: portal.into(), events })),
     );
     seen.extend(record.deliveries.into_iter().map(Seen::Delivery));
-    let late = Delivery { received_at_ms: 20 * STEP_MS, ..delivery("b", &events_of("b")[0], &SECRETS[..1]) };
-    seen.extend([Delivery { reaction: Reaction::Silence.into(), ..late.clone() }, late].map(Seen::Delivery));
+    let late = Delivery {
+        received_at_ms: 20 * STEP_MS,
+        ..delivery("b", &events_of("b")[0], &SECRETS[..1])
+    };
+    seen.extend(
+        [Delivery { reaction: Reaction::Silence.into(), ..late.clone() }, late].map(Seen::Delivery),
+    );
     let dead = Progress { portal: "b".into(), next_log_index: 11, failures: Vec::new() };
-    seen.extend([Seen::FeedsReadThrough(10), Seen::Progress(record.progress), Seen::Progress(dead)]);
+    seen.extend([
+        Seen::FeedsReadThrough(10),
+        Seen::Progress(record.progress),
+        Seen::Progress(dead),
+    ]);
     let mut finding = Finding::of(Invariant::PortalEvents);
     let mut results = PortalResults::default();
     events::check(&seen, &expected(&seen), &mut results, &mut finding);
@@ -124,7 +171,12 @@ fn faults_after(alter: impl FnOnce(&mut Record)) -> Vec<String> {
 
 fn texts(finding: Finding) -> Vec<String> {
     let finding = finding.conclude();
-    finding.shown.into_iter().map(|shown| shown.text).chain(finding.inconclusive.iter().map(|why| format!("? {why}"))).collect()
+    finding
+        .shown
+        .into_iter()
+        .map(|shown| shown.text)
+        .chain(finding.inconclusive.iter().map(|why| format!("? {why}")))
+        .collect()
 }
 
 #[track_caller]
@@ -134,8 +186,16 @@ fn assert_only(texts: &[String], expected: &str) {
 
 #[test]
 fn model_tells_each_portal_of_its_own_orders() {
-    let kinds = |portal| events_of(portal).into_iter().map(|it| format!("{} {}", it.r#type, it.amount_idr)).collect::<Vec<_>>();
-    assert_eq!(kinds("a"), ["order.paid 10000", "order.voided 0", "refund.due 7500", "refund.paid 7500"]);
+    let kinds = |portal| {
+        events_of(portal)
+            .into_iter()
+            .map(|it| format!("{} {}", it.r#type, it.amount_idr))
+            .collect::<Vec<_>>()
+    };
+    assert_eq!(
+        kinds("a"),
+        ["order.paid 10000", "order.voided 0", "refund.due 7500", "refund.paid 7500"]
+    );
     assert_eq!(kinds("b"), ["order.expired 0"]);
 }
 
@@ -143,7 +203,13 @@ fn model_tells_each_portal_of_its_own_orders() {
 fn signature_is_the_hmac_of_id_timestamp_and_body() {
     // Computed with Python's `hmac` and the key `old`.
     let signatures = "v2,other v1,67+xo0yn0+OcLCsvT3pFK8hGc2NwCYh713XZCnVG1Ls=".to_owned();
-    let delivery = Delivery { id: "a0".into(), timestamp: "60".into(), body: b"{}".into(), signatures, ..Delivery::default() };
+    let delivery = Delivery {
+        id: "a0".into(),
+        timestamp: "60".into(),
+        body: b"{}".into(),
+        signatures,
+        ..Delivery::default()
+    };
     assert_eq!(SECRETS.map(|secret| is_signed_with(secret, &delivery)), [true, false]);
 }
 
@@ -151,7 +217,8 @@ fn signature_is_the_hmac_of_id_timestamp_and_body() {
 fn webhooks_may_fail_repeat_and_overtake_each_other() {
     assert_eq!(faults_after(|_| {}), [""; 0]);
     let untidy = faults_after(|it| {
-        it.deliveries.push(Delivery { reaction: Reaction::Error.into(), ..it.deliveries[0].clone() });
+        it.deliveries
+            .push(Delivery { reaction: Reaction::Error.into(), ..it.deliveries[0].clone() });
         it.deliveries.push(it.deliveries[1].clone());
         it.deliveries.reverse();
     });
@@ -164,34 +231,61 @@ fn feed_has_each_event_of_its_portal_once_and_in_order() {
     assert_only(&faults_after(|it| drop(it.feed.pop())), "the feed of a ends before refund.paid");
     assert_only(&faults_after(|it| it.feed.push(it.feed[3].clone())), "twice or out of order");
     assert!(faults_after(|it| it.feed.swap(1, 2))[1].contains("twice or out of order"));
-    assert_only(&faults_after(|it| it.feed.extend(events_of("b"))), "a got an event of another portal, from its feed");
-    assert_only(&faults_after(|it| it.feed.push(Event { amount_idr: 1, ..it.feed[3].clone() })), "that the log does not have");
+    assert_only(
+        &faults_after(|it| it.feed.extend(events_of("b"))),
+        "a got an event of another portal, from its feed",
+    );
+    assert_only(
+        &faults_after(|it| it.feed.push(Event { amount_idr: 1, ..it.feed[3].clone() })),
+        "that the log does not have",
+    );
     assert!(faults_after(|it| it.feed[1].id = "a0".into())[0].contains("with the id of another"));
 }
 
 #[test]
 fn webhook_is_an_event_of_its_portal_with_one_id_and_one_body() {
     let with = |extra: fn(&Record) -> Delivery| faults_after(|it| it.deliveries.push(extra(it)));
-    assert_only(&with(|_| delivery("a", &events_of("b")[0], &SECRETS[1..])), "of another portal, as a webhook");
-    let invented = |it: &Record| delivery("a", &Event { id: "x".into(), amount_idr: 1, ..it.feed[0].clone() }, &SECRETS[..1]);
+    assert_only(
+        &with(|_| delivery("a", &events_of("b")[0], &SECRETS[1..])),
+        "of another portal, as a webhook",
+    );
+    let invented = |it: &Record| {
+        delivery("a", &Event { id: "x".into(), amount_idr: 1, ..it.feed[0].clone() }, &SECRETS[..1])
+    };
     assert_only(&with(invented), "that the log does not have");
-    assert_only(&with(|it| delivery("a", &Event { id: "x".into(), ..it.feed[0].clone() }, &SECRETS[..1])), "under a second id");
+    assert_only(
+        &with(|it| delivery("a", &Event { id: "x".into(), ..it.feed[0].clone() }, &SECRETS[..1])),
+        "under a second id",
+    );
     let padded = |it: &Record| {
-        signed(Delivery { body: [&it.deliveries[0].body[..], b" "].concat(), ..it.deliveries[0].clone() }, &SECRETS[..1])
+        signed(
+            Delivery {
+                body: [&it.deliveries[0].body[..], b" "].concat(),
+                ..it.deliveries[0].clone()
+            },
+            &SECRETS[..1],
+        )
     };
     assert_only(&with(padded), "another body than before");
-    assert_only(&with(|it| Delivery { id: "a1".into(), ..it.deliveries[0].clone() }), "not an event with that id");
+    assert_only(
+        &with(|it| Delivery { id: "a1".into(), ..it.deliveries[0].clone() }),
+        "not an event with that id",
+    );
 }
 
 #[test]
 fn webhook_is_signed_with_the_secrets_in_force() {
-    let resigned =
-        |at: usize, secrets: &[&str]| faults_after(|it| it.deliveries[at] = signed(it.deliveries[at].clone(), secrets));
+    let resigned = |at: usize, secrets: &[&str]| {
+        faults_after(|it| it.deliveries[at] = signed(it.deliveries[at].clone(), secrets))
+    };
     assert_only(&resigned(0, &["whsec_b3RoZXI="]), "no valid signature");
     assert_only(&resigned(0, &SECRETS[1..]), "lacks the old secret within the overlap");
     assert_only(&resigned(3, &SECRETS), "has the old secret after the overlap");
     assert_only(&resigned(3, &SECRETS[..1]), "has the old secret after the overlap");
-    assert_only(&faults_after(|it| it.deliveries[0].received_at_ms -= 301_000), "a receiver would reject");
+    assert_only(
+        &faults_after(|it| it.deliveries[0].received_at_ms -= 301_000),
+        "a receiver would reject",
+    );
 }
 
 #[test]
@@ -203,13 +297,21 @@ fn event_that_was_never_accepted_must_still_be_pending() {
         })
     };
     assert_only(&unaccepted(|_| {}), "never accepted refund.paid");
-    assert_only(&unaccepted(|progress| progress.next_log_index = 9), "? 1 events were still to be delivered");
-    assert_only(&unaccepted(|progress| progress.failures = vec!["a3".into()]), "? 1 events were still to be delivered");
+    assert_only(
+        &unaccepted(|progress| progress.next_log_index = 9),
+        "? 1 events were still to be delivered",
+    );
+    assert_only(
+        &unaccepted(|progress| progress.failures = vec!["a3".into()]),
+        "? 1 events were still to be delivered",
+    );
 }
 
 #[test]
 fn delay_of_a_healthy_endpoint_is_an_objective() {
-    let slow = faults_after(|it| it.deliveries.iter_mut().for_each(|delivery| delivery.received_at_ms += 1_000));
+    let slow = faults_after(|it| {
+        it.deliveries.iter_mut().for_each(|delivery| delivery.received_at_ms += 1_000)
+    });
     assert_only(&slow, "the p95 of the webhooks' delay is 1005 ms for a");
 }
 
@@ -217,7 +319,12 @@ fn delay_of_a_healthy_endpoint_is_an_objective() {
 fn calls_about_quotas_agree_with_the_log() {
     let set = |version, (log_index, offset), replayed, refusal: &str| {
         let position = Position { log_index, offset };
-        Seen::QuotaSet(QuotaSet { request: quota(version), position, replayed, refusal: refusal.into() })
+        Seen::QuotaSet(QuotaSet {
+            request: quota(version),
+            position,
+            replayed,
+            refusal: refusal.into(),
+        })
     };
     let list = |read_index, unpaid: &[(&str, u64)]| {
         let listed = |(portal, unpaid_stamps): &(&str, u64)| PortalQuota {
@@ -229,11 +336,21 @@ fn calls_about_quotas_agree_with_the_log() {
         };
         let mark = Some(ReadMark { read_index, ledger_time_ms: 0 });
         let portals = unpaid.iter().map(listed).collect();
-        Seen::QuotaList(ListQuotasResponse { mark, default_terms: quota(1).terms, portals, incomplete: false })
+        Seen::QuotaList(ListQuotasResponse {
+            mark,
+            default_terms: quota(1).terms,
+            portals,
+            incomplete: false,
+        })
     };
     let with = |at: usize, other: Seen| {
         let stale = set(3, (3, 1), false, "QUOTA_STALE");
-        let mut seen = [set(1, (2, 0), false, ""), set(1, (2, 0), true, ""), stale, list(5, &[("a", 1), ("b", 1)])];
+        let mut seen = [
+            set(1, (2, 0), false, ""),
+            set(1, (2, 0), true, ""),
+            stale,
+            list(5, &[("a", 1), ("b", 1)]),
+        ];
         seen[at] = other;
         let mut finding = Finding::of(Invariant::PortalShares);
         quotas::check_calls(&seen, &expected(&seen), &mut finding);
@@ -252,11 +369,22 @@ fn calls_about_quotas_agree_with_the_log() {
 fn wrong_refusal_and_admitted_excess_are_named() {
     let check = |due: Option<&str>, seen: Option<&str>| {
         let placed = Answer::Placed { amount_idr: 1, expires_at_ms: 1 };
-        let answer = due.map_or(placed, |reason| Answer::Refused { reason: reason.into(), differs: vec![] });
-        let accepted = fixtures::written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 });
-        let refused = |reason: &str| Outcome::Refused { reason: reason.into(), field: "".into(), place: Some(at(5)), term: 1 };
-        let mut shard =
-            fixtures::shard_with(vec![fixtures::call(1, [1, 2], fixtures::place(3), seen.map_or(accepted, refused))]);
+        let answer =
+            due.map_or(placed, |reason| Answer::Refused { reason: reason.into(), differs: vec![] });
+        let accepted =
+            fixtures::written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 });
+        let refused = |reason: &str| Outcome::Refused {
+            reason: reason.into(),
+            field: "".into(),
+            place: Some(at(5)),
+            term: 1,
+        };
+        let mut shard = fixtures::shard_with(vec![fixtures::call(
+            1,
+            [1, 2],
+            fixtures::place(3),
+            seen.map_or(accepted, refused),
+        )]);
         let reply = Reply { place: at(5), replayed: false, answer };
         shard.commands.push(Command { place: at(5), request: fixtures::place(3), reply });
         shard.index_commands();
@@ -266,9 +394,19 @@ fn wrong_refusal_and_admitted_excess_are_named() {
     };
     let of_account = Some(ACCOUNT_QUOTA_EXCEEDED);
     let of_portal = Some(PORTAL_QUOTA_EXCEEDED);
-    assert_eq!([check(None, None), check(of_portal, of_portal), check(None, Some("STOCK_EXHAUSTED"))].concat(), [""; 0]);
-    assert_only(&check(of_portal, None), "was accepted, but must be refused with PORTAL_QUOTA_EXCEEDED");
-    assert_only(&check(None, of_portal), "was refused with PORTAL_QUOTA_EXCEEDED, but must be accepted");
+    assert_eq!(
+        [check(None, None), check(of_portal, of_portal), check(None, Some("STOCK_EXHAUSTED"))]
+            .concat(),
+        [""; 0]
+    );
+    assert_only(
+        &check(of_portal, None),
+        "was accepted, but must be refused with PORTAL_QUOTA_EXCEEDED",
+    );
+    assert_only(
+        &check(None, of_portal),
+        "was refused with PORTAL_QUOTA_EXCEEDED, but must be accepted",
+    );
     assert_only(&check(of_account, of_portal), "but must be refused with ACCOUNT_QUOTA_EXCEEDED");
 }
 
@@ -292,10 +430,15 @@ fn flooded(lost: u32, shed_of_flood: u32) -> (Finding, PortalResults) {
     };
     let served = (OutcomeKind::Written, Known::Executed);
     let shed = (OutcomeKind::NotDone, Known::Shed);
-    let buyers = (0..20).map(|buyer| order(buyer, false, if buyer % 2 == 1 && buyer / 2 < lost { shed } else { served }));
+    let buyers = (0..20).map(|buyer| {
+        order(buyer, false, if buyer % 2 == 1 && buyer / 2 < lost { shed } else { served })
+    });
     let calls = buyers.chain((0..shed_of_flood).map(|_| order(0, true, shed))).collect();
-    let mut evidence =
-        Evidence { moments: calls, phases: vec![(0, Phase::Faults), (1_000_000_000, Phase::Heal)], ..Evidence::default() };
+    let mut evidence = Evidence {
+        moments: calls,
+        phases: vec![(0, Phase::Faults), (1_000_000_000, Phase::Heal)],
+        ..Evidence::default()
+    };
     let terms = [(PORTALS, 2), (FLOOD_MULTIPLE, 10), (KEPT_PPM, 900_000)];
     evidence.facts.required_portals = terms.map(|(name, value)| (name.to_owned(), value)).into();
     let mut finding = Finding::of(Invariant::PortalShares);

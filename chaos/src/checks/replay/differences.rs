@@ -1,13 +1,18 @@
 //! Comparison of observed records and responses with the checker's model.
 
-use crate::history::{OrderId, OrderSeen, Outcome, PaymentName, PaymentSeen, PolicySeen, RefundSeen, WriteAnswer};
+use crate::history::{
+    OrderId, OrderSeen, Outcome, PaymentName, PaymentSeen, PolicySeen, RefundSeen, WriteAnswer,
+};
 use crate::model::describe;
 use crate::model::{Answer, Ledger, Order, Payment, Policy, Refund};
 
 /// The first field in which the observed order differs from the model's.
 #[must_use]
 pub fn order_difference(id: OrderId, model: &Order, seen: &OrderSeen) -> Option<&'static str> {
-    let serials = seen.serials.as_ref().map(|serials| (serials.series, serials.first_number, serials.quantity));
+    let serials = seen
+        .serials
+        .as_ref()
+        .map(|serials| (serials.series, serials.first_number, serials.quantity));
     let issued = model.issued.as_ref();
     let fields = [
         ("order_id", id == seen.order),
@@ -21,7 +26,10 @@ pub fn order_difference(id: OrderId, model: &Order, seen: &OrderSeen) -> Option<
         ("expires_at_ms", model.expires_at_ms == seen.expires_at_ms),
         ("settled", model.settled.map(|settled| settled.place) == seen.settled),
         ("settled_at_ms", model.settled.map_or(0, |settled| settled.at_ms) == seen.settled_at_ms),
-        ("serials", issued.map(|issued| (model.series, issued.first_number, model.quantity)) == serials),
+        (
+            "serials",
+            issued.map(|issued| (model.series, issued.first_number, model.quantity)) == serials,
+        ),
         ("paid_by", issued.map(|issued| &issued.paid_by) == seen.paid_by.as_ref()),
         ("issued_at_ms", issued.map_or(0, |issued| issued.at_ms) == seen.issued_at_ms),
         ("stamped", issued.map_or(0, |issued| issued.documents.len()) == seen.stamped as usize),
@@ -32,7 +40,11 @@ pub fn order_difference(id: OrderId, model: &Order, seen: &OrderSeen) -> Option<
 
 /// Like [`order_difference`], for a payment without its refund.
 #[must_use]
-pub fn payment_difference(name: &PaymentName, model: &Payment, seen: &PaymentSeen) -> Option<&'static str> {
+pub fn payment_difference(
+    name: &PaymentName,
+    model: &Payment,
+    seen: &PaymentSeen,
+) -> Option<&'static str> {
     let fields = [
         ("name", *name == seen.payment),
         ("order_id", model.order == seen.order),
@@ -50,8 +62,15 @@ pub fn payment_difference(name: &PaymentName, model: &Payment, seen: &PaymentSee
 
 /// Like [`order_difference`], for a refund.
 #[must_use]
-pub fn refund_difference(name: &PaymentName, model: &Refund, seen: &RefundSeen) -> Option<&'static str> {
-    let settled = model.settled.as_ref().map(|(reference, settled)| (reference, settled.place, settled.at_ms));
+pub fn refund_difference(
+    name: &PaymentName,
+    model: &Refund,
+    seen: &RefundSeen,
+) -> Option<&'static str> {
+    let settled = model
+        .settled
+        .as_ref()
+        .map(|(reference, settled)| (reference, settled.place, settled.at_ms));
     let seen_settled = seen.settled.as_ref();
     let fields = [
         ("payment", *name == seen.payment),
@@ -61,13 +80,22 @@ pub fn refund_difference(name: &PaymentName, model: &Refund, seen: &RefundSeen) 
         ("due", model.due.place == seen.due),
         ("returned_idr", model.returned_idr == seen.returned_idr),
         ("due_at_ms", model.due.at_ms == seen.due_at_ms),
-        ("settled", settled == seen_settled.map(|settled| (&settled.reference, settled.place, settled.settled_at_ms))),
+        (
+            "settled",
+            settled
+                == seen_settled
+                    .map(|settled| (&settled.reference, settled.place, settled.settled_at_ms)),
+        ),
     ];
     fields.iter().find(|(_, equal)| !equal).map(|(name, _)| *name)
 }
 
 /// Like [`payment_difference`], with the method, the disputes and the failed transfers.
-pub(super) fn whole_payment_difference(ledger: &Ledger, model: &Payment, seen: &PaymentSeen) -> Option<&'static str> {
+pub(super) fn whole_payment_difference(
+    ledger: &Ledger,
+    model: &Payment,
+    seen: &PaymentSeen,
+) -> Option<&'static str> {
     let name = &seen.payment;
     let fields = [
         ("method", ledger.method(model.method) == seen.method.as_ref()),
@@ -75,13 +103,20 @@ pub(super) fn whole_payment_difference(ledger: &Ledger, model: &Payment, seen: &
         ("failed_transfers", ledger.failures(name) == seen.failures),
         ("paid_links", ledger.paid_links(name) == seen.paid_links),
     ];
-    payment_difference(name, model, seen).or_else(|| fields.iter().find(|(_, equal)| !equal).map(|(name, _)| *name))
+    payment_difference(name, model, seen)
+        .or_else(|| fields.iter().find(|(_, equal)| !equal).map(|(name, _)| *name))
 }
 
 /// Like [`refund_difference`], with the payout. The ledger must have a refund for `name`.
-pub(super) fn whole_refund_difference(ledger: &Ledger, name: &PaymentName, seen: &RefundSeen) -> Option<&'static str> {
+pub(super) fn whole_refund_difference(
+    ledger: &Ledger,
+    name: &PaymentName,
+    seen: &RefundSeen,
+) -> Option<&'static str> {
     refund_difference(name, &ledger.refunds[name], seen).or_else(|| {
-        let Some(seen) = &seen.payout else { return (!ledger.is_payout_untouched(name)).then_some("state") };
+        let Some(seen) = &seen.payout else {
+            return (!ledger.is_payout_untouched(name)).then_some("state");
+        };
         let model = ledger.payout_of(name);
         let fields = [
             ("attempt", model.attempt == seen.attempt),
@@ -123,34 +158,53 @@ pub fn answer_difference(expected: &Answer, outcome: &Outcome) -> Option<String>
             | (Answer::StepTaken | Answer::Claimed { .. }, WriteAnswer::StepTaken)
             | (Answer::SealRecorded, WriteAnswer::SealRecorded)
             | (Answer::PolicySet, WriteAnswer::PolicySet) => true,
-            (Answer::Claimed { amount_idr }, WriteAnswer::Claimed { amount_idr: seen }) => amount_idr == seen,
+            (Answer::Claimed { amount_idr }, WriteAnswer::Claimed { amount_idr: seen }) => {
+                amount_idr == seen
+            }
             (Answer::TransferFailed(failed), WriteAnswer::TransferFailed(seen)) => failed == seen,
-            (Answer::Voided { refund_idr }, WriteAnswer::Voided { refund_idr: seen }) => refund_idr == seen,
+            (Answer::Voided { refund_idr }, WriteAnswer::Voided { refund_idr: seen }) => {
+                refund_idr == seen
+            }
             // V3 checks the printed code.
-            (Answer::Stamped { series, number }, WriteAnswer::Stamped { series: code, number: seen, .. }) => {
-                (series, number) == (code, seen)
-            }
-            (Answer::StampUsed { order, serial }, &WriteAnswer::StampUsed { order: seen, series, number, .. }) => {
-                (*order, *serial) == (seen, (series, number))
-            }
+            (
+                Answer::Stamped { series, number },
+                WriteAnswer::Stamped { series: code, number: seen, .. },
+            ) => (series, number) == (code, seen),
+            (
+                Answer::StampUsed { order, serial },
+                &WriteAnswer::StampUsed { order: seen, series, number, .. },
+            ) => (*order, *serial) == (seen, (series, number)),
             (
                 Answer::Placed { amount_idr, expires_at_ms },
                 WriteAnswer::Placed { amount_idr: amount, expires_at_ms: expires },
             ) => amount_idr == amount && expires_at_ms == expires,
-            (Answer::Recorded { outcome, serials }, WriteAnswer::Recorded { outcome: seen, serials: seen_serials }) => {
-                let seen_range = seen_serials.as_ref().map(|range| (range.series, range.first_number, range.quantity));
+            (
+                Answer::Recorded { outcome, serials },
+                WriteAnswer::Recorded { outcome: seen, serials: seen_serials },
+            ) => {
+                let seen_range = seen_serials
+                    .as_ref()
+                    .map(|range| (range.series, range.first_number, range.quantity));
                 outcome == seen && *serials == seen_range
             }
-            (Answer::Recorded { outcome, .. }, WriteAnswer::Noticed { outcome: seen }) => outcome == seen,
+            (Answer::Recorded { outcome, .. }, WriteAnswer::Noticed { outcome: seen }) => {
+                outcome == seen
+            }
             (Answer::Reversed(reversed), WriteAnswer::Reversed(seen)) => reversed == seen,
-            (Answer::Reversed(reversed), WriteAnswer::ReversalNoticed(seen)) => reversed.reversal.effect == *seen,
+            (Answer::Reversed(reversed), WriteAnswer::ReversalNoticed(seen)) => {
+                reversed.reversal.effect == *seen
+            }
             (Answer::Corrected(correction), WriteAnswer::Corrected(seen)) => correction == seen,
             _ => false,
         },
         _ => false,
     };
     (!equal).then(|| {
-        format!("the log gives: {}; the response was: {}", describe::model_answer(expected), describe::outcome(outcome))
+        format!(
+            "the log gives: {}; the response was: {}",
+            describe::model_answer(expected),
+            describe::outcome(outcome)
+        )
     })
 }
 

@@ -39,8 +39,14 @@ impl FeedCheck {
         }
         let progress = CommitProgress::of(shown);
         let page = |FeedPage { op, invoked_ns, start_time_ms, events, has_more }| {
-            let events = events.into_iter().filter(|event: &EventSeen| !event.account.is_empty()).collect();
-            Page { op, start_time_ms, events, complete_through: (!has_more).then(|| progress.before(invoked_ns)) }
+            let events =
+                events.into_iter().filter(|event: &EventSeen| !event.account.is_empty()).collect();
+            Page {
+                op,
+                start_time_ms,
+                events,
+                complete_through: (!has_more).then(|| progress.before(invoked_ns)),
+            }
         };
         let mut waiting: Vec<Page> = pages.into_iter().map(page).collect();
         waiting.sort_by_key(|page| Reverse(page.start_time_ms));
@@ -48,21 +54,33 @@ impl FeedCheck {
     }
 
     /// Takes each command in log order, right after `ledger` has executed it.
-    pub(super) fn command(&mut self, ledger: &Ledger, place: Place, command: &LoggedCommand, reply: &Reply) {
+    pub(super) fn command(
+        &mut self,
+        ledger: &Ledger,
+        place: Place,
+        command: &LoggedCommand,
+        reply: &Reply,
+    ) {
         while let Some(page) = self.waiting.pop_if(|page| page.start_time_ms <= ledger.now_ms) {
             self.open.push(page);
         }
         if self.open.is_empty() {
             return;
         }
-        for event in ledger.portal_events(place, command, reply).iter().filter(|event| !event.account_id.is_empty()) {
+        for event in ledger
+            .portal_events(place, command, reply)
+            .iter()
+            .filter(|event| !event.account_id.is_empty())
+        {
             let expected = wire::accounts::event(event);
             self.open.retain_mut(|page| {
                 let seen = page.events.pop_front();
-                let is_due = seen.is_some() || page.complete_through.is_some_and(|index| place.log_index <= index);
+                let is_due = seen.is_some()
+                    || page.complete_through.is_some_and(|index| place.log_index <= index);
                 self.finding.checked += 1;
                 if is_due && seen != expected {
-                    let text = || format!("the log gives the event {expected:?}; the feed had {seen:?}");
+                    let text =
+                        || format!("the log gives the event {expected:?}; the feed had {seen:?}");
                     self.finding.violated(&[page.op], Some(place.log_index), text);
                 }
                 is_due && seen == expected
@@ -77,7 +95,9 @@ impl FeedCheck {
                 Some(event) if event.place.log_index > last_index => {
                     self.finding.doubt(1, "events are beyond the exported log")
                 }
-                Some(event) => self.finding.violated(&[op], None, || format!("the log lacks the feed's event {event:?}")),
+                Some(event) => self
+                    .finding
+                    .violated(&[op], None, || format!("the log lacks the feed's event {event:?}")),
                 None => {}
             }
         }
@@ -99,19 +119,34 @@ mod tests {
         let mut check = FeedCheck::new(pages, &shown);
         let mut ledger = Ledger::default();
         let mut events = Vec::new();
-        let open = Request::OpenSeries { series, first_number: 1, capacity: 9, face_value_idr: 10, payment_window_ms: 50 };
+        let open = Request::OpenSeries {
+            series,
+            first_number: 1,
+            capacity: 9,
+            face_value_idr: 10,
+            payment_window_ms: 50,
+        };
         let sales = [10, 20, 30].into_iter().flat_map(|nth: u8| {
             let order = [nth; 16];
-            let payment = PaymentName { gateway: "xendit".into(), payment_id: nth.to_string().into() };
+            let payment =
+                PaymentName { gateway: "xendit".into(), payment_id: nth.to_string().into() };
             let pay = Request::RecordPayment { payment, order, amount_idr: 10, details: None };
-            [(nth, Request::PlaceOrder { order, account: "a".into(), series, quantity: 1 }), (nth, pay)]
+            [
+                (nth, Request::PlaceOrder { order, account: "a".into(), series, quantity: 1 }),
+                (nth, pay),
+            ]
         });
         for (log_index, (at_ms, request)) in (1..).zip([(0, open)].into_iter().chain(sales)) {
             let place = Place { log_index, offset: 0 };
             let command = LoggedCommand::Client(request);
             let reply = ledger.apply(place, at_ms.into(), &command);
             check.command(&ledger, place, &command, &reply);
-            events.extend(ledger.portal_events(place, &command, &reply).iter().filter_map(wire::accounts::event));
+            events.extend(
+                ledger
+                    .portal_events(place, &command, &reply)
+                    .iter()
+                    .filter_map(wire::accounts::event),
+            );
         }
         (events, check.finish(7).violations)
     }
@@ -121,9 +156,13 @@ mod tests {
         let (events, _) = replay(Vec::new());
         let violations = |start_time_ms, shown: &[usize]| {
             let events = shown.iter().map(|at| events[*at].clone()).collect();
-            replay(vec![FeedPage { op: 1, invoked_ns: 1, start_time_ms, events, has_more: false }]).1
+            replay(vec![FeedPage { op: 1, invoked_ns: 1, start_time_ms, events, has_more: false }])
+                .1
         };
-        assert_eq!([violations(20, &[1, 2]), violations(5, &[0, 1]), violations(5, &[0])], [0, 0, 1]);
+        assert_eq!(
+            [violations(20, &[1, 2]), violations(5, &[0, 1]), violations(5, &[0])],
+            [0, 0, 1]
+        );
         for wrong in [&[0, 1][..], &[2], &[1, 1], &[1, 2, 2], &[]] {
             assert_eq!(violations(20, wrong), 1, "{wrong:?}");
         }

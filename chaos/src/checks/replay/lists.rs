@@ -6,10 +6,18 @@ use std::ops::Bound::{Excluded, Unbounded};
 use indexmap::map::Slice;
 
 use super::differences::{order_difference, whole_payment_difference, whole_refund_difference};
-use crate::history::{OrderList, OrderSeen, PaymentList, PaymentName, PaymentSeen, PaymentState, Period, withdrawn_idr};
+use crate::history::{
+    OrderList, OrderSeen, PaymentList, PaymentName, PaymentSeen, PaymentState, Period,
+    withdrawn_idr,
+};
 use crate::model::{Ledger, Order, Payment, Refund, order_text};
 
-pub(crate) fn orders_mismatch(ledger: &Ledger, list: &OrderList, shown: &[OrderSeen], has_more: bool) -> Option<String> {
+pub(crate) fn orders_mismatch(
+    ledger: &Ledger,
+    list: &OrderList,
+    shown: &[OrderSeen],
+    has_more: bool,
+) -> Option<String> {
     let is_wanted = |order: &Order| {
         (list.states.is_empty() || list.states.contains(&order.state))
             && list.account.as_ref().is_none_or(|account| *account == order.account)
@@ -23,13 +31,22 @@ pub(crate) fn orders_mismatch(ledger: &Ledger, list: &OrderList, shown: &[OrderS
     let shown_ids = shown.iter().map(|seen| seen.order).collect();
     let page = Page::new(wanted, shown_ids, list.page_size, has_more);
     page.mismatch(|id| format!("order {}", order_text(*id))).or_else(|| {
-        let difference = |seen: &OrderSeen| order_difference(seen.order, &ledger.orders[&seen.order], seen);
+        let difference =
+            |seen: &OrderSeen| order_difference(seen.order, &ledger.orders[&seen.order], seen);
         let (seen, field) = shown.iter().find_map(|seen| Some((seen, difference(seen)?)))?;
-        Some(format!("listed order {}: {field} differs from the ledger at the page's index", order_text(seen.order)))
+        Some(format!(
+            "listed order {}: {field} differs from the ledger at the page's index",
+            order_text(seen.order)
+        ))
     })
 }
 
-pub(crate) fn payments_mismatch(ledger: &Ledger, list: &PaymentList, shown: &[PaymentSeen], has_more: bool) -> Option<String> {
+pub(crate) fn payments_mismatch(
+    ledger: &Ledger,
+    list: &PaymentList,
+    shown: &[PaymentSeen],
+    has_more: bool,
+) -> Option<String> {
     let is_wanted = |name: &PaymentName, payment: &Payment, refund: Option<&Refund>| {
         list.after.as_ref().is_none_or(|after| name > after)
             && list.gateway.as_ref().is_none_or(|gateway| *gateway == name.gateway)
@@ -39,24 +56,43 @@ pub(crate) fn payments_mismatch(ledger: &Ledger, list: &PaymentList, shown: &[Pa
     let shown_names = shown.iter().map(|seen| &seen.payment).collect();
     // Refunds are stored in list order, so checking a page of only those takes time proportional to
     // its length.
-    let needs_no_refund = |state: &PaymentState| matches!(state, PaymentState::Applied | PaymentState::Reversed);
+    let needs_no_refund =
+        |state: &PaymentState| matches!(state, PaymentState::Applied | PaymentState::Reversed);
     let page = if list.states.is_empty() || list.states.iter().any(needs_no_refund) {
-        let recorded = within(ledger.payments.as_slice(), list.recorded, |payment| payment.recorded_at_ms);
-        let wanted = recorded.iter().filter(|(name, payment)| is_wanted(name, payment, ledger.refunds.get(*name)));
+        let recorded =
+            within(ledger.payments.as_slice(), list.recorded, |payment| payment.recorded_at_ms);
+        let wanted = recorded
+            .iter()
+            .filter(|(name, payment)| is_wanted(name, payment, ledger.refunds.get(*name)));
         Page::new(wanted.map(|(name, _)| name), shown_names, list.page_size, has_more)
     } else {
-        let behind = ledger.refunds.range::<PaymentName, _>((list.after.as_ref().map_or(Unbounded, Excluded), Unbounded));
-        let wanted = behind.filter(|(name, refund)| is_wanted(name, &ledger.payments[*name], Some(refund)));
-        Page::new(wanted.map(|(name, _)| name).take(shown.len() + 1), shown_names, list.page_size, has_more)
+        let behind = ledger
+            .refunds
+            .range::<PaymentName, _>((list.after.as_ref().map_or(Unbounded, Excluded), Unbounded));
+        let wanted =
+            behind.filter(|(name, refund)| is_wanted(name, &ledger.payments[*name], Some(refund)));
+        Page::new(
+            wanted.map(|(name, _)| name).take(shown.len() + 1),
+            shown_names,
+            list.page_size,
+            has_more,
+        )
     };
     page.mismatch(|name| format!("payment {}", name.payment_id)).or_else(|| {
-        let (seen, field) = shown.iter().find_map(|seen| Some((seen, shown_payment_difference(ledger, seen)?)))?;
-        Some(format!("listed payment {}: {field} differs from the ledger at the page's index", seen.payment.payment_id))
+        let (seen, field) =
+            shown.iter().find_map(|seen| Some((seen, shown_payment_difference(ledger, seen)?)))?;
+        Some(format!(
+            "listed payment {}: {field} differs from the ledger at the page's index",
+            seen.payment.payment_id
+        ))
     })
 }
 
 /// The first differing field of a payment or its refund. The payment must exist in the model.
-pub(crate) fn shown_payment_difference(ledger: &Ledger, seen: &PaymentSeen) -> Option<&'static str> {
+pub(crate) fn shown_payment_difference(
+    ledger: &Ledger,
+    seen: &PaymentSeen,
+) -> Option<&'static str> {
     let name = &seen.payment;
     let owed = match (ledger.refunds.get(name), &seen.refund) {
         (None, None) => None,
@@ -78,7 +114,11 @@ fn state(payment: &Payment, refund: Option<&Refund>) -> PaymentState {
 /// The rows within a period. Rows must be sorted by time.
 fn within<K, V>(rows: &Slice<K, V>, period: Period, at_ms: impl Fn(&V) -> i64) -> &Slice<K, V> {
     let from = rows.partition_point(|_, row| at_ms(row) < period.from_ms);
-    let until = if period.until_ms == 0 { rows.len() } else { rows.partition_point(|_, row| at_ms(row) < period.until_ms) };
+    let until = if period.until_ms == 0 {
+        rows.len()
+    } else {
+        rows.partition_point(|_, row| at_ms(row) < period.until_ms)
+    };
     rows.get_range(from..until.max(from)).expect("the range is within the rows")
 }
 
@@ -110,7 +150,9 @@ impl<T: Ord> Page<T> {
         if self.shown.len() > self.size as usize {
             return Some(format!("a page of size {} has {} records", self.size, self.shown.len()));
         }
-        if let Some((next, listed)) = self.wanted.iter().zip(&self.shown).find(|(next, listed)| next != listed) {
+        if let Some((next, listed)) =
+            self.wanted.iter().zip(&self.shown).find(|(next, listed)| next != listed)
+        {
             return Some(format!("{} was listed where {} is next", text(listed), text(next)));
         }
         if let Some(extra) = self.shown.get(self.wanted.len()) {

@@ -28,7 +28,9 @@ use self::watch_stream::WatchCheck;
 use super::Finding;
 use crate::checks::case::log_is_short;
 use crate::checks::evidence::reads::{AT_THE_END, ReadAt};
-use crate::checks::evidence::{Evidence, Expiry, Parts, Reads, ScanSorter, Scratch, ShardKeys, Sorter, ahead};
+use crate::checks::evidence::{
+    Evidence, Expiry, Parts, Reads, ScanSorter, Scratch, ShardKeys, Sorter, ahead,
+};
 use crate::history::{LedgerTotals, OrderId, Place, Request};
 use crate::model::serial_code::SerialCodes;
 use crate::model::{Answer, Entry, Ledger, LoggedCommand, Reply};
@@ -121,16 +123,21 @@ impl Replay {
             let hand_out = scope.spawn(move || {
                 let mut watch = WatchCheck::open(events);
                 let has_sealers = !evidence.facts.required_documents.is_empty();
-                let mut sorter = CommandSorter { links, codes, has_sealers, receipts: Map::default() };
+                let mut sorter =
+                    CommandSorter { links, codes, has_sealers, receipts: Map::default() };
                 for executed in taken.into_iter().flatten() {
                     watch.entry(&executed);
                     sorter.add(executed, &mut commands);
                 }
                 (commands.finish(), watch.finish(&evidence.log))
             });
-            let entries =
-                evidence.log.read_entries().map(|entries| ahead(scope, BATCH_COMMANDS, entries, commands_in).flatten());
-            let replay = entries.and_then(|entries| Self::execute(evidence, entries, reads, (scans, links), codes, handed));
+            let entries = evidence
+                .log
+                .read_entries()
+                .map(|entries| ahead(scope, BATCH_COMMANDS, entries, commands_in).flatten());
+            let replay = entries.and_then(|entries| {
+                Self::execute(evidence, entries, reads, (scans, links), codes, handed)
+            });
             (replay, hand_out.join().expect("the thread that shards the commands does not panic"))
         });
         pieces.push(sorted?);
@@ -149,7 +156,8 @@ impl Replay {
         let mut replay = Self::default();
         let mut ledger = Ledger::with_room(evidence.placings, evidence.payments);
         let sampled = evidence.statuses.iter().map(|sample| sample.applied_index);
-        let scanned: BTreeSet<u64> = evidence.scans.values().map(|scan| scan.header.applied_index).collect();
+        let scanned: BTreeSet<u64> =
+            evidence.scans.values().map(|scan| scan.header.applied_index).collect();
         let wanted: BTreeSet<u64> = sampled.chain(scanned.iter().copied()).collect();
         let mut present = PresentCheck::new(std::mem::take(&mut reads.present_states));
         let mut feed = FeedCheck::new(std::mem::take(&mut reads.feed_pages), &evidence.shown);
@@ -171,7 +179,8 @@ impl Replay {
             let starts = entry.commands.iter().filter(|command| command.is_of_recovery_start());
             replay.recovery_starts.extend(starts.map(|command| (log_index, command.clone())));
             let term = entry.term;
-            let executed = execute(&mut ledger, log_index, entry.proposed_at_ms, entry.commands, &mut feed);
+            let executed =
+                execute(&mut ledger, log_index, entry.proposed_at_ms, entry.commands, &mut feed);
             let expired = expired(&ledger, log_index, &executed);
             present.entry(&ledger, log_index, &executed);
             handed.push(Executed { log_index, term, commands: executed, expired });
@@ -183,8 +192,17 @@ impl Replay {
             }
             if scanned.contains(&log_index) {
                 replay.reopened.insert(log_index, ledger.reopened_refunds());
-                for (node, scan) in evidence.distinct_scans().filter(|(_, scan)| scan.header.applied_index == log_index) {
-                    replay.records.merge(records::compare(&ledger, node, &scan.header, scans, links));
+                for (node, scan) in evidence
+                    .distinct_scans()
+                    .filter(|(_, scan)| scan.header.applied_index == log_index)
+                {
+                    replay.records.merge(records::compare(
+                        &ledger,
+                        node,
+                        &scan.header,
+                        scans,
+                        links,
+                    ));
                 }
             }
         }
@@ -192,7 +210,9 @@ impl Replay {
         drop(handed);
         replay.present_states = present.finish();
         replay.present_states.merge(feed.finish(log.last_index()));
-        let beyond = evidence.distinct_scans().filter(|(_, scan)| log.entry(scan.header.applied_index).is_none());
+        let beyond = evidence
+            .distinct_scans()
+            .filter(|(_, scan)| log.entry(scan.header.applied_index).is_none());
         replay.scans_beyond = beyond.map(|(node, _)| node).collect();
         replay.check_last_reads(evidence, &mut ledger, reads, codes)?;
         // Freeing millions of records takes a second, so do it in the background.
@@ -234,13 +254,15 @@ impl Replay {
         let resumed = self.pages.resume(ledger, read);
         let fault = if let Request::Query(query) = &read.request {
             ledger.index_accounts();
-            queries::mismatch(ledger, query, &read.read.answer, codes).or_else(|| reads::time_mismatch(ledger, &read.read))
+            queries::mismatch(ledger, query, &read.read.answer, codes)
+                .or_else(|| reads::time_mismatch(ledger, &read.read))
         } else {
             reads::mismatch(ledger, resumed.as_ref().unwrap_or(&read.request), &read.read, codes)
         };
         if let Some(fault) = fault {
             self.read_faults.push((read.op, read.index, fault));
-            self.wrong_refund_lists += u64::from(matches!(read.request, Request::ListRefundsDue { .. }));
+            self.wrong_refund_lists +=
+                u64::from(matches!(read.request, Request::ListRefundsDue { .. }));
         }
     }
 }
@@ -266,14 +288,21 @@ fn execute(
     executed.collect()
 }
 
-fn expired(ledger: &Ledger, log_index: u64, commands: &[(LoggedCommand, Reply)]) -> Vec<(OrderId, Expiry)> {
+fn expired(
+    ledger: &Ledger,
+    log_index: u64,
+    commands: &[(LoggedCommand, Reply)],
+) -> Vec<(OrderId, Expiry)> {
     let mut expired = Vec::new();
     for (offset, (_, reply)) in (0..).zip(commands) {
         let Answer::Expired { orders } = &reply.answer else { continue };
         let place = Place { log_index, offset };
         expired.extend(orders.iter().map(|id| {
             let order = &ledger.orders[id];
-            (*id, Expiry { place, window_ms: order.expires_at_ms.saturating_sub(order.placed_at_ms) })
+            (
+                *id,
+                Expiry { place, window_ms: order.expires_at_ms.saturating_sub(order.placed_at_ms) },
+            )
         }));
     }
     expired
@@ -303,8 +332,16 @@ mod tests {
         let (to, taken) = sync_channel(3 * BATCH_COMMANDS);
         let mut handed = BatchSender { to, entries: Vec::new(), commands: 0 };
         for _ in 0..=2 * BATCH_COMMANDS {
-            handed.push(Executed { log_index: 1, term: 1, commands: Vec::new(), expired: Vec::new() });
+            handed.push(Executed {
+                log_index: 1,
+                term: 1,
+                commands: Vec::new(),
+                expired: Vec::new(),
+            });
         }
-        assert_eq!(taken.try_iter().map(|entries| entries.len()).collect::<Vec<_>>(), [BATCH_COMMANDS; 2]);
+        assert_eq!(
+            taken.try_iter().map(|entries| entries.len()).collect::<Vec<_>>(),
+            [BATCH_COMMANDS; 2]
+        );
     }
 }

@@ -40,7 +40,12 @@ impl PresentCheck {
     }
 
     /// Takes each entry in log order, once `ledger` has executed it.
-    pub(super) fn entry(&mut self, ledger: &Ledger, log_index: u64, commands: &[(LoggedCommand, Reply)]) {
+    pub(super) fn entry(
+        &mut self,
+        ledger: &Ledger,
+        log_index: u64,
+        commands: &[(LoggedCommand, Reply)],
+    ) {
         for (command, reply) in commands {
             match self.firsts.get_mut(&reply.place) {
                 Some(first) if reply.replayed => first.is_repeated = true,
@@ -48,22 +53,33 @@ impl PresentCheck {
                 None => {}
             }
         }
-        while let Some((place, seen)) = self.states.pop_if(|(_, state)| state.read_index <= log_index) {
+        while let Some((place, seen)) =
+            self.states.pop_if(|(_, state)| state.read_index <= log_index)
+        {
             let First { subject, is_repeated } = &self.firsts[&place];
             self.finding.checked += 1;
             let fault = match subject {
-                _ if !is_repeated || seen.read_index < log_index => Some("is from before the repeat".to_owned()),
-                Some(subject) => subject.difference(ledger, seen).map(|part| format!("has the wrong {part}: {seen:?}")),
+                _ if !is_repeated || seen.read_index < log_index => {
+                    Some("is from before the repeat".to_owned())
+                }
+                Some(subject) => subject
+                    .difference(ledger, seen)
+                    .map(|part| format!("has the wrong {part}: {seen:?}")),
                 None => None,
             };
             if let Some(fault) = fault {
-                self.finding.violated(&[], Some(log_index), || format!("the present state in a repeat of {place} {fault}"));
+                self.finding.violated(&[], Some(log_index), || {
+                    format!("the present state in a repeat of {place} {fault}")
+                });
             }
         }
     }
 
     pub(super) fn finish(mut self) -> Finding {
-        self.finding.doubt(self.states.len() as u64, "present states have an index beyond the exported log");
+        self.finding.doubt(
+            self.states.len() as u64,
+            "present states have an index beyond the exported log",
+        );
         self.finding
     }
 }
@@ -85,10 +101,13 @@ impl Subject {
                 | Request::VoidForSellerFault { order },
                 _,
             ) => Self::Order(*order, None),
-            (Request::RecordPayment { payment, .. }, _) => Self::Payment(payment.clone(), Some(reply.place)),
-            (Request::SettleRefund { payment, .. } | Request::ReversePayment { payment, .. }, _) => {
-                Self::Payment(payment.clone(), None)
+            (Request::RecordPayment { payment, .. }, _) => {
+                Self::Payment(payment.clone(), Some(reply.place))
             }
+            (
+                Request::SettleRefund { payment, .. } | Request::ReversePayment { payment, .. },
+                _,
+            ) => Self::Payment(payment.clone(), None),
             _ => return None,
         })
     }
@@ -96,13 +115,19 @@ impl Subject {
     /// The first part in which `seen` differs from the ledger.
     fn difference(&self, ledger: &Ledger, seen: PresentState) -> Option<&'static str> {
         let payment_at = |name, recorded: Option<Place>| {
-            ledger.find_payment(name).filter(|(_, payment)| recorded.is_none_or(|place| payment.recorded == place))
+            ledger
+                .find_payment(name)
+                .filter(|(_, payment)| recorded.is_none_or(|place| payment.recorded == place))
         };
         let (order, payment, serial) = match self {
             Self::Order(id, serial) => {
                 let order = ledger.orders.get(id);
                 let issued = order.and_then(|order| order.issued.as_ref());
-                (order, issued.and_then(|issued| payment_at(&issued.paid_by, Some(issued.place))), *serial)
+                (
+                    order,
+                    issued.and_then(|issued| payment_at(&issued.paid_by, Some(issued.place))),
+                    *serial,
+                )
             }
             Self::Payment(name, recorded) => {
                 // Once its entry is undone, the name may stand for a later payment, or for none.
@@ -117,17 +142,24 @@ impl Subject {
         let payment = payment.map(|(name, payment)| PresentPayment {
             reversed_idr: payment.reversals.iter().map(|reversal| reversal.effect.amount_idr).sum(),
             disputed: ledger.open_disputes(name).next().is_some(),
-            refund: ledger
-                .refunds
-                .get(name)
-                .map(|refund| PresentRefund { state: ledger.payout_of(name).state.into(), amount_idr: refund.amount_idr }),
+            refund: ledger.refunds.get(name).map(|refund| PresentRefund {
+                state: ledger.payout_of(name).state.into(),
+                amount_idr: refund.amount_idr,
+            }),
         });
         let stamp = serial.map(|serial| PresentStamp {
             status: SerialStatus::Stamped.into(),
-            seals: ledger.seals().get(&serial).map_or(0, |files| u32::try_from(files.len()).unwrap_or(u32::MAX)),
+            seals: ledger
+                .seals()
+                .get(&serial)
+                .map_or(0, |files| u32::try_from(files.len()).unwrap_or(u32::MAX)),
         });
         let parts = [
-            ("order", seen.order.map(|order| (wire::order_state(order.state), order.unused as usize)) == order),
+            (
+                "order",
+                seen.order.map(|order| (wire::order_state(order.state), order.unused as usize))
+                    == order,
+            ),
             ("payment", seen.payment == payment),
             ("stamp", seen.stamp == stamp),
         ];
@@ -147,12 +179,29 @@ mod tests {
         let capacity = 9;
         let face_value_idr = 10_000;
         let payment_window_ms = 1_000;
-        let open = Request::OpenSeries { series: SERIES, first_number: 1, capacity, face_value_idr, payment_window_ms };
-        let pay = Request::RecordPayment { payment: name("one"), order: ORDER, amount_idr: AMOUNT_IDR, details: None };
+        let open = Request::OpenSeries {
+            series: SERIES,
+            first_number: 1,
+            capacity,
+            face_value_idr,
+            payment_window_ms,
+        };
+        let pay = Request::RecordPayment {
+            payment: name("one"),
+            order: ORDER,
+            amount_idr: AMOUNT_IDR,
+            details: None,
+        };
         let mut ledger = Ledger::default();
         let mut check = PresentCheck::new(vec![(at(2), seen)]);
         for (log_index, request) in (1..).zip([open, place(3), place(3), pay]) {
-            let executed = execute(&mut ledger, log_index, 0, vec![LoggedCommand::Client(request)], &mut Default::default());
+            let executed = execute(
+                &mut ledger,
+                log_index,
+                0,
+                vec![LoggedCommand::Client(request)],
+                &mut Default::default(),
+            );
             check.entry(&ledger, log_index, &executed);
         }
         let finding = check.finish().conclude();
@@ -173,10 +222,20 @@ mod tests {
             (state(4, OrderState::AwaitingPayment, 0, None), "the wrong order"),
             (state(4, OrderState::Issued, 2, paid), "the wrong order"),
             (state(4, OrderState::Issued, 3, None), "the wrong payment"),
-            (PresentState { stamp: Some(PresentStamp::default()), ..state(4, OrderState::Issued, 3, paid) }, "the wrong stamp"),
+            (
+                PresentState {
+                    stamp: Some(PresentStamp::default()),
+                    ..state(4, OrderState::Issued, 3, paid)
+                },
+                "the wrong stamp",
+            ),
             (state(5, OrderState::Issued, 3, paid), "beyond the exported log"),
         ] {
-            assert!(matches!(&faults(seen)[..], [fault] if fault.contains(expected)), "{expected}: {:?}", faults(seen));
+            assert!(
+                matches!(&faults(seen)[..], [fault] if fault.contains(expected)),
+                "{expected}: {:?}",
+                faults(seen)
+            );
         }
     }
 }

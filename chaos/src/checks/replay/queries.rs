@@ -5,17 +5,23 @@ mod console;
 use super::differences::{order_difference, whole_refund_difference};
 use super::reads::serial_mismatch;
 use crate::history::{
-    Digest, OrderId, OrderSeen, OrderState, Query, ReadAnswer, RefundSeen, Report, SeriesCode, SeriesSeen, StampSeen,
-    StockSeen, Text, order_text,
+    Digest, OrderId, OrderSeen, OrderState, Query, ReadAnswer, RefundSeen, Report, SeriesCode,
+    SeriesSeen, StampSeen, StockSeen, Text, order_text,
 };
 use crate::model::serial_code::SerialCodes;
 use crate::model::{Ledger, Order, Series};
 
 /// The ledger's accounts must be indexed.
-pub(super) fn mismatch(ledger: &Ledger, query: &Query, answer: &ReadAnswer, codes: &SerialCodes) -> Option<String> {
+pub(super) fn mismatch(
+    ledger: &Ledger,
+    query: &Query,
+    answer: &ReadAnswer,
+    codes: &SerialCodes,
+) -> Option<String> {
     let report = match (query, answer) {
         (Query::CheckStamp { code, document, .. }, _) => {
-            let Some(stamp) = codes.read(code).filter(|_| *answer != ReadAnswer::SerialForged) else {
+            let Some(stamp) = codes.read(code).filter(|_| *answer != ReadAnswer::SerialForged)
+            else {
                 return Some(format!("code {code} is genuine, but was reported as forged"));
             };
             return serial_mismatch(ledger, stamp, Some(document), answer);
@@ -31,8 +37,12 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, answer: &ReadAnswer, code
         _ => return Some("the response is of a different kind than the request".into()),
     };
     let expected = match (query, report) {
-        (Query::GetBalance { account, .. } | Query::GetAccount { account }, _) => balance(ledger, account),
-        (Query::GetStock { .. }, _) => Report::Stock { series: by_code(ledger).map(stock).collect() },
+        (Query::GetBalance { account, .. } | Query::GetAccount { account }, _) => {
+            balance(ledger, account)
+        }
+        (Query::GetStock { .. }, _) => {
+            Report::Stock { series: by_code(ledger).map(stock).collect() }
+        }
         (Query::ListSeries, _) => Report::Series { series: by_code(ledger).map(counts).collect() },
         (Query::GetRefundPolicy, _) => Report::RefundPolicy { policy: ledger.refund_policy() },
         (
@@ -40,19 +50,33 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, answer: &ReadAnswer, code
             Report::Stamps { stamps, next_page_token },
         ) => {
             let all = account_stamps(ledger, account, (*document, reference), codes);
-            let from = all.iter().position(|stamp| Some(&stamp.code) == after.as_ref()).map_or(0, |at| at + 1);
+            let from = all
+                .iter()
+                .position(|stamp| Some(&stamp.code) == after.as_ref())
+                .map_or(0, |at| at + 1);
             return page_mismatch(&all[from..], stamps, (*page_size, next_page_token), differs);
         }
-        (Query::ListUsedStamps { account, page_size }, Report::Stamps { stamps, next_page_token }) => {
+        (
+            Query::ListUsedStamps { account, page_size },
+            Report::Stamps { stamps, next_page_token },
+        ) => {
             let all = account_stamps(ledger, account, (None, &Text::new()), codes);
             return page_mismatch(&all, stamps, (*page_size, next_page_token), differs);
         }
         (Query::ListRefunds { page_size }, Report::Refunds { refunds, next_page_token }) => {
             let expected: Vec<_> = ledger.refunds_due.values().take(refunds.len() + 1).collect();
-            return page_mismatch(&expected, refunds, (*page_size, next_page_token), |name, seen: &RefundSeen| {
-                let field = whole_refund_difference(ledger, name, seen)?;
-                Some(format!("the refund of payment {}: {field} differs from the ledger", name.payment_id))
-            });
+            return page_mismatch(
+                &expected,
+                refunds,
+                (*page_size, next_page_token),
+                |name, seen: &RefundSeen| {
+                    let field = whole_refund_difference(ledger, name, seen)?;
+                    Some(format!(
+                        "the refund of payment {}: {field} differs from the ledger",
+                        name.payment_id
+                    ))
+                },
+            );
         }
         _ => return console::mismatch(ledger, query, report),
     };
@@ -60,7 +84,9 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, answer: &ReadAnswer, code
 }
 
 fn differs<T: PartialEq + std::fmt::Debug>(expected: &T, seen: &T) -> Option<String> {
-    (expected != seen).then(|| format!("the ledger at the read's index gives {expected:?}; the response was {seen:?}"))
+    (expected != seen).then(|| {
+        format!("the ledger at the read's index gives {expected:?}; the response was {seen:?}")
+    })
 }
 
 /// A page is a prefix of what remains of its list. It may be short unless it is the last.
@@ -73,8 +99,14 @@ fn page_mismatch<Expected, Seen>(
     let shown = page.len();
     let left = remaining.len();
     remaining.iter().zip(page).find_map(|(expected, seen)| mismatch(expected, seen)).or_else(|| {
-        let is_wrong = shown > left.min(page_size as usize) || (shown < left && next_page_token.is_empty());
-        is_wrong.then(|| format!("a page of size {page_size} has {shown} items, but at least {left} remain in the ledger"))
+        let is_wrong =
+            shown > left.min(page_size as usize) || (shown < left && next_page_token.is_empty());
+        is_wrong.then(|| {
+            format!(
+                "a page of size {page_size} has {shown} items, but at least {left} remain in the \
+                 ledger"
+            )
+        })
     })
 }
 
@@ -91,7 +123,8 @@ fn account_orders<'a>(
     after: Option<OrderId>,
 ) -> Vec<(OrderId, &'a Order)> {
     let older = ledger.orders_of(account).take_while(|(id, _)| Some(*id) != after);
-    let mut orders: Vec<_> = older.filter(|(_, order)| states.is_empty() || states.contains(&order.state)).collect();
+    let mut orders: Vec<_> =
+        older.filter(|(_, order)| states.is_empty() || states.contains(&order.state)).collect();
     orders.reverse();
     orders
 }
@@ -100,7 +133,8 @@ fn balance(ledger: &Ledger, account: &Text) -> Report {
     let mut series = std::collections::BTreeMap::new();
     for (_, order) in ledger.orders_of(account) {
         let used = order.issued.as_ref().map_or(0, |issued| issued.documents.len());
-        *series.entry(order.series).or_default() += u64::from(order.valid_stamps()).saturating_sub(used as u64);
+        *series.entry(order.series).or_default() +=
+            u64::from(order.valid_stamps()).saturating_sub(used as u64);
     }
     series.retain(|_, unused| *unused > 0);
     Report::Balance { unused: series.values().sum(), series: series.into_iter().collect() }
@@ -119,16 +153,33 @@ fn account_stamps(
         for (number, (key, stamped)) in (issued.first_number..).zip(&issued.documents) {
             let (document, reference) = ledger.document_of(key);
             let series = order.series;
-            if only_document.is_some_and(|it| it != document) || !(only_reference.is_empty() || only_reference == reference) {
+            if only_document.is_some_and(|it| it != document)
+                || !(only_reference.is_empty() || only_reference == reference)
+            {
                 continue;
             }
-            let files = ledger.seals().get(&(series, number)).into_iter().flatten().map(|(file, _)| *file).collect();
+            let files = ledger
+                .seals()
+                .get(&(series, number))
+                .into_iter()
+                .flatten()
+                .map(|(file, _)| *file)
+                .collect();
             let code = codes.code(series, number).into();
             let reference = reference.into();
             let stamped_at_ms = stamped.at_ms;
             stamps.push((
                 stamped.place,
-                StampSeen { order: id, series, number, code, document, reference, stamped_at_ms, files },
+                StampSeen {
+                    order: id,
+                    series,
+                    number,
+                    code,
+                    document,
+                    reference,
+                    stamped_at_ms,
+                    files,
+                },
             ));
         }
     }
@@ -141,15 +192,31 @@ fn account_stamps(
 }
 
 fn by_code(ledger: &Ledger) -> impl Iterator<Item = (SeriesCode, &Series)> {
-    ledger.series.iter().map(|(code, series)| (*code, series)).collect::<std::collections::BTreeMap<_, _>>().into_iter()
+    ledger
+        .series
+        .iter()
+        .map(|(code, series)| (*code, series))
+        .collect::<std::collections::BTreeMap<_, _>>()
+        .into_iter()
 }
 
 fn stock((series, it): (SeriesCode, &Series)) -> StockSeen {
-    StockSeen { series, free: it.free(), face_value_idr: it.face_value_idr, payment_window_ms: it.payment_window_ms }
+    StockSeen {
+        series,
+        free: it.free(),
+        face_value_idr: it.face_value_idr,
+        payment_window_ms: it.payment_window_ms,
+    }
 }
 
 fn counts((series, it): (SeriesCode, &Series)) -> SeriesSeen {
-    SeriesSeen { series, capacity: it.capacity, issued: it.issued, voided: it.voided, reserved: it.reserved }
+    SeriesSeen {
+        series,
+        capacity: it.capacity,
+        issued: it.issued,
+        voided: it.voided,
+        reserved: it.reserved,
+    }
 }
 
 #[cfg(test)]
@@ -164,21 +231,44 @@ mod tests {
     pub(super) fn ledger() -> Ledger {
         let payment = PaymentName { gateway: "xendit".into(), payment_id: "p".into() };
         let requests = [
-            Request::OpenSeries { series: SERIES, first_number: 100, capacity: 9, face_value_idr: 10, payment_window_ms: 50 },
-            Request::PlaceOrder { order: [1; 16], account: "a".into(), series: SERIES, quantity: 3 },
+            Request::OpenSeries {
+                series: SERIES,
+                first_number: 100,
+                capacity: 9,
+                face_value_idr: 10,
+                payment_window_ms: 50,
+            },
+            Request::PlaceOrder {
+                order: [1; 16],
+                account: "a".into(),
+                series: SERIES,
+                quantity: 3,
+            },
             Request::RecordPayment { payment, order: [1; 16], amount_idr: 30, details: None },
         ];
-        let stamp = |nth| DocumentCommand::FromAccount { account: "a".into(), document: [nth; 32], reference: "".into() };
+        let stamp = |nth| DocumentCommand::FromAccount {
+            account: "a".into(),
+            document: [nth; 32],
+            reference: "".into(),
+        };
         let stamps = [7, 8].map(|nth| LoggedCommand::Document(Box::new(stamp(nth))));
         let mut ledger = Ledger::default();
-        for (log_index, command) in (1..).zip(requests.into_iter().map(LoggedCommand::Client).chain(stamps)) {
+        for (log_index, command) in
+            (1..).zip(requests.into_iter().map(LoggedCommand::Client).chain(stamps))
+        {
             ledger.apply(Place { log_index, offset: 0 }, 5, &command);
         }
         ledger
     }
 
     fn is_right(query: &Query, report: Report) -> bool {
-        mismatch(&ledger(), query, &ReadAnswer::Report(Box::new(report)), &SerialCodes::new([0; 32])).is_none()
+        mismatch(
+            &ledger(),
+            query,
+            &ReadAnswer::Report(Box::new(report)),
+            &SerialCodes::new([0; 32]),
+        )
+        .is_none()
     }
 
     #[test]
@@ -187,24 +277,46 @@ mod tests {
         let balance = |unused| Report::Balance { unused, series: vec![(SERIES, unused)] };
         let query = Query::GetBalance { account: "a".into(), consistency };
         assert_eq!([1, 2].map(|unused| is_right(&query, balance(unused))), [true, false]);
-        let stock = |free| vec![StockSeen { series: SERIES, free, face_value_idr: 10, payment_window_ms: 50 }];
+        let stock = |free| {
+            vec![StockSeen { series: SERIES, free, face_value_idr: 10, payment_window_ms: 50 }]
+        };
         assert_eq!(
-            [6, 9].map(|free| is_right(&Query::GetStock { consistency }, Report::Stock { series: stock(free) })),
+            [6, 9].map(|free| is_right(
+                &Query::GetStock { consistency },
+                Report::Stock { series: stock(free) }
+            )),
             [true, false]
         );
     }
 
     #[test]
     fn list_of_stamps_may_not_skip_repeat_or_end_early() {
-        let stamps = account_stamps(&ledger(), &"a".into(), (None, &"".into()), &SerialCodes::new([0; 32]));
-        assert_eq!(stamps.iter().map(|stamp| (stamp.number, stamp.document[0])).collect::<Vec<_>>(), [(101, 8), (100, 7)]);
+        let stamps =
+            account_stamps(&ledger(), &"a".into(), (None, &"".into()), &SerialCodes::new([0; 32]));
+        assert_eq!(
+            stamps.iter().map(|stamp| (stamp.number, stamp.document[0])).collect::<Vec<_>>(),
+            [(101, 8), (100, 7)]
+        );
         let page = |after: Option<usize>, shown: usize, next: &str| {
             let account = "a".into();
             let reference = "".into();
             let page_token = "".into();
             let after = after.map(|at| stamps[at].code.clone());
-            let query = Query::ListAccountStamps { account, document: None, reference, page_size: 1, page_token, after };
-            is_right(&query, Report::Stamps { stamps: vec![stamps[shown].clone()], next_page_token: next.into() })
+            let query = Query::ListAccountStamps {
+                account,
+                document: None,
+                reference,
+                page_size: 1,
+                page_token,
+                after,
+            };
+            is_right(
+                &query,
+                Report::Stamps {
+                    stamps: vec![stamps[shown].clone()],
+                    next_page_token: next.into(),
+                },
+            )
         };
         assert!(page(None, 0, "more") && page(Some(0), 1, ""));
         assert_eq!([page(None, 1, ""), page(Some(0), 0, "more"), page(None, 0, "")], [false; 3]);

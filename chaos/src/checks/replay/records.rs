@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::differences::{order_difference, policy_difference, whole_payment_difference, whole_refund_difference};
+use super::differences::{
+    order_difference, policy_difference, whole_payment_difference, whole_refund_difference,
+};
 use crate::checks::Finding;
 use crate::checks::evidence::{Common, ScanSorter, Scanned, ShardKeys};
 use crate::history::{Digest, OrderId, OrderSeen, PaymentName, Place, StampingSeen, wire};
@@ -13,11 +15,18 @@ use crate::util::hash::{Map, Set};
 /// Compares in both directions: every scanned record is in the model, and every record of the model
 /// was scanned. A scan that cannot be read to its end gives an empty finding, because it is a gap
 /// in the evidence.
-pub(crate) fn compare(ledger: &Ledger, node: u16, header: &ScanHeader, scans: &mut ScanSorter, links: &ShardKeys) -> Finding {
+pub(crate) fn compare(
+    ledger: &Ledger,
+    node: u16,
+    header: &ScanHeader,
+    scans: &mut ScanSorter,
+    links: &ShardKeys,
+) -> Finding {
     let mut there = Presence::new(ledger);
     let mut finding = Finding::default();
     let mut faults = Mismatches { finding: &mut finding, node, index: header.applied_index };
-    let Some(common) = scans.sort(node, links, |records| there.compare(records, &mut faults)) else {
+    let Some(common) = scans.sort(node, links, |records| there.compare(records, &mut faults))
+    else {
         return Finding::default();
     };
     report_missing(ledger, &there, &mut faults);
@@ -41,7 +50,9 @@ impl Mismatches<'_> {
     fn scanned(&mut self, difference: Option<Option<&str>>, name: impl FnOnce() -> String) {
         match difference {
             None => self.add(|| format!("{} is in the scan, but not in the log", name())),
-            Some(Some(field)) => self.add(|| format!("{}: {field} differs from the replayed log", name())),
+            Some(Some(field)) => {
+                self.add(|| format!("{}: {field} differs from the replayed log", name()))
+            }
             Some(None) => {}
         }
     }
@@ -64,7 +75,9 @@ fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &
         faults.scanned(difference, || format!("policy {}", seen.version));
     }
     for (version, _) in policies() {
-        faults.modelled(scan.policies.iter().any(|seen| seen.version == version), || format!("policy {version}"));
+        faults.modelled(scan.policies.iter().any(|seen| seen.version == version), || {
+            format!("policy {version}")
+        });
     }
     compare_origins(ledger, &scan.unusual_stampings, faults);
     compare_approvals(ledger, &scan.approvals, faults);
@@ -77,28 +90,48 @@ fn compare_common(ledger: &Ledger, header: &ScanHeader, scan: &Common, faults: &
         }
     }
     if scan.series.len() != ledger.series.len() {
-        faults.add(|| format!("the scan has {} series, but the log has {}", scan.series.len(), ledger.series.len()));
+        faults.add(|| {
+            format!(
+                "the scan has {} series, but the log has {}",
+                scan.series.len(),
+                ledger.series.len()
+            )
+        });
     }
     let restored_at = header.totals.as_ref().map_or(0, |totals| totals.restored_at_index);
     if restored_at != ledger.restored_at_index {
-        faults
-            .add(|| format!("the ledger was restored at index {restored_at}, but the log gives {}", ledger.restored_at_index));
+        faults.add(|| {
+            format!(
+                "the ledger was restored at index {restored_at}, but the log gives {}",
+                ledger.restored_at_index
+            )
+        });
     }
     let time_ms = header.totals.as_ref().map(|totals| totals.ledger_time_ms);
     if time_ms != Some(ledger.now_ms) {
-        faults.add(|| format!("the ledger's time is {time_ms:?}, but the log gives {}", ledger.now_ms));
+        faults.add(|| {
+            format!("the ledger's time is {time_ms:?}, but the log gives {}", ledger.now_ms)
+        });
     }
 }
 
 /// Compares what only a recovery gives to a stamping: its origin, and other serials.
 fn compare_origins(ledger: &Ledger, scanned: &[admin::Stamping], faults: &mut Mismatches) {
-    let mut scanned: Map<_, _> = scanned.iter().filter_map(|seen| Some((wire::stamping(seen)?.0, seen))).collect();
+    let mut scanned: Map<_, _> =
+        scanned.iter().filter_map(|seen| Some((wire::stamping(seen)?.0, seen))).collect();
     for (key @ (order, _), model) in ledger.unusual_stampings() {
         let others = || {
-            model.others.iter().map(|(code, number)| admin::StampSerial { series_code: series_text(*code), number: *number })
+            model.others.iter().map(|(code, number)| admin::StampSerial {
+                series_code: series_text(*code),
+                number: *number,
+            })
         };
-        let is_same = |seen: &admin::Stamping| seen.origin() == model.origin && seen.other_serials.iter().cloned().eq(others());
-        faults.modelled(scanned.remove(key).is_some_and(is_same), || format!("the origin of {}", stamping_name(*order)));
+        let is_same = |seen: &admin::Stamping| {
+            seen.origin() == model.origin && seen.other_serials.iter().cloned().eq(others())
+        };
+        faults.modelled(scanned.remove(key).is_some_and(is_same), || {
+            format!("the origin of {}", stamping_name(*order))
+        });
     }
     for (order, _) in scanned.into_keys() {
         faults.scanned(None, || format!("the origin of {}", stamping_name(order)));
@@ -107,8 +140,10 @@ fn compare_origins(ledger: &Ledger, scanned: &[admin::Stamping], faults: &mut Mi
 
 fn compare_approvals(ledger: &Ledger, scanned: &[admin::Approval], faults: &mut Mismatches) {
     let name = |id: &PaymentName| format!("the approval for {}", payment_name(id));
-    let mut scanned: Map<_, _> =
-        scanned.iter().map(|seen| (wire::payment_name(&seen.payment.clone().unwrap_or_default()), seen)).collect();
+    let mut scanned: Map<_, _> = scanned
+        .iter()
+        .map(|seen| (wire::payment_name(&seen.payment.clone().unwrap_or_default()), seen))
+        .collect();
     for (id, (entry, at)) in ledger.approvals() {
         let is_same = |seen: &admin::Approval| {
             (seen.entry.as_ref(), seen.position.map(wire::place), seen.approved_at_ms)
@@ -122,10 +157,15 @@ fn compare_approvals(ledger: &Ledger, scanned: &[admin::Approval], faults: &mut 
 }
 
 fn compare_seals(ledger: &Ledger, scanned: &[admin::Seals], faults: &mut Mismatches) {
-    let name = |(series, number): &(String, u64)| format!("the list of seals of stamp {series}/{number}");
+    let name =
+        |(series, number): &(String, u64)| format!("the list of seals of stamp {series}/{number}");
     let mut files: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for seal in scanned.iter().flat_map(|seals| &seals.files) {
-        let seen = (wire::digest(&seal.sealed_sha256), seal.position.map(wire::place), seal.recorded_at_ms);
+        let seen = (
+            wire::digest(&seal.sealed_sha256),
+            seal.position.map(wire::place),
+            seal.recorded_at_ms,
+        );
         files.entry((seal.series_code.clone(), seal.number)).or_default().push(seen);
     }
     for ((series, number), model) in ledger.seals() {
@@ -153,7 +193,14 @@ impl<'a> Presence<'a> {
     fn new(ledger: &'a Ledger) -> Self {
         let orders = vec![false; ledger.orders.len()];
         let payments = vec![false; ledger.payments.len()];
-        Self { ledger, orders, payments, refunds: Set::default(), stampings: Set::default(), corrections: Set::default() }
+        Self {
+            ledger,
+            orders,
+            payments,
+            refunds: Set::default(),
+            stampings: Set::default(),
+            corrections: Set::default(),
+        }
     }
 
     fn compare(&mut self, records: &[Scanned], faults: &mut Mismatches) {
@@ -169,29 +216,40 @@ impl<'a> Presence<'a> {
             match record {
                 Scanned::Order(seen) => {
                     let model = row.inspect(|row| self.orders[*row] = true).map(|row| &orders[row]);
-                    faults.scanned(model.map(|model| order_difference(seen.order, model, seen)), || order_name(seen.order));
+                    faults.scanned(
+                        model.map(|model| order_difference(seen.order, model, seen)),
+                        || order_name(seen.order),
+                    );
                 }
                 Scanned::Payment(seen) => {
                     let name = &seen.payment;
-                    let model = row.inspect(|row| self.payments[*row] = true).map(|row| &payments[row]);
-                    faults
-                        .scanned(model.map(|model| whole_payment_difference(self.ledger, model, seen)), || payment_name(name));
+                    let model =
+                        row.inspect(|row| self.payments[*row] = true).map(|row| &payments[row]);
+                    faults.scanned(
+                        model.map(|model| whole_payment_difference(self.ledger, model, seen)),
+                        || payment_name(name),
+                    );
                 }
                 Scanned::Refund(seen) => {
                     let name = &seen.payment;
-                    faults.scanned(refunds.get(name).map(|_| whole_refund_difference(self.ledger, name, seen)), || {
-                        refund_name(name)
-                    });
+                    faults.scanned(
+                        refunds.get(name).map(|_| whole_refund_difference(self.ledger, name, seen)),
+                        || refund_name(name),
+                    );
                     self.refunds.insert(name.clone());
                 }
                 Scanned::Stamping(order, document, seen) => {
                     let model = self.ledger.stamping(*order, document).as_ref().map(as_scanned);
-                    let difference = model.map(|model| (model != *seen).then_some("the serial, its position or its time"));
+                    let difference = model.map(|model| {
+                        (model != *seen).then_some("the serial, its position or its time")
+                    });
                     faults.scanned(difference, || stamping_name(*order));
                     self.stampings.insert((*order, *document));
                 }
                 Scanned::Correction(seen) => {
-                    let difference = corrections.get(&seen.entry).map(|model| (model != seen).then_some("its content"));
+                    let difference = corrections
+                        .get(&seen.entry)
+                        .map(|model| (model != seen).then_some("its content"));
                     faults.scanned(difference, || correction_name(seen.entry));
                     self.corrections.insert(seen.entry);
                 }
@@ -238,7 +296,9 @@ fn stamping_name(id: OrderId) -> String {
     format!("a stamp of {} on a document", order_name(id))
 }
 
-const fn as_scanned(&Stamping { serial: (series, number), stamped, .. }: &Stamping) -> StampingSeen {
+const fn as_scanned(
+    &Stamping { serial: (series, number), stamped, .. }: &Stamping,
+) -> StampingSeen {
     StampingSeen { series, number, place: stamped.place, stamped_at_ms: stamped.at_ms }
 }
 
@@ -246,10 +306,15 @@ fn same_series(model: &Series, seen: &admin::Series) -> bool {
     let opened = seen.opened.map(wire::place);
     let terms = (model.first_number, model.capacity, model.face_value_idr, model.payment_window_ms);
     terms == (seen.first_number, seen.capacity, seen.face_value_idr, seen.payment_window_ms)
-        && (model.issued, model.voided, model.reserved, Some(model.opened)) == (seen.issued, seen.voided, seen.reserved, opened)
+        && (model.issued, model.voided, model.reserved, Some(model.opened))
+            == (seen.issued, seen.voided, seen.reserved, opened)
         && (model.recovery.ceiling, model.recovery.replacements, model.recovery.restored)
             == (seen.ceiling, seen.replacements, seen.restored)
-        && model.gaps.iter().cloned().eq(seen.gaps.iter().map(|gap| gap.first_number..gap.end_number))
+        && model
+            .gaps
+            .iter()
+            .cloned()
+            .eq(seen.gaps.iter().map(|gap| gap.first_number..gap.end_number))
 }
 
 #[cfg(test)]
@@ -263,7 +328,11 @@ mod tests {
     #[test]
     fn seals_are_compared_in_both_directions() {
         let mut ledger = ledger();
-        ledger.apply(at(10), 100, &LoggedCommand::Client(Request::StampDocument { order: ORDER, document: [7; 32] }));
+        ledger.apply(
+            at(10),
+            100,
+            &LoggedCommand::Client(Request::StampDocument { order: ORDER, document: [7; 32] }),
+        );
         let serial @ (series, number) = ledger.stamping(ORDER, &[7; 32]).unwrap().serial;
         let record = DocumentCommand::RecordSeal { serial, document: [7; 32], file: [8; 32] };
         ledger.apply(at(11), 100, &LoggedCommand::Document(Box::new(record)));
@@ -277,21 +346,34 @@ mod tests {
         let violations = |files: &[&admin::Seal]| {
             let mut finding = Finding::default();
             let files = files.iter().copied().cloned().collect();
-            compare_seals(&ledger, &[admin::Seals { files }], &mut Mismatches { finding: &mut finding, node: 2, index: 11 });
+            compare_seals(
+                &ledger,
+                &[admin::Seals { files }],
+                &mut Mismatches { finding: &mut finding, node: 2, index: 11 },
+            );
             finding.violations
         };
         let other_file = admin::Seal { sealed_sha256: vec![9; 32], ..seal.clone() };
         let other_stamp = admin::Seal { number: number + 1, ..seal.clone() };
-        let scans: [&[_]; 5] = [&[&seal], &[], &[&other_file], &[&seal, &other_file], &[&seal, &other_stamp]];
+        let scans: [&[_]; 5] =
+            [&[&seal], &[], &[&other_file], &[&seal, &other_file], &[&seal, &other_stamp]];
         assert_eq!(scans.map(violations), [0, 1, 1, 1, 1]);
     }
 
     #[test]
     fn each_missing_record_is_named() {
         let mut ledger = ledger();
-        ledger.apply(at(10), 100, &LoggedCommand::Client(Request::StampDocument { order: ORDER, document: [7; 32] }));
+        ledger.apply(
+            at(10),
+            100,
+            &LoggedCommand::Client(Request::StampDocument { order: ORDER, document: [7; 32] }),
+        );
         let mut finding = Finding::default();
-        report_missing(&ledger, &Presence::new(&ledger), &mut Mismatches { finding: &mut finding, node: 2, index: 10 });
+        report_missing(
+            &ledger,
+            &Presence::new(&ledger),
+            &mut Mismatches { finding: &mut finding, node: 2, index: 10 },
+        );
         let names = [
             &format!("order {}", order_text(ORDER)),
             &format!("a stamp of order {} on a document", order_text(ORDER)),
@@ -303,6 +385,9 @@ mod tests {
             "the refund of payment two",
         ];
         let messages: Vec<String> = finding.shown.into_iter().map(|shown| shown.text).collect();
-        assert_eq!(messages, names.map(|name| format!("node 2: {name} is in the log, but not in the scan")));
+        assert_eq!(
+            messages,
+            names.map(|name| format!("node 2: {name} is in the log, but not in the scan"))
+        );
     }
 }

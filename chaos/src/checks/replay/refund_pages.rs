@@ -18,22 +18,36 @@ impl RefundPages {
     /// Returns the request with `after` moved past what its earlier pages passed over. `None` for
     /// any other read. Reads must come in the order of their indexes.
     pub(super) fn resume(&mut self, ledger: &Ledger, read: &ReadAt) -> Option<Request> {
-        let (Request::ListRefundsDue { page_size, page_token, after }, ReadAnswer::RefundsDue { refunds, next_page_token }) =
-            (&read.request, &read.read.answer)
+        let (
+            Request::ListRefundsDue { page_size, page_token, after },
+            ReadAnswer::RefundsDue { refunds, next_page_token },
+        ) = (&read.request, &read.read.answer)
         else {
             return None;
         };
-        let behind = |after: Option<Place>| ledger.refunds_due.range((after.map_or(Unbounded, Excluded), Unbounded));
+        let behind = |after: Option<Place>| {
+            ledger.refunds_due.range((after.map_or(Unbounded, Excluded), Unbounded))
+        };
         let passed = self.0.get(page_token);
-        let is_passed = |due: &Place| Some(due) <= passed && refunds.first().is_none_or(|first| *due < first.due);
+        let is_passed = |due: &Place| {
+            Some(due) <= passed && refunds.first().is_none_or(|first| *due < first.due)
+        };
         let after = behind(*after).map(|(due, _)| *due).take_while(is_passed).last().or(*after);
         if !next_page_token.is_empty() {
             let last = refunds.last().map(|last| last.due).or(after);
-            let skipped = behind(last).take_while(|(_, name)| !ledger.is_payable_by_hand(name)).last();
-            let end = skipped.map(|(due, _)| *due).max(passed.copied()).max(self.0.get(next_page_token).copied());
+            let skipped =
+                behind(last).take_while(|(_, name)| !ledger.is_payable_by_hand(name)).last();
+            let end = skipped
+                .map(|(due, _)| *due)
+                .max(passed.copied())
+                .max(self.0.get(next_page_token).copied());
             self.0.extend(end.map(|end| (next_page_token.clone(), end)));
         }
-        Some(Request::ListRefundsDue { page_size: *page_size, page_token: page_token.clone(), after })
+        Some(Request::ListRefundsDue {
+            page_size: *page_size,
+            page_token: page_token.clone(),
+            after,
+        })
     }
 }
 
@@ -65,11 +79,20 @@ mod tests {
 
         /// `tokens` are those of the request and the response. A later page follows "two".
         fn is_right(&mut self, tokens: [&str; 2], listed: &[&str]) -> bool {
-            let refunds = listed.iter().map(|id| wire::refund(&scanned_refund(&self.0, &name(id))).unwrap()).collect();
+            let refunds = listed
+                .iter()
+                .map(|id| wire::refund(&scanned_refund(&self.0, &name(id))).unwrap())
+                .collect();
             let after = (!tokens[0].is_empty()).then(|| at(6));
-            let request = Request::ListRefundsDue { page_size: 3, page_token: tokens[0].into(), after };
+            let request =
+                Request::ListRefundsDue { page_size: 3, page_token: tokens[0].into(), after };
             let answer = ReadAnswer::RefundsDue { refunds, next_page_token: tokens[1].into() };
-            let read = ReadAt { index: 13, op: 1, request, read: Read { read_index: Some(13), ledger_time_ms: 100, answer } };
+            let read = ReadAt {
+                index: 13,
+                op: 1,
+                request,
+                read: Read { read_index: Some(13), ledger_time_ms: 100, answer },
+            };
             let request = self.1.resume(&self.0, &read).unwrap();
             mismatch(&self.0, &request, &read.read, &SerialCodes::new(KEY)).is_none()
         }
@@ -80,7 +103,10 @@ mod tests {
         let mut listing = Listing::new();
         assert!(listing.is_right(["", ""], &["two", "five"]));
         assert!(!listing.is_right(["", ""], &["two", "four", "five"]));
-        assert!(listing.is_right(["t", "u"], &[]), "a page may end among refunds that it passes over");
+        assert!(
+            listing.is_right(["t", "u"], &[]),
+            "a page may end among refunds that it passes over"
+        );
         assert!(!listing.is_right(["", "v"], &[]));
     }
 
@@ -89,7 +115,10 @@ mod tests {
         let mut listing = Listing::new();
         assert!(listing.is_right(["", "t"], &["two"]));
         listing.apply(13, Request::refund_step(&name("four"), RefundStep::Unclaim("b".into())));
-        assert!(listing.is_right(["t", ""], &["five"]) && listing.is_right(["t", ""], &["four", "five"]));
+        assert!(
+            listing.is_right(["t", ""], &["five"])
+                && listing.is_right(["t", ""], &["four", "five"])
+        );
         assert!(!listing.is_right(["t", ""], &[]) && !listing.is_right(["other", ""], &["five"]));
     }
 }

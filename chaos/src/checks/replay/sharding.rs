@@ -30,22 +30,38 @@ impl CommandSorter<'_> {
             match command {
                 LoggedCommand::Client(mut request) => {
                     request.use_first_id();
-                    shards.put(links.of_request(&request).unwrap_or(0), &Piece::Command(Command { place, request, reply }));
+                    shards.put(
+                        links.of_request(&request).unwrap_or(0),
+                        &Piece::Command(Command { place, request, reply }),
+                    );
                 }
                 LoggedCommand::Recovery(command) => {
                     let receipt = self.receipt_of(&command);
-                    let step = if let Answer::Recovered { steps, .. } = &reply.answer { steps.first() } else { None };
+                    let step = if let Answer::Recovered { steps, .. } = &reply.answer {
+                        steps.first()
+                    } else {
+                        None
+                    };
                     let request = receipt.as_ref().or(step.map(|(request, _)| request));
                     if let Some(shard) = request.and_then(|it| links.of_request(it)) {
                         shards.put(shard, &Piece::Recovery(place, receipt, reply));
                     }
                 }
                 LoggedCommand::Document(command) => {
-                    if let Some((order, command)) = as_plain_stamping(place, &command, reply.clone()) {
+                    if let Some((order, command)) =
+                        as_plain_stamping(place, &command, reply.clone())
+                    {
                         shards.put(links.of_order(order), &Piece::Derived(command));
                     }
                     if !self.has_sealers {
-                        shards.put(0, &Piece::Command(Command { place, request: self.call_of(*command), reply }));
+                        shards.put(
+                            0,
+                            &Piece::Command(Command {
+                                place,
+                                request: self.call_of(*command),
+                                reply,
+                            }),
+                        );
                     }
                 }
                 _ => {}
@@ -73,7 +89,11 @@ impl CommandSorter<'_> {
                 DocumentCall::StampFromAccount { account, document, reference }
             }
             DocumentCommand::RecordSeal { serial: (series, number), document, file } => {
-                DocumentCall::RecordSeal { code: self.codes.code(series, number).into(), document, file }
+                DocumentCall::RecordSeal {
+                    code: self.codes.code(series, number).into(),
+                    document,
+                    file,
+                }
             }
         }))
     }
@@ -83,7 +103,8 @@ impl CommandSorter<'_> {
 /// the transaction's id. The shards know a payment only by its own name.
 fn name_reversals_as_their_payments(commands: &mut [(LoggedCommand, Reply)]) {
     for at in 1..commands.len() {
-        if let [(LoggedCommand::Client(first), _), (LoggedCommand::Client(second), _)] = &mut commands[at - 1..=at]
+        if let [(LoggedCommand::Client(first), _), (LoggedCommand::Client(second), _)] =
+            &mut commands[at - 1..=at]
             && let Request::RecordPayment { payment, details: Some(details), .. } = first
             && let Request::ReversePayment { payment: named, .. } = second
             && named.gateway == payment.gateway
@@ -95,13 +116,25 @@ fn name_reversals_as_their_payments(commands: &mut [(LoggedCommand, Reply)]) {
 }
 
 /// An order's shard knows only `StampDocument`, and a stamping by its key.
-fn as_plain_stamping(place: Place, command: &DocumentCommand, reply: Reply) -> Option<(OrderId, Command)> {
-    let (DocumentCommand::FromOrder { document, reference, .. } | DocumentCommand::FromAccount { document, reference, .. }) =
-        command
+fn as_plain_stamping(
+    place: Place,
+    command: &DocumentCommand,
+    reply: Reply,
+) -> Option<(OrderId, Command)> {
+    let (DocumentCommand::FromOrder { document, reference, .. }
+    | DocumentCommand::FromAccount { document, reference, .. }) = command
     else {
         return None;
     };
     let Answer::StampUsed { order, serial: (series, number) } = reply.answer else { return None };
-    let request = Request::StampDocument { order, document: wire::stamping_key(*document, reference) };
-    Some((order, Command { place, request, reply: Reply { answer: Answer::Stamped { series, number }, ..reply } }))
+    let request =
+        Request::StampDocument { order, document: wire::stamping_key(*document, reference) };
+    Some((
+        order,
+        Command {
+            place,
+            request,
+            reply: Reply { answer: Answer::Stamped { series, number }, ..reply },
+        },
+    ))
 }

@@ -56,11 +56,16 @@ impl WatchCheck {
         let expected = events(executed);
         self.finding.checked += u64::from(!expected.is_empty());
         while let Some(early) = self.step_if(|received| received.log_index < index) {
-            let text = || "the stream delivered an entry that is repeated, out of order or has no events".into();
+            let text = || {
+                "the stream delivered an entry that is repeated, out of order or has no events"
+                    .into()
+            };
             self.finding.violated(&[], Some(early.log_index), text);
         }
         let received = self.step_if(|received| received.log_index == index);
-        let is_same = received.as_ref().is_some_and(|received| (received.term, &received.events) == (executed.term, &expected));
+        let is_same = received.as_ref().is_some_and(|received| {
+            (received.term, &received.events) == (executed.term, &expected)
+        });
         let fault = match (expected.is_empty(), received) {
             (true, None) => return,
             (false, Some(_)) if is_same => return,
@@ -89,7 +94,11 @@ impl WatchCheck {
 fn events(executed: &Executed) -> Vec<LedgerEvent> {
     let mut events = Vec::new();
     for (offset, (command, reply)) in (0..).zip(&executed.commands) {
-        events.extend(command_events(command, reply).into_iter().map(|event| LedgerEvent { offset, event: Some(event) }));
+        events.extend(
+            command_events(command, reply)
+                .into_iter()
+                .map(|event| LedgerEvent { offset, event: Some(event) }),
+        );
     }
     events
 }

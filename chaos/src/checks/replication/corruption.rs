@@ -36,13 +36,20 @@ const WRITTEN_WITHIN_NS: u64 = 1_000 * MS;
 pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::DiskFaults);
     let of_effect = |effect| fault_periods(evidence, |kind| kind.effect() == effect);
-    let corrupted = fault_periods(evidence, |kind| kind.effect() == FaultEffect::Damages || kind.tears_page());
-    let shortened = fault_periods(evidence, |kind| kind.effect() == FaultEffect::LosesWrites && !kind.reverts_disk());
+    let corrupted =
+        fault_periods(evidence, |kind| kind.effect() == FaultEffect::Damages || kind.tears_page());
+    let shortened = fault_periods(evidence, |kind| {
+        kind.effect() == FaultEffect::LosesWrites && !kind.reverts_disk()
+    });
     let damaged = [&corrupted[..], &shortened].concat();
-    let mistaken = fault_periods(evidence, |kind| kind.effect() == FaultEffect::StartsWrongly || kind.reverts_disk());
+    let mistaken = fault_periods(evidence, |kind| {
+        kind.effect() == FaultEffect::StartsWrongly || kind.reverts_disk()
+    });
     let scan_ns = evidence.phase_start(Phase::Scan).unwrap_or(u64::MAX);
-    for event in
-        evidence.processes.iter().filter(|event| !(evidence.history_is_cut && may_be_teardown(event, &damaged, &mistaken)))
+    for event in evidence
+        .processes
+        .iter()
+        .filter(|event| !(evidence.history_is_cut && may_be_teardown(event, &damaged, &mistaken)))
     {
         let ProcessStep::Exited { code, signal } = event.step else { continue };
         finding.checked += 1;
@@ -56,7 +63,8 @@ pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
             if code != Some(UNUSABLE) {
                 finding.violated(&[], None, || {
                     format!(
-                        "fault {number}: node {node} was started with a wrong disk or id, but did not exit with code {UNUSABLE}"
+                        "fault {number}: node {node} was started with a wrong disk or id, but did \
+                         not exit with code {UNUSABLE}"
                     )
                 });
             }
@@ -67,18 +75,28 @@ pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
             // A node may learn only from a peer that its log is too short.
             (Some(_), Some(UNUSABLE), _) if shortened.iter().any(|period| is_then(&period)) => {}
             (Some((number, ..)), _, Some(SIGKILL)) => {
-                finding
-                    .mark_inconclusive(format!("fault {number}: node {node} was killed before it could report the corruption"));
+                finding.mark_inconclusive(format!(
+                    "fault {number}: node {node} was killed before it could report the corruption"
+                ));
             }
             (Some((number, ..)), ..) => {
-                let how = code.map_or_else(|| format!("signal {}", signal.unwrap_or(0)), |code| format!("exit code {code}"));
+                let how = code.map_or_else(
+                    || format!("signal {}", signal.unwrap_or(0)),
+                    |code| format!("exit code {code}"),
+                );
                 finding.violated(&[], None, || {
-                    format!("fault {number}: node {node} was corrupted and ended with {how}, not exit code {CORRUPT}")
+                    format!(
+                        "fault {number}: node {node} was corrupted and ended with {how}, not exit \
+                         code {CORRUPT}"
+                    )
                 });
             }
             (None, Some(code @ (CORRUPT | UNUSABLE)), _) => {
                 finding.violated(&[], None, || {
-                    format!("node {node} rejected its data with exit code {code}, but no fault had corrupted it")
+                    format!(
+                        "node {node} rejected its data with exit code {code}, but no fault had \
+                         corrupted it"
+                    )
                 });
             }
             (None, ..) => {}
@@ -100,36 +118,53 @@ pub fn corruption_is_reported(evidence: &Evidence) -> Finding {
 pub fn proved_by_exits(evidence: &Evidence) -> Finding {
     let faults = evidence.faults.clone();
     let processes = evidence.processes.clone();
-    corruption_is_reported(&Evidence { faults, processes, history_is_cut: true, ..Evidence::default() })
+    corruption_is_reported(&Evidence {
+        faults,
+        processes,
+        history_is_cut: true,
+        ..Evidence::default()
+    })
 }
 
 /// Whether an exit may be due to the teardown. A tool that is stopped during a fault terminates the
 /// node, which is not the node's failure.
-fn may_be_teardown(event: &ProcessEvent, damaged: &[FaultPeriod], mistaken: &[FaultPeriod]) -> bool {
-    let is_cut_short =
-        |(_, node, times): &FaultPeriod| *node == event.node && times.contains(&event.at_ns) && *times.end() == u64::MAX;
+fn may_be_teardown(
+    event: &ProcessEvent,
+    damaged: &[FaultPeriod],
+    mistaken: &[FaultPeriod],
+) -> bool {
+    let is_cut_short = |(_, node, times): &FaultPeriod| {
+        *node == event.node && times.contains(&event.at_ns) && *times.end() == u64::MAX
+    };
     let was_stopped = matches!(event.step, ProcessStep::Exited { code: None | Some(0), .. });
     (was_stopped && damaged.iter().any(is_cut_short)) || mistaken.iter().any(is_cut_short)
 }
 
 /// The exit of the process that the fault hit, or the start of the next process if it exited before
 /// the fault was recorded.
-fn end_of_process<'a>(evidence: &'a Evidence, (_, node, times): &FaultPeriod) -> Option<&'a ProcessEvent> {
-    evidence
-        .processes
-        .iter()
-        .find(|event| event.node == *node && times.contains(&event.at_ns) && event.step != ProcessStep::Ready)
+fn end_of_process<'a>(
+    evidence: &'a Evidence,
+    (_, node, times): &FaultPeriod,
+) -> Option<&'a ProcessEvent> {
+    evidence.processes.iter().find(|event| {
+        event.node == *node && times.contains(&event.at_ns) && event.step != ProcessStep::Ready
+    })
 }
 
 fn exits_with_io_code(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Finding) {
     let (number, node, _) = hit;
-    let Some(ProcessStep::Exited { code: Some(code), .. }) = end_of_process(evidence, hit).map(|event| event.step) else {
+    let Some(ProcessStep::Exited { code: Some(code), .. }) =
+        end_of_process(evidence, hit).map(|event| event.step)
+    else {
         return;
     };
     // A signal or a clean stop may have an outside cause. Rejected data has already been reported.
     if !matches!(code, 0 | STORAGE_IO | CORRUPT | UNUSABLE) {
         finding.violated(&[], None, || {
-            format!("fault {number}: node {node} could not write to its disk and exited with code {code}, not {STORAGE_IO}")
+            format!(
+                "fault {number}: node {node} could not write to its disk and exited with code \
+                 {code}, not {STORAGE_IO}"
+            )
         });
     }
 }
@@ -141,38 +176,58 @@ fn stops_applying(evidence: &Evidence, hit: &FaultPeriod, finding: &mut Finding)
     let end_ns = end_of_process(evidence, hit).map_or(*times.end(), |event| event.at_ns);
     let goes_on_after = |at_ns: u64| {
         let then = at_ns.saturating_add(IN_FLIGHT_NS)..end_ns;
-        let mut samples = evidence.statuses.iter().filter(|sample| sample.node == *node && then.contains(&sample.at_ns));
+        let mut samples = evidence
+            .statuses
+            .iter()
+            .filter(|sample| sample.node == *node && then.contains(&sample.at_ns));
         let first = samples.next()?;
         let had = first.last_log_index.max(first.applied_index);
-        samples.find(|sample| sample.applied_index > had).map(|sample| (sample.at_ns, sample.applied_index))
+        samples
+            .find(|sample| sample.applied_index > had)
+            .map(|sample| (sample.at_ns, sample.applied_index))
     };
-    if let Some((_, index)) = goes_on_after(*times.start()).and_then(|(at_ns, _)| goes_on_after(at_ns)) {
+    if let Some((_, index)) =
+        goes_on_after(*times.start()).and_then(|(at_ns, _)| goes_on_after(at_ns))
+    {
         finding.checked += 1;
         finding.violated(&[], Some(index), || {
-            format!("fault {number}: node {node} kept applying new entries, up to {index}, long after its disk had failed")
+            format!(
+                "fault {number}: node {node} kept applying new entries, up to {index}, long after \
+                 its disk had failed"
+            )
         });
     }
 }
 
-fn keeps_vote_and_log(evidence: &Evidence, (number, node, times): &FaultPeriod, finding: &mut Finding) {
+fn keeps_vote_and_log(
+    evidence: &Evidence,
+    (number, node, times): &FaultPeriod,
+    finding: &mut Finding,
+) {
     let its_own = || evidence.statuses.iter().filter(|sample| sample.node == *node);
     let written_ns = times.start().saturating_sub(WRITTEN_WITHIN_NS);
-    let committed =
-        its_own().filter(|sample| sample.at_ns <= written_ns).map(|sample| sample.committed_index).max().unwrap_or(0);
+    let committed = its_own()
+        .filter(|sample| sample.at_ns <= written_ns)
+        .map(|sample| sample.committed_index)
+        .max()
+        .unwrap_or(0);
     let mut before = its_own().rfind(|sample| sample.at_ns < *times.start());
     let known = before.map_or(&[][..], |before| &before.repair.listed);
-    let is_unaware = |sample: &&StatusSample| sample.repair.since(known).all(ListedRepair::is_torn_write);
+    let is_unaware =
+        |sample: &&StatusSample| sample.repair.since(known).all(ListedRepair::is_torn_write);
     let then = its_own().filter(|sample| times.contains(&sample.at_ns)).take_while(is_unaware);
     for sample in then.filter(|sample| sample.role.takes_part()) {
         finding.checked += 1;
         let StatusSample { term, voted_for, last_log_index, .. } = *sample;
-        let is_another_vote = before.is_some_and(|before| term < before.term || raft::is_second_vote(before, sample));
+        let is_another_vote =
+            before.is_some_and(|before| term < before.term || raft::is_second_vote(before, sample));
         if is_another_vote || last_log_index < committed {
             let had = before.map(|before| (before.term, before.voted_for));
             finding.violated(&[], Some(last_log_index), || {
                 format!(
-"fault {number}: corrupted node {node} takes part with a vote for {voted_for} in term {term} and a log up to \
-                     {last_log_index}; its earlier term and vote were {had:?}, and {committed} was committed"
+                    "fault {number}: corrupted node {node} takes part with a vote for {voted_for} \
+                     in term {term} and a log up to {last_log_index}; its earlier term and vote \
+                     were {had:?}, and {committed} was committed"
                 )
             });
             // Once is enough.
@@ -188,7 +243,15 @@ mod tests {
     use crate::history::{FaultEvent, FaultStage, NodeRole};
 
     fn event(fault: u32, stage: FaultStage, kind: &str, node: u16, at_ns: u64) -> FaultEvent {
-        FaultEvent { at_ns, fault, stage, kind: kind.into(), node, role: NodeRole::Follower, term: 1 }
+        FaultEvent {
+            at_ns,
+            fault,
+            stage,
+            kind: kind.into(),
+            node,
+            role: NodeRole::Follower,
+            term: 1,
+        }
     }
 
     /// Counts violations and inconclusive reasons when node 2 is corrupted from 10 to 20 and `node`
@@ -203,18 +266,30 @@ mod tests {
             event(3, FaultStage::Effective, FLIP, 2, 11),
             event(3, FaultStage::Healed, FLIP, 2, 20),
         ];
-        let processes = vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code, signal } }];
-        let finding = corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() });
+        let processes =
+            vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code, signal } }];
+        let finding =
+            corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() });
         assert_eq!(finding.checked, 1);
         (finding.violations, finding.inconclusive.len())
     }
 
     #[test]
     fn node_with_a_wrong_id_exits_as_unusable() {
-        for (code, signal, violations) in [(Some(UNUSABLE), None, 0), (Some(CORRUPT), None, 1), (None, Some(SIGKILL), 1)] {
+        for (code, signal, violations) in
+            [(Some(UNUSABLE), None, 0), (Some(CORRUPT), None, 1), (None, Some(SIGKILL), 1)]
+        {
             let faults = vec![event(1, FaultStage::Injected, "wrong-id-follower", 2, 10)];
-            let processes = vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code, signal } }];
-            assert_eq!(corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() }).violations, violations);
+            let processes = vec![ProcessEvent {
+                at_ns: 15,
+                node: 2,
+                step: ProcessStep::Exited { code, signal },
+            }];
+            assert_eq!(
+                corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() })
+                    .violations,
+                violations
+            );
         }
     }
 
@@ -236,16 +311,24 @@ mod tests {
             let faults = vec![fault(FaultStage::Injected, 5_000), fault(FaultStage::Healed, 6_000)];
             // What was committed last may not have been written yet when it was killed.
             let statuses = vec![says(4_000, 7, 3, 100), says(4_900, 7, 3, 120), sample];
-            let finding = corruption_is_reported(&Evidence { faults, statuses, ..Evidence::default() });
+            let finding =
+                corruption_is_reported(&Evidence { faults, statuses, ..Evidence::default() });
             assert!(finding.checked >= finding.violations, "every violation counts as checked");
             finding.violations
         };
-        assert_eq!([says(5_500, 7, 3, 100), says(5_500, 7, 1, 120), says(5_500, 8, 2, 130)].map(broken), [0; 3]);
+        assert_eq!(
+            [says(5_500, 7, 3, 100), says(5_500, 7, 1, 120), says(5_500, 8, 2, 130)].map(broken),
+            [0; 3]
+        );
         assert_eq!(broken(says(5_500, 7, 3, 99)), 1, "it forgot an entry");
         assert_eq!(broken(says(5_500, 7, 2, 120)), 1, "it voted again");
         assert_eq!(broken(says(5_500, 6, 3, 120)), 1, "it is in a term that was over");
         assert_eq!(broken(says(5_000, 6, 3, 120)), 1, "from the moment of the corruption");
-        assert_eq!(broken(StatusSample { role: NodeRole::Shutdown, ..says(5_500, 6, 2, 0) }), 0, "it takes no part");
+        assert_eq!(
+            broken(StatusSample { role: NodeRole::Shutdown, ..says(5_500, 6, 2, 0) }),
+            0,
+            "it takes no part"
+        );
         assert_eq!(broken(says(6_500, 7, 3, 99)), 0, "it was repaired");
     }
 
@@ -266,7 +349,11 @@ mod tests {
             (1, 15, Some(0), None, (0, 0)),
             (1, 15, None, Some(SIGKILL), (0, 0)),
         ] {
-            assert_eq!(check(node, at_ns, code, signal), expected, "{node} {at_ns} {code:?} {signal:?}");
+            assert_eq!(
+                check(node, at_ns, code, signal),
+                expected,
+                "{node} {at_ns} {code:?} {signal:?}"
+            );
         }
     }
 
@@ -278,7 +365,11 @@ mod tests {
             ("kill-follower", Some(CORRUPT), None, 1),
         ] {
             let faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
-            let processes = vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code, signal } }];
+            let processes = vec![ProcessEvent {
+                at_ns: 15,
+                node: 2,
+                step: ProcessStep::Exited { code, signal },
+            }];
             assert_eq!(
                 proved_by_exits(&Evidence { faults, processes, ..Evidence::default() }).violations,
                 violations,
@@ -290,12 +381,22 @@ mod tests {
     #[test]
     fn truncated_history_excuses_exits_only_during_an_open_fault() {
         for kind in ["flip-log-follower", "wrong-id-follower"] {
-            for (history_is_cut, is_healed, violations) in [(true, false, 0), (true, true, 1), (false, false, 1)] {
+            for (history_is_cut, is_healed, violations) in
+                [(true, false, 0), (true, true, 1), (false, false, 1)]
+            {
                 let mut faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
                 faults.extend(is_healed.then(|| event(1, FaultStage::Healed, kind, 2, 20)));
-                let processes =
-                    vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code: Some(0), signal: None } }];
-                let finding = corruption_is_reported(&Evidence { faults, processes, history_is_cut, ..Evidence::default() });
+                let processes = vec![ProcessEvent {
+                    at_ns: 15,
+                    node: 2,
+                    step: ProcessStep::Exited { code: Some(0), signal: None },
+                }];
+                let finding = corruption_is_reported(&Evidence {
+                    faults,
+                    processes,
+                    history_is_cut,
+                    ..Evidence::default()
+                });
                 assert_eq!(finding.violations, violations, "{kind} {history_is_cut} {is_healed}");
             }
         }
@@ -319,18 +420,33 @@ mod tests {
     fn open_wrong_start_excuses_no_other_node_or_earlier_exit() {
         for (node, at_ns) in [(3, 15), (2, 5)] {
             let faults = vec![event(1, FaultStage::Injected, "wrong-id-follower", 2, 10)];
-            let processes = vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code: Some(CORRUPT), signal: None } }];
-            assert_eq!(proved_by_exits(&Evidence { faults, processes, ..Evidence::default() }).violations, 1, "{node} {at_ns}");
+            let processes = vec![ProcessEvent {
+                at_ns,
+                node,
+                step: ProcessStep::Exited { code: Some(CORRUPT), signal: None },
+            }];
+            assert_eq!(
+                proved_by_exits(&Evidence { faults, processes, ..Evidence::default() }).violations,
+                1,
+                "{node} {at_ns}"
+            );
         }
     }
 
     #[test]
     fn failed_or_full_disk_exits_with_the_io_code() {
         for kind in ["fail-disk-follower", "fill-disk-follower"] {
-            for (code, violations) in [(Some(STORAGE_IO), 0), (None, 0), (Some(0), 0), (Some(101), 1), (Some(CORRUPT), 1)] {
+            for (code, violations) in
+                [(Some(STORAGE_IO), 0), (None, 0), (Some(0), 0), (Some(101), 1), (Some(CORRUPT), 1)]
+            {
                 let faults = vec![event(1, FaultStage::Injected, kind, 2, 10)];
-                let processes = vec![ProcessEvent { at_ns: 15, node: 2, step: ProcessStep::Exited { code, signal: None } }];
-                let finding = corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() });
+                let processes = vec![ProcessEvent {
+                    at_ns: 15,
+                    node: 2,
+                    step: ProcessStep::Exited { code, signal: None },
+                }];
+                let finding =
+                    corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() });
                 assert_eq!(finding.violations, violations, "{kind} {code:?}");
             }
         }
@@ -340,9 +456,14 @@ mod tests {
     fn failed_disk_is_not_blamed_for_unrelated_exits() {
         for (node, at_ns) in [(3, 15), (2, 5)] {
             let faults = vec![event(1, FaultStage::Injected, "fail-disk-follower", 2, 10)];
-            let processes = vec![ProcessEvent { at_ns, node, step: ProcessStep::Exited { code: Some(101), signal: None } }];
+            let processes = vec![ProcessEvent {
+                at_ns,
+                node,
+                step: ProcessStep::Exited { code: Some(101), signal: None },
+            }];
             assert_eq!(
-                corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() }).violations,
+                corruption_is_reported(&Evidence { faults, processes, ..Evidence::default() })
+                    .violations,
                 0,
                 "{node} {at_ns}"
             );
@@ -364,15 +485,28 @@ mod tests {
                 }
             };
             let faults = vec![event(1, FaultStage::Injected, kind, 2, 0)];
-            let processes = vec![ProcessEvent { at_ns: restart_s * SECOND, node: 2, step: ProcessStep::Started { pid: 7 } }];
+            let processes = vec![ProcessEvent {
+                at_ns: restart_s * SECOND,
+                node: 2,
+                step: ProcessStep::Started { pid: 7 },
+            }];
             let statuses = (0..10).map(says).collect();
-            let finding = corruption_is_reported(&Evidence { faults, processes, statuses, ..Evidence::default() });
+            let finding = corruption_is_reported(&Evidence {
+                faults,
+                processes,
+                statuses,
+                ..Evidence::default()
+            });
             assert!(finding.checked >= finding.violations, "every violation counts as checked");
             finding.violations
         };
         assert_eq!(broken("fail-disk-follower", 10, 11), 1);
         assert_eq!(broken("fail-disk-follower", 5, 11), 0, "the entries may have been in flight");
         assert_eq!(broken("fail-disk-follower", 10, 2), 0, "another process, on a disk that works");
-        assert_eq!(broken("fill-disk-follower", 10, 11), 0, "it uses space that it allocated earlier");
+        assert_eq!(
+            broken("fill-disk-follower", 10, 11),
+            0,
+            "it uses space that it allocated earlier"
+        );
     }
 }

@@ -27,25 +27,40 @@ pub(crate) struct Losses(Vec<Loss>);
 impl Losses {
     /// Includes only losses after which the node was started again.
     pub(crate) fn of(evidence: &Evidence) -> Self {
-        let is_loss = |kind: &str| FaultKind::named(kind).is_some_and(|kind| kind.effect() == FaultEffect::LosesDisks);
-        let steps = |stage| evidence.faults.iter().filter(move |event| event.stage == stage && is_loss(&event.kind));
+        let is_loss = |kind: &str| {
+            FaultKind::named(kind).is_some_and(|kind| kind.effect() == FaultEffect::LosesDisks)
+        };
+        let steps = |stage| {
+            evidence.faults.iter().filter(move |event| event.stage == stage && is_loss(&event.kind))
+        };
         let losses = steps(FaultStage::Injected).filter_map(|lost| {
             let is_start = |step| matches!(step, ProcessStep::Started { .. });
-            let mut processes = evidence.processes.iter().filter(|event| event.node == lost.node && is_start(event.step));
+            let mut processes = evidence
+                .processes
+                .iter()
+                .filter(|event| event.node == lost.node && is_start(event.step));
             let started = processes.find(|event| event.at_ns >= lost.at_ns)?;
-            let refused = steps(FaultStage::Effective).find(|event| (event.fault, event.node) == (lost.fault, lost.node));
+            let refused = steps(FaultStage::Effective)
+                .find(|event| (event.fault, event.node) == (lost.fault, lost.node));
             let fault = lost.fault;
             let node = lost.node;
             let lost_ns = lost.at_ns;
             let started_ns = started.at_ns;
-            Some(Loss { fault, node, lost_ns, started_ns, refused_ns: refused.map(|event| event.at_ns) })
+            Some(Loss {
+                fault,
+                node,
+                lost_ns,
+                started_ns,
+                refused_ns: refused.map(|event| event.at_ns),
+            })
         });
         Self(losses.collect())
     }
 
     /// Whether a node restarted with an empty disk between two of its samples.
     pub(crate) fn lie_between(&self, before: &StatusSample, after: &StatusSample) -> bool {
-        let is_between = |loss: &Loss| before.at_ns < loss.started_ns && loss.started_ns <= after.at_ns;
+        let is_between =
+            |loss: &Loss| before.at_ns < loss.started_ns && loss.started_ns <= after.at_ns;
         self.0.iter().any(|loss| loss.node == after.node && is_between(loss))
     }
 }
@@ -55,10 +70,12 @@ pub fn wiped_nodes_rejoin(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::DiskFaults);
     let losses = Losses::of(evidence);
     for loss in &losses.0 {
-        let next = losses.0.iter().filter(|other| other.node == loss.node && other.lost_ns > loss.lost_ns);
+        let next =
+            losses.0.iter().filter(|other| other.node == loss.node && other.lost_ns > loss.lost_ns);
         let until_ns = next.map(|other| other.lost_ns).min().unwrap_or(u64::MAX);
         let before = || evidence.statuses.iter().filter(|sample| sample.at_ns < loss.started_ns);
-        let Some(old) = before().rfind(|sample| sample.node == loss.node).map(StatusSample::member) else {
+        let Some(old) = before().rfind(|sample| sample.node == loss.node).map(StatusSample::member)
+        else {
             finding.mark_inconclusive(format!(
                 "fault {}: the member id of node {} before it lost its disk is unknown",
                 loss.fault, loss.node
@@ -67,7 +84,10 @@ pub fn wiped_nodes_rejoin(evidence: &Evidence) -> Finding {
         };
         let spent: BTreeSet<u64> = before().map(StatusSample::member).collect();
         let times = loss.started_ns..until_ns;
-        let its_own = evidence.statuses.iter().filter(|sample| sample.node == loss.node && times.contains(&sample.at_ns));
+        let its_own = evidence
+            .statuses
+            .iter()
+            .filter(|sample| sample.node == loss.node && times.contains(&sample.at_ns));
         rejoins_as_new_member(evidence, loss, &spent, &its_own.collect::<Vec<_>>(), &mut finding);
         old_id_stays_unused(evidence, loss, old, &mut finding);
     }
@@ -86,7 +106,9 @@ fn rejoins_as_new_member(
     let fault = loss.fault;
     let node = loss.node;
     let mut report = |sample: &StatusSample, text: String| {
-        finding.violated(&[], Some(sample.applied_index), || format!("fault {fault}: node {node} lost its disk, and {text}"));
+        finding.violated(&[], Some(sample.applied_index), || {
+            format!("fault {fault}: node {node} lost its disk, and {text}")
+        });
     };
     let mut checked = 0;
     let mut has_been_learner = false;
@@ -95,12 +117,17 @@ fn rejoins_as_new_member(
         let member = sample.member();
         let role = sample.role;
         has_been_learner |= role == NodeRole::Learner;
-        if spent.contains(&member) && (role.takes_part() || (sample.voted_for != 0 && sample.term > 0)) {
+        if spent.contains(&member)
+            && (role.takes_part() || (sample.voted_for != 0 && sample.term > 0))
+        {
             let term = sample.term;
             let voted_for = sample.voted_for;
             report(
                 sample,
-                format!("is a {} as member {member} again, in term {term} with a vote for {voted_for}", role.name()),
+                format!(
+                    "is a {} as member {member} again, in term {term} with a vote for {voted_for}",
+                    role.name()
+                ),
             );
         } else if role.has_vote() && !has_been_learner {
             report(sample, format!("is a voter as member {member} without having been a learner"));
@@ -112,12 +139,17 @@ fn rejoins_as_new_member(
     match its_own.last() {
         Some(last) if last.role.has_vote() => {}
         _ if evidence.history_is_cut => {
-            finding.mark_inconclusive(format!("fault {fault}: the history ends before node {node} was a voter again"));
+            finding.mark_inconclusive(format!(
+                "fault {fault}: the history ends before node {node} was a voter again"
+            ));
         }
         last => {
             let role = last.map_or("unresponsive", |last| last.role.name());
             finding.violated(&[], None, || {
-                format!("fault {fault}: node {node} lost its disk, and its final state is {role}, not voter")
+                format!(
+                    "fault {fault}: node {node} lost its disk, and its final state is {role}, not \
+                     voter"
+                )
             });
         }
     }
@@ -129,14 +161,19 @@ fn old_id_stays_unused(evidence: &Evidence, loss: &Loss, old: u64, finding: &mut
     let Some(refused_ns) = loss.refused_ns else { return };
     let before = evidence.statuses.iter().filter(|sample| sample.at_ns < refused_ns);
     let begun = before.map(|sample| sample.term).max().unwrap_or_default();
-    for sample in evidence.statuses.iter().filter(|sample| sample.at_ns >= refused_ns && sample.term > begun) {
+    for sample in
+        evidence.statuses.iter().filter(|sample| sample.at_ns >= refused_ns && sample.term > begun)
+    {
         finding.checked += 1;
         if sample.leader == old || sample.voted_for == old {
             let fault = loss.fault;
             let by = sample.node;
             let term = sample.term;
             finding.violated(&[], Some(sample.applied_index), || {
-                format!("fault {fault}: member {old} lost its disk, but node {by} follows it or votes for it in term {term}")
+                format!(
+                    "fault {fault}: member {old} lost its disk, but node {by} follows it or votes \
+                     for it in term {term}"
+                )
             });
         }
     }
@@ -149,11 +186,23 @@ mod tests {
 
     /// A status of node 3.
     fn status(at_ns: u64, member: u64, role: NodeRole, term: u64) -> StatusSample {
-        StatusSample { at_ns, node: 3, role, term, member: Appended(member), ..StatusSample::default() }
+        StatusSample {
+            at_ns,
+            node: 3,
+            role,
+            term,
+            member: Appended(member),
+            ..StatusSample::default()
+        }
     }
 
     fn leads(at_ns: u64, term: u64) -> StatusSample {
-        StatusSample { node: 1, leader: 1, voted_for: 1, ..status(at_ns, 1, NodeRole::Leader, term) }
+        StatusSample {
+            node: 1,
+            leader: 1,
+            voted_for: 1,
+            ..status(at_ns, 1, NodeRole::Leader, term)
+        }
     }
 
     /// Node 3 loses its disk at 100, is started at 150, and is seen to refuse at 200.
@@ -167,7 +216,8 @@ mod tests {
             role: NodeRole::Follower,
             term: 5,
         };
-        let started = |at_ns| ProcessEvent { at_ns, node: 3, step: ProcessStep::Started { pid: 7 } };
+        let started =
+            |at_ns| ProcessEvent { at_ns, node: 3, step: ProcessStep::Started { pid: 7 } };
         let was = [status(50, 3, NodeRole::Follower, 5), leads(60, 5)];
         let mut statuses = [&was[..], its_own, others].concat();
         statuses.sort_by_key(|sample| sample.at_ns);
@@ -198,7 +248,10 @@ mod tests {
     #[test]
     fn late_status_of_the_old_process_is_ignored() {
         let late = status(140, 3, NodeRole::Follower, 5);
-        assert_eq!(wiped_nodes_rejoin(&lost(&[vec![late], correct_rejoin()].concat(), &[])).violations, 0);
+        assert_eq!(
+            wiped_nodes_rejoin(&lost(&[vec![late], correct_rejoin()].concat(), &[])).violations,
+            0
+        );
     }
 
     #[test]
@@ -225,11 +278,17 @@ mod tests {
 
     #[test]
     fn old_id_must_not_lead_or_get_votes_in_later_terms() {
-        let follows = |term, leader, voted_for| StatusSample { leader, voted_for, ..leads(500, term) };
-        let violations = |sample| wiped_nodes_rejoin(&lost(&correct_rejoin(), &[sample])).violations;
+        let follows =
+            |term, leader, voted_for| StatusSample { leader, voted_for, ..leads(500, term) };
+        let violations =
+            |sample| wiped_nodes_rejoin(&lost(&correct_rejoin(), &[sample])).violations;
         assert_eq!([violations(follows(6, 3, 1)), violations(follows(6, 0, 3))], [1, 1]);
         assert_eq!(violations(follows(5, 0, 3)), 0, "that term had begun before");
-        assert_eq!(violations(StatusSample { at_ns: 200, ..follows(6, 3, 1) }), 1, "from the moment of its refusal");
+        assert_eq!(
+            violations(StatusSample { at_ns: 200, ..follows(6, 3, 1) }),
+            1,
+            "from the moment of its refusal"
+        );
     }
 
     #[test]
@@ -248,8 +307,13 @@ mod tests {
 
     #[test]
     fn loss_takes_effect_at_the_nodes_next_start() {
-        let mut evidence = lost(&[status(150, 4, NodeRole::Learner, 5), status(400, 4, NodeRole::Follower, 5)], &[]);
-        evidence.processes.insert(1, ProcessEvent { at_ns: 110, node: 2, step: ProcessStep::Started { pid: 8 } });
+        let mut evidence = lost(
+            &[status(150, 4, NodeRole::Learner, 5), status(400, 4, NodeRole::Follower, 5)],
+            &[],
+        );
+        evidence
+            .processes
+            .insert(1, ProcessEvent { at_ns: 110, node: 2, step: ProcessStep::Started { pid: 8 } });
         assert_eq!(wiped_nodes_rejoin(&evidence).violations, 0);
         let at = |at_ns| status(at_ns, 4, NodeRole::Learner, 5);
         let losses = Losses::of(&evidence);
@@ -263,14 +327,21 @@ mod tests {
             let mut its_own = correct_rejoin();
             its_own[0].term = term;
             its_own[0].voted_for = voted_for;
-            assert_eq!(wiped_nodes_rejoin(&lost(&its_own, &[])).violations, 0, "{term} {voted_for}");
+            assert_eq!(
+                wiped_nodes_rejoin(&lost(&its_own, &[])).violations,
+                0,
+                "{term} {voted_for}"
+            );
         }
     }
 
     #[test]
     fn promotion_after_a_second_loss_does_not_count_for_the_first() {
-        let its_own =
-            [status(160, 4, NodeRole::Learner, 5), status(320, 5, NodeRole::Learner, 5), status(400, 5, NodeRole::Follower, 5)];
+        let its_own = [
+            status(160, 4, NodeRole::Learner, 5),
+            status(320, 5, NodeRole::Learner, 5),
+            status(400, 5, NodeRole::Follower, 5),
+        ];
         let mut evidence = lost(&its_own, &[]);
         let again = FaultEvent { at_ns: 250, fault: 2, ..evidence.faults[0].clone() };
         evidence.faults.push(again);

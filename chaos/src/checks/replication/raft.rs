@@ -33,17 +33,23 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
         finding.checked += 1;
         indexes_are_in_order(sample, &mut finding);
         // A node's state is lost with its disk, or its cluster. V19 and V24 check what follows.
-        let is_old = |sample: &StatusSample| evidence.loss.as_ref().is_some_and(|loss| loss.is_old(sample.at_ns));
-        let kept_its_disk = |before: &&StatusSample| !losses.lie_between(before, sample) && is_old(before) == is_old(sample);
+        let is_old = |sample: &StatusSample| {
+            evidence.loss.as_ref().is_some_and(|loss| loss.is_old(sample.at_ns))
+        };
+        let kept_its_disk = |before: &&StatusSample| {
+            !losses.lie_between(before, sample) && is_old(before) == is_old(sample)
+        };
         if let Some(before) = before.insert(sample.node, sample).filter(kept_its_disk) {
             let changes = starts_and_exits.get(&sample.node).map_or(&[][..], Vec::as_slice);
             let next = changes.partition_point(|at_ns| *at_ns < before.at_ns);
             let restarted = changes.get(next).is_some_and(|at_ns| *at_ns <= sample.at_ns)
                 || evidence.facts.live.is_some() && is_of_newer_process(before, sample);
-            let is_between =
-                |(node, at_ns): &(u16, u64)| *node == sample.node && (before.at_ns + 1..=sample.at_ns).contains(at_ns);
+            let is_between = |(node, at_ns): &(u16, u64)| {
+                *node == sample.node && (before.at_ns + 1..=sample.at_ns).contains(at_ns)
+            };
             // For a repair a node restarts within its process, which the tool does not see.
-            let is_repaired = reports_loss(before, sample) && (restarted || is_of_newer_process(before, sample));
+            let is_repaired =
+                reports_loss(before, sample) && (restarted || is_of_newer_process(before, sample));
             if !is_repaired && !damaged_starts.iter().any(is_between) {
                 state_is_monotonic(before, sample, restarted, &mut finding);
             }
@@ -51,7 +57,9 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
     }
     finding.checked += evidence.log.compared;
     for index in &evidence.log.conflicts {
-        finding.violated(&[], Some(*index), || format!("two exports show different entries at index {index}"));
+        finding.violated(&[], Some(*index), || {
+            format!("two exports show different entries at index {index}")
+        });
     }
     for (index, pair) in (evidence.log.first_index..).zip(evidence.log.outlines().windows(2)) {
         if pair[1].term < pair[0].term {
@@ -69,16 +77,23 @@ pub fn raft_invariants(evidence: &Evidence) -> Finding {
 /// Whether a node that restarted between two samples reports that it has lost data. It may have
 /// listed that repair just before the restart.
 fn reports_loss(before: &StatusSample, after: &StatusSample) -> bool {
-    let was_over = |repair: &ListedRepair| before.repair.listed.iter().any(|it| it.is_same(repair) && it.is_finished);
+    let was_over = |repair: &ListedRepair| {
+        before.repair.listed.iter().any(|it| it.is_same(repair) && it.is_finished)
+    };
     after.repair.listed.iter().any(|repair| !repair.is_torn_write() && !was_over(repair))
 }
 
 /// The nodes and times of the starts on a disk from which a fault had removed writes.
 fn starts_after_losses(evidence: &Evidence) -> Vec<(u16, u64)> {
     let losses = fault_periods(evidence, |kind| kind.effect() == FaultEffect::LosesWrites);
-    let starts = evidence.processes.iter().filter(|event| matches!(event.step, ProcessStep::Started { .. }));
+    let starts =
+        evidence.processes.iter().filter(|event| matches!(event.step, ProcessStep::Started { .. }));
     let starts = starts.map(|event| (event.node, event.at_ns));
-    starts.filter(|(node, at_ns)| losses.iter().any(|(_, hit, times)| hit == node && times.contains(at_ns))).collect()
+    starts
+        .filter(|(node, at_ns)| {
+            losses.iter().any(|(_, hit, times)| hit == node && times.contains(at_ns))
+        })
+        .collect()
 }
 
 /// On a live cluster, a supervisor may restart a killed node before the tool has seen it exit.
@@ -111,18 +126,28 @@ fn one_leader_per_term(evidence: &Evidence, finding: &mut Finding) {
         if first != leader {
             let node = sample.node;
             let term = sample.term;
-            finding.violated(&[], None, || format!("term {term} has leaders {first} and {leader} (seen at node {node})"));
+            finding.violated(&[], None, || {
+                format!("term {term} has leaders {first} and {leader} (seen at node {node})")
+            });
         }
     }
 }
 
 fn indexes_are_in_order(sample: &StatusSample, finding: &mut Finding) {
-    let StatusSample { purged_index, snapshot_index, applied_index, committed_index, last_log_index, .. } = *sample;
+    let StatusSample {
+        purged_index,
+        snapshot_index,
+        applied_index,
+        committed_index,
+        last_log_index,
+        ..
+    } = *sample;
     let order = [purged_index, snapshot_index, applied_index, committed_index, last_log_index];
     if !order.is_sorted() {
         finding.violated(&[], Some(applied_index), || {
             format!(
-                "node {}: the purged, snapshot, applied, committed and last indexes are out of order: {order:?}",
+                "node {}: the purged, snapshot, applied, committed and last indexes are out of \
+                 order: {order:?}",
                 sample.node
             )
         });
@@ -131,10 +156,17 @@ fn indexes_are_in_order(sample: &StatusSample, finding: &mut Finding) {
 
 /// A restart may set back state that is kept in memory or replayed (committed, applied), or written
 /// without a sync (purged). A term, a vote and a snapshot are on disk before they are reported.
-fn state_is_monotonic(before: &StatusSample, after: &StatusSample, restarted: bool, finding: &mut Finding) {
+fn state_is_monotonic(
+    before: &StatusSample,
+    after: &StatusSample,
+    restarted: bool,
+    finding: &mut Finding,
+) {
     let node = after.node;
-    let mut must_not_fall =
-        vec![("term", before.term, after.term), ("snapshot index", before.snapshot_index, after.snapshot_index)];
+    let mut must_not_fall = vec![
+        ("term", before.term, after.term),
+        ("snapshot index", before.snapshot_index, after.snapshot_index),
+    ];
     if !restarted {
         must_not_fall.push(("committed index", before.committed_index, after.committed_index));
         must_not_fall.push(("applied index", before.applied_index, after.applied_index));
@@ -142,12 +174,17 @@ fn state_is_monotonic(before: &StatusSample, after: &StatusSample, restarted: bo
     }
     for (name, was, is) in must_not_fall {
         if is < was {
-            finding.violated(&[], Some(after.applied_index), || format!("node {node}: {name} went back from {was} to {is}"));
+            finding.violated(&[], Some(after.applied_index), || {
+                format!("node {node}: {name} went back from {was} to {is}")
+            });
         }
     }
     if is_second_vote(before, after) {
         finding.violated(&[], None, || {
-            format!("node {node}: in term {} it voted both for {} and for {}", after.term, before.voted_for, after.voted_for)
+            format!(
+                "node {node}: in term {} it voted both for {} and for {}",
+                after.term, before.voted_for, after.voted_for
+            )
         });
     }
 }
@@ -156,7 +193,10 @@ fn state_is_monotonic(before: &StatusSample, after: &StatusSample, restarted: bo
 /// it. Any other change within a term is a second vote.
 pub(crate) fn is_second_vote(before: &StatusSample, after: &StatusSample) -> bool {
     let took_over = after.voted_for != 0 && after.voted_for == after.leader;
-    before.term == after.term && before.voted_for != 0 && after.voted_for != before.voted_for && !took_over
+    before.term == after.term
+        && before.voted_for != 0
+        && after.voted_for != before.voted_for
+        && !took_over
 }
 
 /// A node that responds to a write leads in the term of the write's entry, or in a later one.
@@ -171,7 +211,10 @@ pub fn response_terms_are_current(case: &Case) -> Finding {
             finding.checked += 1;
             if receipt.term < entry.term {
                 finding.violated(&[op.id()], Some(receipt.place.log_index), || {
-                    format!("the response has term {}, but its entry has term {}", receipt.term, entry.term)
+                    format!(
+                        "the response has term {}, but its entry has term {}",
+                        receipt.term, entry.term
+                    )
                 });
             }
         }
@@ -209,7 +252,8 @@ mod tests {
     fn leader_is_identified_by_member_id() {
         let leads = StatusSample { role: NodeRole::Leader, member: Appended(4), ..sample(3, 4, 4) };
         let violations = |leader| {
-            let statuses = vec![leads.clone(), StatusSample { node: 1, ..sample(3, leader, leader) }];
+            let statuses =
+                vec![leads.clone(), StatusSample { node: 1, ..sample(3, leader, leader) }];
             let mut finding = Finding::new("V16", "");
             one_leader_per_term(&Evidence { statuses, ..Evidence::default() }, &mut finding);
             finding.violations
@@ -231,20 +275,37 @@ mod tests {
             let statuses = looks.iter().map(|(at_ns, term)| at(*at_ns, *term)).collect();
             let faults = vec![fault.clone()];
             let processes = vec![process];
-            raft_invariants(&Evidence { faults, processes, statuses, ..Evidence::default() }).violations
+            raft_invariants(&Evidence { faults, processes, statuses, ..Evidence::default() })
+                .violations
         };
         assert_eq!(violations(&[(50, 3), (160, 0), (200, 3)]), 0);
-        assert_eq!(violations(&[(50, 3), (120, 3), (160, 0)]), 0, "sampled before the kill and recorded after it");
-        assert_eq!(violations(&[(50, 3), (160, 0), (200, 3), (210, 2)]), 1, "it must not lose its new state");
+        assert_eq!(
+            violations(&[(50, 3), (120, 3), (160, 0)]),
+            0,
+            "sampled before the kill and recorded after it"
+        );
+        assert_eq!(
+            violations(&[(50, 3), (160, 0), (200, 3), (210, 2)]),
+            1,
+            "it must not lose its new state"
+        );
         assert_eq!(violations(&[(50, 3), (120, 2)]), 1);
     }
 
     #[test]
     fn restart_may_forget_a_purge_but_not_a_snapshot() {
-        let at = |snapshot_index, purged_index| StatusSample { snapshot_index, purged_index, ..sample(3, 1, 1) };
-        for (after, restarted, violations) in
-            [(at(6, 5), false, 0), (at(6, 3), false, 1), (at(6, 3), true, 0), (at(5, 4), false, 1), (at(5, 4), true, 1)]
-        {
+        let at = |snapshot_index, purged_index| StatusSample {
+            snapshot_index,
+            purged_index,
+            ..sample(3, 1, 1)
+        };
+        for (after, restarted, violations) in [
+            (at(6, 5), false, 0),
+            (at(6, 3), false, 1),
+            (at(6, 3), true, 0),
+            (at(5, 4), false, 1),
+            (at(5, 4), true, 1),
+        ] {
             let mut finding = Finding::new("V16", "");
             state_is_monotonic(&at(6, 4), &after, restarted, &mut finding);
             assert_eq!(finding.violations, violations, "{after:?}");
@@ -275,7 +336,13 @@ mod tests {
 
     #[test]
     fn all_nodes_report_one_leader_per_term() {
-        let led = |node, role, term, leader| StatusSample { node, role, term, leader, ..StatusSample::default() };
+        let led = |node, role, term, leader| StatusSample {
+            node,
+            role,
+            term,
+            leader,
+            ..StatusSample::default()
+        };
         use NodeRole::{Candidate, Follower, Leader};
         for (one, two, violations) in [
             (led(1, Leader, 3, 1), led(2, Follower, 3, 1), 0),
@@ -287,7 +354,10 @@ mod tests {
             (led(1, Leader, 3, 1), led(2, Candidate, 3, 2), 0),
         ] {
             let mut finding = Finding::new("V16", "");
-            one_leader_per_term(&Evidence { statuses: vec![one.clone(), two.clone()], ..Evidence::default() }, &mut finding);
+            one_leader_per_term(
+                &Evidence { statuses: vec![one.clone(), two.clone()], ..Evidence::default() },
+                &mut finding,
+            );
             assert_eq!(finding.violations, violations, "{one:?} {two:?}");
         }
     }
@@ -313,9 +383,14 @@ mod tests {
             (15, 2, ProcessStep::Ready, 1),
         ] {
             let processes = vec![ProcessEvent { at_ns, node, step }];
-            let evidence = Evidence { statuses: vec![at(10, 8), at(20, 7)], processes, ..Evidence::default() };
+            let evidence =
+                Evidence { statuses: vec![at(10, 8), at(20, 7)], processes, ..Evidence::default() };
             let finding = raft_invariants(&evidence);
-            assert_eq!((finding.checked, finding.violations), (2, violations), "{at_ns} {node} {step:?}");
+            assert_eq!(
+                (finding.checked, finding.violations),
+                (2, violations),
+                "{at_ns} {node} {step:?}"
+            );
         }
     }
 

@@ -33,11 +33,15 @@ pub(crate) fn repairs_match_faults(evidence: &Evidence) -> Finding {
         if !is_explained(evidence, sighting) {
             let node = sighting.node;
             let cause = &sighting.repair.cause;
-            finding
-                .violated(&[], None, || format!("node {node} repaired itself because of {cause}, but no fault explains that"));
+            finding.violated(&[], None, || {
+                format!(
+                    "node {node} repaired itself because of {cause}, but no fault explains that"
+                )
+            });
         }
     }
-    for kind in FaultKind::ALL.into_iter().filter(|kind| kind.effect() == FaultEffect::LosesWrites) {
+    for kind in FaultKind::ALL.into_iter().filter(|kind| kind.effect() == FaultEffect::LosesWrites)
+    {
         for period in fault_periods(evidence, |other| other == kind) {
             loss_is_reported(evidence, kind, &period, &sightings, &mut finding);
             if kind.is_in_outage() {
@@ -60,11 +64,16 @@ fn sightings(evidence: &Evidence) -> Vec<Sighting<'_>> {
     let mut nodes: Map<u16, (u64, Vec<ListedRepair>)> = Map::default();
     let mut sightings = Vec::new();
     for StatusSample { at_ns, node, repair, .. } in &evidence.statuses {
-        let (before_ns, known) = nodes.entry(*node).or_insert_with(|| (*at_ns, repair.listed.clone()));
+        let (before_ns, known) =
+            nodes.entry(*node).or_insert_with(|| (*at_ns, repair.listed.clone()));
         for listed in &repair.listed {
             if !known.iter().any(|known| known.is_same(listed)) {
                 known.push(listed.clone());
-                sightings.push(Sighting { repair: listed, node: *node, times: *before_ns..=*at_ns });
+                sightings.push(Sighting {
+                    repair: listed,
+                    node: *node,
+                    times: *before_ns..=*at_ns,
+                });
             }
         }
         *before_ns = *at_ns;
@@ -75,16 +84,23 @@ fn sightings(evidence: &Evidence) -> Vec<Sighting<'_>> {
 fn is_explained(evidence: &Evidence, Sighting { repair, node, times }: &Sighting) -> bool {
     let explains = |kind: FaultKind| match kind.effect() {
         FaultEffect::Damages => true,
-        FaultEffect::LosesWrites if kind.reverts_disk() => repair.cause == "old_copy" || repair.is_torn_write(),
+        FaultEffect::LosesWrites if kind.reverts_disk() => {
+            repair.cause == "old_copy" || repair.is_torn_write()
+        }
         FaultEffect::LosesWrites => repair.cause != "divergence",
         _ => repair.is_torn_write() && kind.ends() && !kind.is_orderly(),
     };
-    let overlaps =
-        |(_, hit, period): &FaultPeriod| hit == node && period.start() <= times.end() && times.start() <= period.end();
+    let overlaps = |(_, hit, period): &FaultPeriod| {
+        hit == node && period.start() <= times.end() && times.start() <= period.end()
+    };
     let was_killed = || {
         let then = times.start().saturating_sub(LATE_STATUS_NS)..=*times.end();
-        let mut events = evidence.processes.iter().filter(|event| event.node == *node && then.contains(&event.at_ns));
-        events.any(|event| matches!(event.step, ProcessStep::Exited { code, .. } if code != Some(0)))
+        let mut events = evidence
+            .processes
+            .iter()
+            .filter(|event| event.node == *node && then.contains(&event.at_ns));
+        events
+            .any(|event| matches!(event.step, ProcessStep::Exited { code, .. } if code != Some(0)))
     };
     fault_periods(evidence, explains).iter().any(overlaps) || repair.is_torn_write() && was_killed()
 }
@@ -100,26 +116,43 @@ fn loss_is_reported(
 ) {
     let then = || evidence.statuses.iter().filter(|sample| times.contains(&sample.at_ns));
     let its_own = || then().filter(|sample| sample.node == *node);
-    let term = events_of(evidence, *fault).find(|event| event.stage == FaultStage::Injected).map_or(0, |event| event.term);
+    let term = events_of(evidence, *fault)
+        .find(|event| event.stage == FaultStage::Injected)
+        .map_or(0, |event| event.term);
     let has_same_leader = !kind.is_in_outage() && then().all(|sample| sample.term <= term);
     if kind.reverts_disk() && !evidence.facts.distrusts_restarts && !has_same_leader {
         return;
     }
-    let mut events = evidence.processes.iter().filter(|event| event.node == *node && times.contains(&event.at_ns));
-    if events.any(|event| matches!(event.step, ProcessStep::Exited { code: Some(CORRUPT | UNUSABLE), .. })) {
+    let mut events = evidence
+        .processes
+        .iter()
+        .filter(|event| event.node == *node && times.contains(&event.at_ns));
+    if events.any(|event| {
+        matches!(event.step, ProcessStep::Exited { code: Some(CORRUPT | UNUSABLE), .. })
+    }) {
         return;
     }
     finding.checked += 1;
-    let is_listed = sightings.iter().any(|sighting| sighting.node == *node && times.contains(sighting.times.end()));
+    let is_listed = sightings
+        .iter()
+        .any(|sighting| sighting.node == *node && times.contains(sighting.times.end()));
     // A repair whose only cause is the restart is not listed.
-    if is_listed || kind.reverts_disk() && its_own().any(|sample| sample.repair.is_in_progress() || sample.repair.is_logged) {
+    if is_listed
+        || kind.reverts_disk()
+            && its_own().any(|sample| sample.repair.is_in_progress() || sample.repair.is_logged)
+    {
         return;
     }
     if its_own().next().is_none() || evidence.history_is_cut && *times.end() == u64::MAX {
-        return finding.mark_inconclusive(format!("fault {fault}: the history does not show how node {node} came back"));
+        return finding.mark_inconclusive(format!(
+            "fault {fault}: the history does not show how node {node} came back"
+        ));
     }
-    finding
-        .violated(&[], None, || format!("fault {fault}: node {node} lost synced data, but neither repaired itself nor exited"));
+    finding.violated(&[], None, || {
+        format!(
+            "fault {fault}: node {node} lost synced data, but neither repaired itself nor exited"
+        )
+    });
 }
 
 fn events_of(evidence: &Evidence, fault: u32) -> impl Iterator<Item = &FaultEvent> {
@@ -127,44 +160,65 @@ fn events_of(evidence: &Evidence, fault: u32) -> impl Iterator<Item = &FaultEven
 }
 
 /// While the old leader is down, a node in repair says that it waits for it.
-fn names_the_leader(evidence: &Evidence, (fault, node, times): &FaultPeriod, finding: &mut Finding) {
-    let leaders =
-        events_of(evidence, *fault).filter(|event| (event.stage, event.role) == (FaultStage::Planned, NodeRole::Leader));
-    let Some(leader) = leaders.max_by_key(|event| event.term).map(|event| event.node) else { return };
-    let mut later = evidence.processes.iter().filter(|event| event.node == leader && event.at_ns >= *times.start());
-    let Some(back) = later.find(|event| matches!(event.step, ProcessStep::Started { .. })) else { return };
+fn names_the_leader(
+    evidence: &Evidence,
+    (fault, node, times): &FaultPeriod,
+    finding: &mut Finding,
+) {
+    let leaders = events_of(evidence, *fault)
+        .filter(|event| (event.stage, event.role) == (FaultStage::Planned, NodeRole::Leader));
+    let Some(leader) = leaders.max_by_key(|event| event.term).map(|event| event.node) else {
+        return;
+    };
+    let mut later = evidence
+        .processes
+        .iter()
+        .filter(|event| event.node == leader && event.at_ns >= *times.start());
+    let Some(back) = later.find(|event| matches!(event.step, ProcessStep::Started { .. })) else {
+        return;
+    };
     let hold = *times.start()..back.at_ns;
     let last = samples_of(evidence, *node).rfind(|sample| hold.contains(&sample.at_ns));
     let Some(last) = last.filter(|sample| sample.repair.is_in_progress()) else { return };
-    let member =
-        samples_of(evidence, leader).rfind(|sample| sample.at_ns < hold.end).map_or(leader.into(), StatusSample::member);
+    let member = samples_of(evidence, leader)
+        .rfind(|sample| sample.at_ns < hold.end)
+        .map_or(leader.into(), StatusSample::member);
     finding.checked += 1;
     if !last.repair.waits_for.contains(&member) {
         let named = &last.repair.waits_for;
         finding.violated(&[], None, || {
-            format!("fault {fault}: node {node} needs member {member}, but says it waits for {named:?}")
+            format!(
+                "fault {fault}: node {node} needs member {member}, but says it waits for {named:?}"
+            )
         });
     }
 }
 
 fn repairs_finish(evidence: &Evidence, node: u16, finding: &mut Finding) {
-    if let Some((sample, why)) = samples_of(evidence, node).find_map(|sample| Some((sample, sample.repair.dead_end()?))) {
+    if let Some((sample, why)) =
+        samples_of(evidence, node).find_map(|sample| Some((sample, sample.repair.dead_end()?)))
+    {
         finding.checked += 1;
-        return finding.violated(&[], Some(sample.applied_index), || format!("node {node} reports {why}"));
+        return finding
+            .violated(&[], Some(sample.applied_index), || format!("node {node} reports {why}"));
     }
     for (before, after) in samples_of(evidence, node).zip(samples_of(evidence, node).skip(1)) {
-        let is_repair = before.repair.is_in_progress() || after.repair.since(&before.repair.listed).next().is_some();
+        let is_repair = before.repair.is_in_progress()
+            || after.repair.since(&before.repair.listed).next().is_some();
         if is_repair && before.member() != after.member() {
             let was = before.member();
             let is = after.member();
             finding.checked += 1;
-            finding.violated(&[], None, || format!("node {node} was member {was} before its repair, and is now member {is}"));
+            finding.violated(&[], None, || {
+                format!("node {node} was member {was} before its repair, and is now member {is}")
+            });
         }
     }
     if samples_of(evidence, node).next_back().is_some_and(|last| last.repair.is_in_progress()) {
         finding.checked += 1;
         if evidence.history_is_cut {
-            return finding.mark_inconclusive(format!("the history ends during a repair of node {node}"));
+            return finding
+                .mark_inconclusive(format!("the history ends during a repair of node {node}"));
         }
         finding.violated(&[], None, || format!("node {node} never finished its repair"));
     }

@@ -9,8 +9,12 @@ use crate::checks::{Evidence, Finding, Invariant};
 pub fn replicas_agree(evidence: &Evidence) -> Finding {
     let mut finding = Finding::of(Invariant::ReplicasAgree);
     let reported = evidence.digests.iter().map(|(node, index, digest)| (*node, *index, &**digest));
-    let sampled = evidence.statuses.iter().map(|sample| (sample.node, sample.applied_index, &*sample.digest));
-    let scanned = evidence.scans.iter().map(|(node, scan)| (*node, scan.header.applied_index, scan.header.digest.as_str()));
+    let sampled =
+        evidence.statuses.iter().map(|sample| (sample.node, sample.applied_index, &*sample.digest));
+    let scanned = evidence
+        .scans
+        .iter()
+        .map(|(node, scan)| (*node, scan.header.applied_index, scan.header.digest.as_str()));
     let mut first: Map<u64, (u16, &str)> = Map::default();
     let mut compared: Set<u16> = Set::default();
     for (node, index, digest) in reported.chain(sampled).chain(scanned) {
@@ -24,7 +28,9 @@ pub fn replicas_agree(evidence: &Evidence) -> Finding {
             compared.extend([other, node]);
         }
         if expected != digest {
-            finding.violated(&[], Some(index), || format!("node {other} has digest {expected}, node {node} has {digest}"));
+            finding.violated(&[], Some(index), || {
+                format!("node {other} has digest {expected}, node {node} has {digest}")
+            });
         }
     }
     let is_live = evidence.facts.live.is_some();
@@ -38,22 +44,30 @@ pub fn replicas_agree(evidence: &Evidence) -> Finding {
         let header = &scan.header;
         if !is_live && header.digest != header.scanned_digest {
             finding.violated(&[], Some(header.applied_index), || {
-                format!("node {node} stores digest {}, but its records hash to {}", header.digest, header.scanned_digest)
+                format!(
+                    "node {node} stores digest {}, but its records hash to {}",
+                    header.digest, header.scanned_digest
+                )
             });
         }
-        let other = evidence
-            .scans
-            .iter()
-            .find(|(_, other)| other.header.applied_index.min(final_index) == header.applied_index.min(final_index));
+        let other = evidence.scans.iter().find(|(_, other)| {
+            other.header.applied_index.min(final_index) == header.applied_index.min(final_index)
+        });
         if let Some((other, first)) = other
-            && (first.fingerprint != scan.fingerprint || is_live && first.header.scanned_digest != header.scanned_digest)
+            && (first.fingerprint != scan.fingerprint
+                || is_live && first.header.scanned_digest != header.scanned_digest)
         {
-            finding.violated(&[], Some(header.applied_index), || format!("nodes {other} and {node} hold different records"));
+            finding.violated(&[], Some(header.applied_index), || {
+                format!("nodes {other} and {node} hold different records")
+            });
         }
     }
-    let alone: Vec<u16> = evidence.facts.nodes.iter().copied().filter(|node| !compared.contains(node)).collect();
+    let alone: Vec<u16> =
+        evidence.facts.nodes.iter().copied().filter(|node| !compared.contains(node)).collect();
     if !alone.is_empty() && evidence.facts.nodes.len() > 1 {
-        finding.mark_inconclusive(format!("no digest of nodes {alone:?} could be compared with another node's"));
+        finding.mark_inconclusive(format!(
+            "no digest of nodes {alone:?} could be compared with another node's"
+        ));
     }
     no_digest_is_skipped(evidence, &mut finding);
     finding
@@ -62,8 +76,9 @@ pub fn replicas_agree(evidence: &Evidence) -> Finding {
 /// A node must have a digest for each index that it applied. A missing one could hide a divergence.
 fn no_digest_is_skipped(evidence: &Evidence, finding: &mut Finding) {
     for (node, index, _) in evidence.digests.iter().filter(|(.., digest)| digest.is_empty()) {
-        finding
-            .violated(&[], Some(*index), || format!("node {node} has digests before and after index {index}, but none for it"));
+        finding.violated(&[], Some(*index), || {
+            format!("node {node} has digests before and after index {index}, but none for it")
+        });
     }
 }
 
@@ -97,7 +112,10 @@ mod tests {
     fn digests_match_at_the_same_index() {
         let scans = [scanned(1, 9, "nine"), scanned(2, 9, "nine")];
         let with = |statuses| check(statuses, &scans, &[1, 2]);
-        assert_eq!(with(vec![sample(1, 5, "five"), sample(2, 5, "five"), sample(1, 6, "six")]), (7, 0, 0));
+        assert_eq!(
+            with(vec![sample(1, 5, "five"), sample(2, 5, "five"), sample(1, 6, "six")]),
+            (7, 0, 0)
+        );
         assert_eq!(with(vec![sample(1, 5, "five"), sample(2, 5, "other")]).1, 1);
         assert_eq!(with(vec![sample(1, 9, "other")]).1, 2, "each scan differs from the sample");
         // Nothing was applied, or nothing is shown.
@@ -122,12 +140,18 @@ mod tests {
         assert_eq!(check(vec![], &scans, &[1, 2, 3]), (5, 0, 1));
         let digests = vec![(1, 4, "four".into()), (2, 4, "".into())];
         let finding = replicas_agree(&Evidence { digests, ..Evidence::default() });
-        assert_eq!(finding.shown.iter().map(|shown| shown.log_index).collect::<Vec<_>>(), [Some(4)]);
+        assert_eq!(
+            finding.shown.iter().map(|shown| shown.log_index).collect::<Vec<_>>(),
+            [Some(4)]
+        );
     }
 
     #[test]
     fn digests_without_a_common_index_are_inconclusive() {
-        assert_eq!(check(vec![], &[scanned(1, 9, "nine"), scanned(2, 8, "eight")], &[1, 2]), (4, 0, 1));
+        assert_eq!(
+            check(vec![], &[scanned(1, 9, "nine"), scanned(2, 8, "eight")], &[1, 2]),
+            (4, 0, 1)
+        );
         assert_eq!(check(vec![], &[scanned(1, 9, "nine")], &[1]), (2, 0, 0));
         // One is not scanned, and so nothing is compared either.
         assert_eq!(check(vec![], &[scanned(1, 9, "nine")], &[1, 2]), (2, 0, 2));

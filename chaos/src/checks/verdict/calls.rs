@@ -37,6 +37,10 @@ impl Calls {
 impl fmt::Display for Calls {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { total, written, read, refused, not_done, unknown } = self;
-        write!(f, "{total} calls: {written} written, {read} read, {refused} refused, {not_done} not done, {unknown} unknown")
+        write!(
+            f,
+            "{total} calls: {written} written, {read} read, {refused} refused, {not_done} not \
+             done, {unknown} unknown"
+        )
     }
 }

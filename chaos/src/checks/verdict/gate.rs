@@ -86,7 +86,9 @@ impl Verdict {
     /// The objectives' verdict, if they alone keep the run from holding.
     #[must_use]
     pub fn only_objectives_failed(&self) -> Option<Objectives> {
-        self.objectives.filter(|objectives| self.safety == Some(Ruling::Held) && *objectives != Objectives::Met)
+        self.objectives.filter(|objectives| {
+            self.safety == Some(Ruling::Held) && *objectives != Objectives::Met
+        })
     }
 
     /// The result in a few words, which never lets a missed objective read like a lost order.
@@ -103,9 +105,15 @@ impl Verdict {
     pub fn safety_text(&self) -> String {
         match self.safety {
             None => NOT_RECORDED.to_owned(),
-            Some(Ruling::Held) => "held: nothing was lost, duplicated or wrong, and service came back".to_owned(),
-            Some(Ruling::Violated) => self.with_ids("violated", |finding| finding.safety_violations() > 0),
-            Some(Ruling::Inconclusive) => self.with_ids("inconclusive", Finding::is_safety_inconclusive),
+            Some(Ruling::Held) => {
+                "held: nothing was lost, duplicated or wrong, and service came back".to_owned()
+            }
+            Some(Ruling::Violated) => {
+                self.with_ids("violated", |finding| finding.safety_violations() > 0)
+            }
+            Some(Ruling::Inconclusive) => {
+                self.with_ids("inconclusive", Finding::is_safety_inconclusive)
+            }
         }
     }
 
@@ -114,8 +122,12 @@ impl Verdict {
     pub fn objectives_text(&self) -> String {
         match self.objectives {
             None => NOT_RECORDED.to_owned(),
-            Some(Objectives::Met) => "met: recovery time, latency and goodput are within the scenario's bounds".to_owned(),
-            Some(Objectives::Missed) => self.with_ids("missed", |finding| finding.objectives.violations > 0),
+            Some(Objectives::Met) => "met: recovery time, latency and goodput are within the \
+                                      scenario's bounds"
+                .to_owned(),
+            Some(Objectives::Missed) => {
+                self.with_ids("missed", |finding| finding.objectives.violations > 0)
+            }
             Some(Objectives::Inconclusive) => {
                 self.with_ids("inconclusive", |finding| !finding.objectives.inconclusive.is_empty())
             }
@@ -123,12 +135,14 @@ impl Verdict {
     }
 
     fn with_ids(&self, word: &str, wanted: impl Fn(&Finding) -> bool) -> String {
-        let ids: Vec<String> = self.findings().into_iter().filter(wanted).map(|finding| finding.id).collect();
+        let ids: Vec<String> =
+            self.findings().into_iter().filter(wanted).map(|finding| finding.id).collect();
         if ids.is_empty() { word.to_owned() } else { format!("{word}: {}", ids.join(", ")) }
     }
 }
 
-const NOT_RECORDED: &str = "not recorded by the version that checked this run; `stampede-chaos recheck` adds it";
+const NOT_RECORDED: &str =
+    "not recorded by the version that checked this run; `stampede-chaos recheck` adds it";
 
 #[cfg(test)]
 mod tests {
@@ -144,10 +158,22 @@ mod tests {
     #[test]
     fn each_result_affects_exactly_one_verdict() {
         assert_eq!(both(|_| ()), (Ruling::Held, Objectives::Met));
-        assert_eq!(both(|finding| finding.violated(&[], None, String::new)), (Ruling::Violated, Objectives::Met));
-        assert_eq!(both(|finding| finding.mark_inconclusive("a gap")), (Ruling::Inconclusive, Objectives::Met));
-        assert_eq!(both(|finding| finding.missed(&[], "slow".into())), (Ruling::Held, Objectives::Missed));
-        assert_eq!(both(|finding| finding.unmeasured("too few")), (Ruling::Held, Objectives::Inconclusive));
+        assert_eq!(
+            both(|finding| finding.violated(&[], None, String::new)),
+            (Ruling::Violated, Objectives::Met)
+        );
+        assert_eq!(
+            both(|finding| finding.mark_inconclusive("a gap")),
+            (Ruling::Inconclusive, Objectives::Met)
+        );
+        assert_eq!(
+            both(|finding| finding.missed(&[], "slow".into())),
+            (Ruling::Held, Objectives::Missed)
+        );
+        assert_eq!(
+            both(|finding| finding.unmeasured("too few")),
+            (Ruling::Held, Objectives::Inconclusive)
+        );
     }
 
     #[test]

@@ -262,12 +262,18 @@ impl Verdict {
     ) -> Self {
         let facts = &evidence.facts;
         let traffic = traffic(evidence);
-        let traffic_s = traffic.as_ref().map_or(0.0, |traffic| seconds(traffic.end.saturating_sub(traffic.start)));
+        let traffic_s = traffic
+            .as_ref()
+            .map_or(0.0, |traffic| seconds(traffic.end.saturating_sub(traffic.start)));
         let issues = &shard_results.issued_ns;
-        let issued_in_traffic = traffic.as_ref().map_or(0, |traffic| issues.iter().filter(|at| traffic.contains(at)).count());
+        let issued_in_traffic = traffic
+            .as_ref()
+            .map_or(0, |traffic| issues.iter().filter(|at| traffic.contains(at)).count());
         let orders_issued = issues.len() as u64;
-        let leader_kills = timeline::windows(evidence).iter().filter(|window| window.is_leader_kill()).count();
-        let failures_2024 = failures_2024(evidence, replay, writes, shard_results.failures, &invariants);
+        let leader_kills =
+            timeline::windows(evidence).iter().filter(|window| window.is_leader_kill()).count();
+        let failures_2024 =
+            failures_2024(evidence, replay, writes, shard_results.failures, &invariants);
         let findings = all_findings(&invariants, &failures_2024);
         Self {
             schema: VERDICT_SCHEMA,
@@ -279,8 +285,15 @@ impl Verdict {
             drill_id: facts.live.map(|live| live.drill_id),
             narrowed: narrowed(evidence, &invariants),
             orders_issued,
-            orders_per_s: if traffic_s > 0.0 { tenths(float(issued_in_traffic as u64) / traffic_s) } else { 0.0 },
-            payments_recovered: facts.reconciliations.as_ref().map(|_| shard_results.payments_recovered),
+            orders_per_s: if traffic_s > 0.0 {
+                tenths(float(issued_in_traffic as u64) / traffic_s)
+            } else {
+                0.0
+            },
+            payments_recovered: facts
+                .reconciliations
+                .as_ref()
+                .map(|_| shard_results.payments_recovered),
             sizing: facts.sizing,
             bulk: shard_results.bulk.result(evidence),
             refunds: None,
@@ -294,7 +307,9 @@ impl Verdict {
             goodput: goodput(evidence),
             footprints: growths(evidence),
             calls: Calls::of(evidence.moments.iter()),
-            rest_calls: facts.requires_rest.then(|| Calls::of(evidence.moments.iter().filter(|call| call.through_rest))),
+            rest_calls: facts
+                .requires_rest
+                .then(|| Calls::of(evidence.moments.iter().filter(|call| call.through_rest))),
             latency_ms: latency(writes, timeline::arrivals_start(evidence)),
             machine_sync_ms: Spread::of(evidence.machine_syncs.iter().map(|sync| ms(sync.took_ns))),
             fault_times: fault_times(evidence, writes),
@@ -302,7 +317,10 @@ impl Verdict {
             availability: traffic.and_then(|traffic| availability(evidence, writes, &traffic)),
             traffic_s: tenths(traffic_s),
             run_s: Some(tenths(seconds(evidence.last_ns))),
-            judged_in_ms: durations.reading + durations.replaying + durations.lots + durations.whole,
+            judged_in_ms: durations.reading
+                + durations.replaying
+                + durations.lots
+                + durations.whole,
             judging_ms: durations,
             command: facts.command.clone(),
             versions: facts.versions.clone(),
@@ -338,7 +356,8 @@ fn all_findings(invariants: &[Finding], failures: &[Failure2024]) -> Vec<Finding
 fn overall_ruling(findings: &[Finding]) -> Ruling {
     if findings.iter().any(|finding| finding.violations > 0) {
         Ruling::Violated
-    } else if findings.is_empty() || findings.iter().any(|finding| !finding.inconclusive.is_empty()) {
+    } else if findings.is_empty() || findings.iter().any(|finding| !finding.inconclusive.is_empty())
+    {
         Ruling::Inconclusive
     } else {
         Ruling::Held
@@ -347,7 +366,8 @@ fn overall_ruling(findings: &[Finding]) -> Ruling {
 
 /// The warm-up and fault phases, without the traffic after the heal.
 fn traffic(evidence: &Evidence) -> Option<Range<u64>> {
-    let start = evidence.phase_start(Phase::WarmUp).or_else(|| evidence.phase_start(Phase::Faults))?;
+    let start =
+        evidence.phase_start(Phase::WarmUp).or_else(|| evidence.phase_start(Phase::Faults))?;
     Some(start..evidence.phase_start(Phase::Heal)?)
 }
 
@@ -358,18 +378,34 @@ fn pause(mut pauses_ns: Vec<u64>) -> Pause {
 }
 
 fn latency(writes: &[Acknowledged], from_ns: u64) -> Option<Latency> {
-    let mut latencies: Vec<u64> =
-        writes.iter().filter(|write| write.invoked_ns >= from_ns).map(Acknowledged::latency_ns).collect();
+    let mut latencies: Vec<u64> = writes
+        .iter()
+        .filter(|write| write.invoked_ns >= from_ns)
+        .map(Acknowledged::latency_ns)
+        .collect();
     latencies.sort_unstable();
     let at = |percent| percentile(&latencies, percent).map(ms);
     Some(Latency { p50: at(50)?, p99: at(99)?, max: at(100)? })
 }
 
-fn availability(evidence: &Evidence, writes: &[Acknowledged], traffic: &Range<u64>) -> Option<Availability> {
+fn availability(
+    evidence: &Evidence,
+    writes: &[Acknowledged],
+    traffic: &Range<u64>,
+) -> Option<Availability> {
     const SECOND_NS: u64 = 1_000 * MS;
-    let sent = || evidence.moments.iter().filter(|call| traffic.contains(&call.invoked_ns) && call.purpose != Purpose::Retry);
+    let sent = || {
+        evidence
+            .moments
+            .iter()
+            .filter(|call| traffic.contains(&call.invoked_ns) && call.purpose != Purpose::Retry)
+    };
     let answered = sent().filter(|call| is_answered(call)).count() as u64;
-    let mut times = writes.iter().map(|write| write.returned_ns).skip_while(|at_ns| *at_ns < traffic.start).peekable();
+    let mut times = writes
+        .iter()
+        .map(|write| write.returned_ns)
+        .skip_while(|at_ns| *at_ns < traffic.start)
+        .peekable();
     let seconds = traffic.end.saturating_sub(traffic.start) / SECOND_NS;
     let mut seconds_without_write = 0;
     for end_ns in (1..=seconds).map(|second| traffic.start + second * SECOND_NS) {
@@ -377,7 +413,11 @@ fn availability(evidence: &Evidence, writes: &[Acknowledged], traffic: &Range<u6
         while times.next_if(|at_ns| *at_ns < end_ns).is_some() {}
         seconds_without_write += u64::from(!has_write);
     }
-    Some(Availability { answered_percent: percent(answered, sent().count() as u64)?, seconds, seconds_without_write })
+    Some(Availability {
+        answered_percent: percent(answered, sent().count() as u64)?,
+        seconds,
+        seconds_without_write,
+    })
 }
 
 /// Whether the call got a definite response before its deadline.

@@ -26,37 +26,89 @@ pub(super) async fn query(admin: Channel, query: Query, deadline: Option<Duratio
     };
     match query {
         Query::ListNewestOrders { account, page_size, page_token, .. } => {
-            get!(ReportServiceClient, list_newest_orders, newest(&account, page_size, &page_token), ListNewestResponse, orders)
+            get!(
+                ReportServiceClient,
+                list_newest_orders,
+                newest(&account, page_size, &page_token),
+                ListNewestResponse,
+                orders
+            )
         }
         Query::ListNewestPayments { page_size, page_token, .. } => {
-            get!(ReportServiceClient, list_newest_payments, newest("", page_size, &page_token), ListNewestResponse, payments)
+            get!(
+                ReportServiceClient,
+                list_newest_payments,
+                newest("", page_size, &page_token),
+                ListNewestResponse,
+                payments
+            )
         }
         Query::ListNewestRefunds { page_size } => {
-            get!(ReportServiceClient, list_newest_refunds, newest("", page_size, ""), ListNewestResponse, payments)
+            get!(
+                ReportServiceClient,
+                list_newest_refunds,
+                newest("", page_size, ""),
+                ListNewestResponse,
+                payments
+            )
         }
         Query::GetAccount { account } => {
             let get = admin::GetAccountRequest { account_id: account.into() };
             get!(ReportServiceClient, get_account, get, GetAccountResponse, balance)
         }
         Query::ListUsedStamps { account, page_size } => {
-            let list = v1::ListAccountStampsRequest { account_id: account.into(), page_size, ..Default::default() };
-            call!(ReportServiceClient::new(admin), list_used_stamps, list, true, deadline, stamps_listed)
+            let list = v1::ListAccountStampsRequest {
+                account_id: account.into(),
+                page_size,
+                ..Default::default()
+            };
+            call!(
+                ReportServiceClient::new(admin),
+                list_used_stamps,
+                list,
+                true,
+                deadline,
+                stamps_listed
+            )
         }
         Query::Find { prefix } => {
             let find = admin::FindRequest { query: prefix.into(), page_token: String::new() };
             get!(ReportServiceClient, find, find, FindResponse, accounts)
         }
         Query::Search { order } => {
-            get!(ConsoleServiceClient, search, admin::SearchRequest { query: order_text(order) }, SearchResponse, history)
+            get!(
+                ConsoleServiceClient,
+                search,
+                admin::SearchRequest { query: order_text(order) },
+                SearchResponse,
+                history
+            )
         }
-        Query::GetMoney => get!(ConsoleServiceClient, get_money, admin::GetMoneyRequest {}, GetMoneyResponse, money),
+        Query::GetMoney => get!(
+            ConsoleServiceClient,
+            get_money,
+            admin::GetMoneyRequest {},
+            GetMoneyResponse,
+            money
+        ),
         Query::GetSales => {
-            call!(ReportServiceClient::new(admin), get_sales, admin::GetSalesRequest::default(), true, deadline, sales_read)
+            call!(
+                ReportServiceClient::new(admin),
+                get_sales,
+                admin::GetSalesRequest::default(),
+                true,
+                deadline,
+                sales_read
+            )
         }
         _ => unreachable!("matched by the caller"),
     }
 }
 
 fn sales_read(response: admin::GetSalesResponse) -> Outcome {
-    report(response.report.as_ref().and_then(|it| it.mark), reports::sales(&response), "GetSalesResponse")
+    report(
+        response.report.as_ref().and_then(|it| it.mark),
+        reports::sales(&response),
+        "GetSalesResponse",
+    )
 }

@@ -8,7 +8,8 @@ use super::convert::{self, or_unknown, read, wire_consistency, written};
 use super::{Channel, Receipts, call};
 use crate::history::wire::accounts as reports;
 use crate::history::{
-    DocumentCall, OrderId, Outcome, Query, ReadAnswer, Report, WriteAnswer, order_id, order_text, series_code, wire,
+    DocumentCall, OrderId, Outcome, Query, ReadAnswer, Report, WriteAnswer, order_id, order_text,
+    series_code, wire,
 };
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::admin::refund_service_client::RefundServiceClient;
@@ -28,11 +29,23 @@ pub(super) struct AccountClients {
 }
 
 impl AccountClients {
-    pub(super) async fn write(self, request: &DocumentCall, deadline: Option<Duration>, receipts: &Receipts) -> Outcome {
+    pub(super) async fn write(
+        self,
+        request: &DocumentCall,
+        deadline: Option<Duration>,
+        receipts: &Receipts,
+    ) -> Outcome {
         let mut issuance = IssuanceServiceClient::new(self.portal.clone());
         match request {
             DocumentCall::StampFromAccount { .. } => {
-                call!(issuance, stamp_from_account, stamp_from_account(request), false, deadline, |it| receipts.stamp_used(it))
+                call!(
+                    issuance,
+                    stamp_from_account,
+                    stamp_from_account(request),
+                    false,
+                    deadline,
+                    |it| receipts.stamp_used(it)
+                )
             }
             DocumentCall::StampDocument { order, document, reference } => {
                 let order_id = order_text(*order);
@@ -43,7 +56,8 @@ impl AccountClients {
                     document_ref,
                     allow_placeholder: false,
                 };
-                call!(issuance, stamp_document, stamp, false, deadline, |it| receipts.stamp_used(with_order(*order, it)))
+                call!(issuance, stamp_document, stamp, false, deadline, |it| receipts
+                    .stamp_used(with_order(*order, it)))
             }
             DocumentCall::RecordSeal { code, document, file } => {
                 let seal = v1::RecordSealRequest {
@@ -51,7 +65,14 @@ impl AccountClients {
                     document_sha256: document.to_vec(),
                     sealed_sha256: file.to_vec(),
                 };
-                call!(DocumentServiceClient::new(self.portal), record_seal, seal, false, deadline, |it| receipts.sealed(it))
+                call!(
+                    DocumentServiceClient::new(self.portal),
+                    record_seal,
+                    seal,
+                    false,
+                    deadline,
+                    |it| receipts.sealed(it)
+                )
             }
         }
     }
@@ -64,7 +85,10 @@ impl AccountClients {
         }
         match query {
             Query::GetBalance { account, consistency } => {
-                let get = v1::GetBalanceRequest { account_id: account.into(), consistency: wire_consistency(consistency) };
+                let get = v1::GetBalanceRequest {
+                    account_id: account.into(),
+                    consistency: wire_consistency(consistency),
+                };
                 get!(IssuanceServiceClient, portal, get_balance, get, balance_read)
             }
             Query::GetStock { consistency } => {
@@ -72,13 +96,29 @@ impl AccountClients {
                 get!(IssuanceServiceClient, portal, get_stock, get, stock_read)
             }
             Query::ListAccountOrders { account, states, page_size, page_token, .. } => {
-                let states = states.into_iter().map(|state| convert::wire_order_state(state).into()).collect();
+                let states = states
+                    .into_iter()
+                    .map(|state| convert::wire_order_state(state).into())
+                    .collect();
                 let account_id = account.into();
                 let page_token = page_token.into();
-                let list = v1::ListAccountOrdersRequest { account_id, states, page_size, page_token, consistency: 0 };
+                let list = v1::ListAccountOrdersRequest {
+                    account_id,
+                    states,
+                    page_size,
+                    page_token,
+                    consistency: 0,
+                };
                 get!(IssuanceServiceClient, portal, list_account_orders, list, orders_listed)
             }
-            Query::ListAccountStamps { account, document, reference, page_size, page_token, .. } => {
+            Query::ListAccountStamps {
+                account,
+                document,
+                reference,
+                page_size,
+                page_token,
+                ..
+            } => {
                 let list = v1::ListAccountStampsRequest {
                     account_id: account.into(),
                     document_sha256: document.map(Vec::from).unwrap_or_default(),
@@ -90,20 +130,48 @@ impl AccountClients {
                 get!(DocumentServiceClient, portal, list_account_stamps, list, stamps_listed)
             }
             Query::CheckStamp { code, document, order } => {
-                let check = v1::CheckStampRequest { code: code.into(), document_sha256: document.to_vec() };
-                let of_order = |it| convert::serial_read(v1::VerifySerialResponse { order_id: order_text(order), ..it });
+                let check =
+                    v1::CheckStampRequest { code: code.into(), document_sha256: document.to_vec() };
+                let of_order = |it| {
+                    convert::serial_read(v1::VerifySerialResponse {
+                        order_id: order_text(order),
+                        ..it
+                    })
+                };
                 get!(StampServiceClient, portal, check_stamp, check, of_order)
             }
             Query::GetStampQr { code } => {
-                get!(StampServiceClient, portal, get_stamp_qr, v1::GetStampQrRequest { code: code.into(), format: 0 }, qr_read)
+                get!(
+                    StampServiceClient,
+                    portal,
+                    get_stamp_qr,
+                    v1::GetStampQrRequest { code: code.into(), format: 0 },
+                    qr_read
+                )
             }
             Query::ListEvents { start_time_ms, page_size } => {
                 let list = v1::ListEventsRequest { start_time_ms, page_size, ..Default::default() };
-                get!(EventServiceClient, portal, list_events, list, |it| report(None, reports::events(&it), "ListEvents"))
+                get!(EventServiceClient, portal, list_events, list, |it| report(
+                    None,
+                    reports::events(&it),
+                    "ListEvents"
+                ))
             }
-            Query::ListSeries => get!(AdminServiceClient, admin, list_series, admin::ListSeriesRequest {}, series_listed),
+            Query::ListSeries => get!(
+                AdminServiceClient,
+                admin,
+                list_series,
+                admin::ListSeriesRequest {},
+                series_listed
+            ),
             Query::GetRefundPolicy => {
-                get!(RefundServiceClient, admin, get_refund_policy, admin::GetRefundPolicyRequest {}, policy_read)
+                get!(
+                    RefundServiceClient,
+                    admin,
+                    get_refund_policy,
+                    admin::GetRefundPolicyRequest {},
+                    policy_read
+                )
             }
             Query::ListRefunds { page_size } => {
                 let list = admin::ListRefundsRequest { page_size, ..Default::default() };
@@ -120,12 +188,28 @@ pub(super) fn stamp_from_account(request: &DocumentCall) -> v1::StampFromAccount
     };
     let account_id = account.to_string();
     let document_ref = reference.to_string();
-    v1::StampFromAccountRequest { account_id, document_sha256: document.to_vec(), document_ref, allow_placeholder: false }
+    v1::StampFromAccountRequest {
+        account_id,
+        document_sha256: document.to_vec(),
+        document_ref,
+        allow_placeholder: false,
+    }
 }
 
 /// Adds the order, which is all that the two responses differ in.
-pub(super) fn with_order(order: OrderId, response: v1::StampDocumentResponse) -> v1::StampFromAccountResponse {
-    let v1::StampDocumentResponse { receipt, series_code, number, code, recovery_receipt, present, .. } = response;
+pub(super) fn with_order(
+    order: OrderId,
+    response: v1::StampDocumentResponse,
+) -> v1::StampFromAccountResponse {
+    let v1::StampDocumentResponse {
+        receipt,
+        series_code,
+        number,
+        code,
+        recovery_receipt,
+        present,
+        ..
+    } = response;
     let order_id = order_text(order);
     v1::StampFromAccountResponse {
         receipt,
@@ -143,7 +227,8 @@ pub(super) fn stamp_used(response: v1::StampFromAccountResponse) -> Outcome {
     let number = response.number;
     let code = response.code.into();
     let stamp = order_id(&response.order_id).zip(series_code(&response.series_code));
-    let answer = stamp.map(|(order, series)| WriteAnswer::StampUsed { order, series, number, code });
+    let answer =
+        stamp.map(|(order, series)| WriteAnswer::StampUsed { order, series, number, code });
     or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "a stamping")
 }
 
@@ -161,7 +246,10 @@ pub(super) fn stock_read(response: v1::GetStockResponse) -> Outcome {
 
 fn orders_listed(response: v1::ListAccountOrdersResponse) -> Outcome {
     let orders = response.orders.iter().map(wire::order).collect::<Option<Vec<_>>>();
-    let answer = orders.map(|orders| ReadAnswer::Orders { orders, next_page_token: response.next_page_token.into() });
+    let answer = orders.map(|orders| ReadAnswer::Orders {
+        orders,
+        next_page_token: response.next_page_token.into(),
+    });
     or_unknown(answer.map(|answer| read(response.mark, answer)), "ListAccountOrders")
 }
 
@@ -179,7 +267,11 @@ fn series_listed(response: admin::ListSeriesResponse) -> Outcome {
 }
 
 fn policy_read(response: admin::GetRefundPolicyResponse) -> Outcome {
-    report(response.mark, response.policy.map(|policy| Report::RefundPolicy { policy }), "GetRefundPolicy")
+    report(
+        response.mark,
+        response.policy.map(|policy| Report::RefundPolicy { policy }),
+        "GetRefundPolicy",
+    )
 }
 
 fn refunds_listed(response: admin::ListRefundsResponse) -> Outcome {

@@ -29,9 +29,15 @@ impl<'a> Object<'a> {
     }
 
     /// An enum value, which JSON has in lower case and without the `prefix` of its name.
-    fn variant<T: Into<i32>>(self, key: &str, prefix: &str, from_name: fn(&str) -> Option<T>) -> Parsed<i32> {
+    fn variant<T: Into<i32>>(
+        self,
+        key: &str,
+        prefix: &str,
+        from_name: fn(&str) -> Option<T>,
+    ) -> Parsed<i32> {
         let name: &str = self.get(key)?;
-        let value = from_name(&format!("{prefix}_{}", name.to_ascii_uppercase())).filter(|_| name == name.to_ascii_lowercase());
+        let value = from_name(&format!("{prefix}_{}", name.to_ascii_uppercase()))
+            .filter(|_| name == name.to_ascii_lowercase());
         value.map(Into::into).ok_or_else(|| format!("{key}: unknown value {name:?}"))
     }
 
@@ -107,9 +113,14 @@ pub(super) fn stamped_from_account(json: Object) -> Parsed<v1::StampFromAccountR
 }
 
 pub(super) fn balance(json: Object) -> Parsed<v1::GetBalanceResponse> {
-    let series =
-        json.messages("series", |it| Ok(v1::SeriesBalance { series_code: it.get("series_code")?, unused: it.get("unused")? }))?;
-    Ok(v1::GetBalanceResponse { mark: json.message("mark", mark)?, unused: json.get("unused")?, series })
+    let series = json.messages("series", |it| {
+        Ok(v1::SeriesBalance { series_code: it.get("series_code")?, unused: it.get("unused")? })
+    })?;
+    Ok(v1::GetBalanceResponse {
+        mark: json.message("mark", mark)?,
+        unused: json.get("unused")?,
+        series,
+    })
 }
 
 pub(super) fn stock(json: Object) -> Parsed<v1::GetStockResponse> {
@@ -125,11 +136,18 @@ pub(super) fn stock(json: Object) -> Parsed<v1::GetStockResponse> {
 }
 
 pub(super) fn order_read(json: Object) -> Parsed<v1::GetOrderResponse> {
-    Ok(v1::GetOrderResponse { mark: json.message("mark", mark)?, order: json.message("order", order)?, ..Default::default() })
+    Ok(v1::GetOrderResponse {
+        mark: json.message("mark", mark)?,
+        order: json.message("order", order)?,
+        ..Default::default()
+    })
 }
 
 pub(super) fn payment_read(json: Object) -> Parsed<v1::GetPaymentResponse> {
-    Ok(v1::GetPaymentResponse { mark: json.message("mark", mark)?, payment: json.message("payment", payment)? })
+    Ok(v1::GetPaymentResponse {
+        mark: json.message("mark", mark)?,
+        payment: json.message("payment", payment)?,
+    })
 }
 
 pub(super) fn serial_read(json: Object) -> Parsed<v1::VerifySerialResponse> {
@@ -153,7 +171,8 @@ pub(super) fn present_in(json: Object) -> Parsed<Option<v1::PresentState>> {
             Ok(v1::PresentOrder { state, unused: json.get("unused")? })
         };
         let stamp = |json: Object| {
-            let status = json.variant("status", "SERIAL_STATUS", v1::SerialStatus::from_str_name)?;
+            let status =
+                json.variant("status", "SERIAL_STATUS", v1::SerialStatus::from_str_name)?;
             Ok(v1::PresentStamp { status, seals: json.get("seals")? })
         };
         Ok(v1::PresentState {
@@ -170,7 +189,11 @@ fn present_payment(json: Object) -> Parsed<v1::PresentPayment> {
         let state = json.variant("state", "REFUND_STATE", v1::RefundState::from_str_name)?;
         Ok(v1::PresentRefund { state, amount_idr: json.get("amount_idr")? })
     })?;
-    Ok(v1::PresentPayment { reversed_idr: json.get("reversed_idr")?, disputed: json.get("disputed")?, refund })
+    Ok(v1::PresentPayment {
+        reversed_idr: json.get("reversed_idr")?,
+        disputed: json.get("disputed")?,
+        refund,
+    })
 }
 
 fn position(json: Object) -> Parsed<v1::Position> {
@@ -178,11 +201,18 @@ fn position(json: Object) -> Parsed<v1::Position> {
 }
 
 fn receipt(json: Object) -> Parsed<v1::Receipt> {
-    Ok(v1::Receipt { position: json.message("position", position)?, replayed: json.get("replayed")?, term: json.get("term")? })
+    Ok(v1::Receipt {
+        position: json.message("position", position)?,
+        replayed: json.get("replayed")?,
+        term: json.get("term")?,
+    })
 }
 
 fn mark(json: Object) -> Parsed<v1::ReadMark> {
-    Ok(v1::ReadMark { read_index: json.get("read_index")?, ledger_time_ms: json.get("ledger_time_ms")? })
+    Ok(v1::ReadMark {
+        read_index: json.get("read_index")?,
+        ledger_time_ms: json.get("ledger_time_ms")?,
+    })
 }
 
 fn serials(json: Object) -> Parsed<v1::SerialRange> {
@@ -225,7 +255,11 @@ fn order(json: Object) -> Parsed<v1::Order> {
 
 fn payment(json: Object) -> Parsed<v1::Payment> {
     let (method, open_disputes, failed_transfers) = json.if_present("method", || {
-        Ok((json.get("method")?, json.get("open_disputes")?, json.messages("failed_transfers", failed_transfer)?))
+        Ok((
+            json.get("method")?,
+            json.get("open_disputes")?,
+            json.messages("failed_transfers", failed_transfer)?,
+        ))
     })?;
     Ok(v1::Payment {
         name: json.message("name", payment_name)?,
@@ -298,7 +332,10 @@ fn payout(json: Object) -> Parsed<v1::Refund> {
         })
     };
     let part = |json: Object| {
-        Ok(v1::PaidPart { settlement: json.message("settlement", settlement)?, amount_idr: json.get("amount_idr")? })
+        Ok(v1::PaidPart {
+            settlement: json.message("settlement", settlement)?,
+            amount_idr: json.get("amount_idr")?,
+        })
     };
     Ok(v1::Refund {
         state: json.variant("state", "REFUND_STATE", v1::RefundState::from_str_name)?,

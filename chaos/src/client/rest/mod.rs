@@ -81,19 +81,29 @@ impl Rest {
     ) -> Result<Outcome, Malformed> {
         match self.exchange(request, deadline).await {
             // A proxy in front of an external node may send errors of its own.
-            Ok(response) if self.external.is_some() && response.is_foreign_error() => Ok(unknown(&response.status)),
+            Ok(response) if self.external.is_some() && response.is_foreign_error() => {
+                Ok(unknown(&response.status))
+            }
             Ok(response) => {
                 let outcome = response.outcome(request)?;
                 let outcome = receipts.with_state(response.state_of_repeat(&outcome)?, outcome);
                 let is_kept = receipts.are_kept() || matches!(request, Request::Document(_));
-                Ok(if is_kept { receipts.keep(&response.recovery_receipt(), outcome) } else { outcome })
+                Ok(if is_kept {
+                    receipts.keep(&response.recovery_receipt(), outcome)
+                } else {
+                    outcome
+                })
             }
             Err(outcome) => Ok(outcome),
         }
     }
 
     /// Fails with the outcome of a call that got no complete response.
-    async fn exchange(&self, request: &Request, deadline: Option<Duration>) -> Result<Response, Outcome> {
+    async fn exchange(
+        &self,
+        request: &Request,
+        deadline: Option<Duration>,
+    ) -> Result<Response, Outcome> {
         let pool = if is_about_payment(request) { &self.clerk } else { &self.portal };
         let (head, body) = match pool.request(self.http_request(request, deadline)).await {
             Ok(response) => response.into_parts(),
@@ -103,11 +113,18 @@ impl Rest {
             // That includes a pooled connection that the node closed just as it was picked.
             Err(error) => return Err(unknown(anyhow::Error::new(error).root_cause())),
         };
-        let body = Limited::new(body, limits::MESSAGE_BYTES_MAX).collect().await.map_err(|error| unknown(&error))?;
+        let body = Limited::new(body, limits::MESSAGE_BYTES_MAX)
+            .collect()
+            .await
+            .map_err(|error| unknown(&error))?;
         Ok(Response::new(&head, body.to_bytes()))
     }
 
-    fn http_request(&self, request: &Request, deadline: Option<Duration>) -> hyper::Request<Full<Bytes>> {
+    fn http_request(
+        &self,
+        request: &Request,
+        deadline: Option<Duration>,
+    ) -> hyper::Request<Full<Bytes>> {
         let (path, body) = request::route(request);
         let uri = format!("http://{}{path}", self.address);
         let mut http = match body {
@@ -125,7 +142,8 @@ impl Rest {
             http = http.header(AUTHORIZATION, authorization);
         }
         let body = body.map(|body| Bytes::from(body.to_string())).unwrap_or_default();
-        http.body(Full::new(body)).expect("addresses are checked when they are read, and paths are escaped")
+        http.body(Full::new(body))
+            .expect("addresses are checked when they are read, and paths are escaped")
     }
 }
 
@@ -137,10 +155,13 @@ fn unknown(why: &dyn Display) -> Outcome {
 /// Any problem details will do, so the node needs no leader.
 pub(crate) async fn rest_problem(node: &NodeAddress) -> Option<String> {
     let read = Request::GetOrder { order: [0; 16], consistency: Consistency::Stale };
-    let why = match tokio::time::timeout(limits::ADMIN_DEADLINE, Rest::new(node).exchange(&read, None)).await {
-        Ok(Ok(response)) => response.outcome(&read).err()?.to_string(),
-        Ok(Err(outcome)) => crate::model::describe::outcome(&outcome),
-        Err(_) => "no response".to_owned(),
-    };
+    let why =
+        match tokio::time::timeout(limits::ADMIN_DEADLINE, Rest::new(node).exchange(&read, None))
+            .await
+        {
+            Ok(Ok(response)) => response.outcome(&read).err()?.to_string(),
+            Ok(Err(outcome)) => crate::model::describe::outcome(&outcome),
+            Err(_) => "no response".to_owned(),
+        };
     Some(format!("node {} does not serve REST at {} ({why})", node.node, node.client))
 }

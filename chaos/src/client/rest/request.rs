@@ -41,7 +41,9 @@ pub(super) fn route(request: &Request) -> (String, Option<Value>) {
             (format!("/v1/payments/{gateway}/{payment_id}{}", query(*consistency)), None)
         }
         Request::VerifySerial { code, consistency, document } => {
-            let document = document.map(|digest| format!("&document_sha256={}", hex(&digest))).unwrap_or_default();
+            let document = document
+                .map(|digest| format!("&document_sha256={}", hex(&digest)))
+                .unwrap_or_default();
             (format!("/v1/stamps/{}{}{document}", escaped(code), query(*consistency)), None)
         }
         Request::Document(call) => {
@@ -83,6 +85,8 @@ fn escaped(segment: &str) -> String {
     let is_unreserved = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
     segment
         .bytes()
-        .map(|byte| if is_unreserved(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") })
+        .map(|byte| {
+            if is_unreserved(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") }
+        })
         .collect()
 }

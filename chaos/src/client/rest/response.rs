@@ -41,8 +41,13 @@ struct Problem {
 
 impl Response {
     pub(super) fn new(head: &Parts, body: Bytes) -> Self {
-        let content_type = head.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-        let media_type = content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
+        let content_type = head
+            .headers
+            .get(CONTENT_TYPE)
+            .and_then(|value| value.to_str().ok())
+            .unwrap_or_default();
+        let media_type =
+            content_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
         Self { status: head.status, media_type, body }
     }
 
@@ -67,7 +72,10 @@ impl Response {
     }
 
     /// The present state, if this response's `outcome` is a replay. An older node sends none.
-    pub(super) fn state_of_repeat(&self, outcome: &Outcome) -> Result<Option<PresentState>, Malformed> {
+    pub(super) fn state_of_repeat(
+        &self,
+        outcome: &Outcome,
+    ) -> Result<Option<PresentState>, Malformed> {
         if !matches!(outcome, Outcome::Written(written) if written.receipt.replayed) {
             return Ok(None);
         }
@@ -85,7 +93,8 @@ impl Response {
             return Err(format!("the effect is {effect:?}"));
         }
         for group in [&["log_index", "offset", "term"][..], &["read_index"]] {
-            let is_number = |key: &&str| metadata.get(*key).is_some_and(|text| text.parse::<u64>().is_ok());
+            let is_number =
+                |key: &&str| metadata.get(*key).is_some_and(|text| text.parse::<u64>().is_ok());
             if group.iter().any(|key| metadata.contains_key(*key)) && !group.iter().all(is_number) {
                 return Err(format!("the metadata lacks a number for one of {group:?}"));
             }
@@ -109,7 +118,9 @@ fn result(request: &Request, body: &[u8]) -> Result<Outcome, String> {
         Request::GetPayment { .. } => convert::payment_read(messages::payment_read(json)?),
         Request::VerifySerial { .. } => convert::serial_read(messages::serial_read(json)?),
         Request::Document(call) => accounts::stamp_used(match **call {
-            DocumentCall::StampDocument { order, .. } => accounts::with_order(order, messages::stamped(json)?),
+            DocumentCall::StampDocument { order, .. } => {
+                accounts::with_order(order, messages::stamped(json)?)
+            }
             _ => messages::stamped_from_account(json)?,
         }),
         Request::Query(query) if matches!(**query, Query::GetBalance { .. }) => {

@@ -22,10 +22,14 @@ impl RestShare {
     /// the seed's other choices are the same with and without REST.
     pub(crate) fn transport(self, call: &Call, attempt: u32) -> Transport {
         let Transport::Unary { deadline_on_wire } = call.way else { return call.way };
-        let Some((kind, subject)) = identity(call).filter(|_| self.share > Share::default()) else { return call.way };
+        let Some((kind, subject)) = identity(call).filter(|_| self.share > Share::default()) else {
+            return call.way;
+        };
         let step = u64::from(call.node) << 16 | u64::from(kind) << 8 | call.purpose as u64;
         let words = [self.seed, subject, step, attempt.into()].map(u64::to_le_bytes);
-        let mut rng = ChaCha8Rng::from_seed(words.as_flattened().try_into().expect("four words have 32 bytes"));
+        let mut rng = ChaCha8Rng::from_seed(
+            words.as_flattened().try_into().expect("four words have 32 bytes"),
+        );
         if draw(&mut rng, self.share) { Transport::Rest { deadline_on_wire } } else { call.way }
     }
 }
@@ -35,7 +39,9 @@ impl RestShare {
 fn identity(call: &Call) -> Option<(u8, u64)> {
     let kind = match &call.request {
         // The provider numbers its sessions as they start. The end of an order id is from the seed.
-        Request::RecordPayment { order, .. } => return Some((0, u64::from_le_bytes(*order.last_chunk()?))),
+        Request::RecordPayment { order, .. } => {
+            return Some((0, u64::from_le_bytes(*order.last_chunk()?)));
+        }
         Request::PlaceOrder { .. } => 1,
         Request::CancelOrder { .. } => 2,
         Request::VoidOrder { .. } => 3,
@@ -44,7 +50,11 @@ fn identity(call: &Call) -> Option<(u8, u64)> {
         Request::GetPayment { .. } => 6,
         Request::VerifySerial { .. } => 7,
         Request::Document(call) if !matches!(**call, DocumentCall::RecordSeal { .. }) => 8,
-        Request::Query(query) if matches!(**query, Query::GetBalance { .. } | Query::GetStock { .. }) => 9,
+        Request::Query(query)
+            if matches!(**query, Query::GetBalance { .. } | Query::GetStock { .. }) =>
+        {
+            9
+        }
         _ => return None,
     };
     Some((kind, call.session.into()))
@@ -66,7 +76,9 @@ mod tests {
     /// Whether each of 10,000 sessions makes this attempt through REST.
     fn choices(percent: u32, seed: u64, attempt: u32) -> Vec<bool> {
         let rest = RestShare { share: Share::from_percent(percent), seed };
-        (0..10_000).map(|session| rest.transport(&cancel(session, UNARY), attempt) == REST).collect()
+        (0..10_000)
+            .map(|session| rest.transport(&cancel(session, UNARY), attempt) == REST)
+            .collect()
     }
 
     #[test]
@@ -88,6 +100,9 @@ mod tests {
     fn streams_and_admin_calls_keep_their_transport() {
         let all = RestShare { share: Share::from_percent(100), seed: 7 };
         assert_eq!(all.transport(&cancel(1, Transport::Stream), 0), Transport::Stream);
-        assert_eq!(all.transport(&Call { request: Request::GetPolicy, ..cancel(1, UNARY) }, 0), UNARY);
+        assert_eq!(
+            all.transport(&Call { request: Request::GetPolicy, ..cancel(1, UNARY) }, 0),
+            UNARY
+        );
     }
 }

@@ -7,7 +7,9 @@ use tokio::sync::mpsc;
 
 use super::*;
 use crate::client::{Call, CallResult, Transport};
-use crate::history::{PaymentName, PaymentOutcome, Place, Purpose, Read, ReadAnswer, Receipt, WriteAnswer, Written};
+use crate::history::{
+    PaymentName, PaymentOutcome, Place, Purpose, Read, ReadAnswer, Receipt, WriteAnswer, Written,
+};
 use crate::host::network::Dialer;
 use crate::traffic::tests::{UNUSED_PORT, test_workload};
 
@@ -36,15 +38,26 @@ async fn serve(response: String) -> (u16, mpsc::UnboundedReceiver<String>) {
 
 fn http(status: u16, content_type: &str, body: &dyn Display) -> String {
     let body = body.to_string();
-    format!("HTTP/1.1 {status} \r\ncontent-type: {content_type}\r\ncontent-length: {}\r\n\r\n{body}", body.len())
+    format!(
+        "HTTP/1.1 {status} \r\ncontent-type: {content_type}\r\ncontent-length: {}\r\n\r\n{body}",
+        body.len()
+    )
 }
 
 fn address(port: u16, dialer: Dialer) -> NodeAddress {
-    NodeAddress { node: 1, client: format!("127.0.0.1:{port}"), admin: String::new(), webhook: String::new(), door: dialer }
+    NodeAddress {
+        node: 1,
+        client: format!("127.0.0.1:{port}"),
+        admin: String::new(),
+        webhook: String::new(),
+        door: dialer,
+    }
 }
 
 async fn outcome(request: &Request, response: String) -> Result<Outcome, Malformed> {
-    Rest::new(&address(serve(response).await.0, Dialer::default())).call(request, None, &Receipts::default()).await
+    Rest::new(&address(serve(response).await.0, Dialer::default()))
+        .call(request, None, &Receipts::default())
+        .await
 }
 
 fn pay() -> Request {
@@ -67,15 +80,32 @@ fn problem(status: u16, reason: &str, effect: &str, metadata: &Value) -> Value {
 async fn result_is_recorded_as_over_grpc() {
     let receipt = Receipt { place: Place { log_index: 7, offset: 0 }, replayed: false, term: 2 };
     let answer = WriteAnswer::Recorded { outcome: PaymentOutcome::WrongAmount, serials: None };
-    assert_eq!(outcome(&pay(), http(200, JSON, &paid())).await, Ok(Outcome::Written(Written { receipt, answer })));
+    assert_eq!(
+        outcome(&pay(), http(200, JSON, &paid())).await,
+        Ok(Outcome::Written(Written { receipt, answer }))
+    );
 }
 
 #[tokio::test]
 async fn missing_or_mistyped_field_is_malformed_and_never_a_default() {
-    for path in ["receipt", "receipt/position", "receipt/position/offset", "receipt/replayed", "receipt/term", "outcome"] {
+    for path in [
+        "receipt",
+        "receipt/position",
+        "receipt/position/offset",
+        "receipt/replayed",
+        "receipt/term",
+        "outcome",
+    ] {
         let pointer = format!("/{path}");
         let (parent, key) = pointer.rsplit_once('/').unwrap();
-        for wrong in [None, Some(Value::Null), Some(json!("0")), Some(json!(-1)), Some(json!(0.5)), Some(json!([]))] {
+        for wrong in [
+            None,
+            Some(Value::Null),
+            Some(json!("0")),
+            Some(json!(-1)),
+            Some(json!(0.5)),
+            Some(json!([])),
+        ] {
             let mut body = paid();
             let parent = body.pointer_mut(parent).unwrap().as_object_mut().unwrap();
             parent.remove(key);
@@ -84,8 +114,12 @@ async fn missing_or_mistyped_field_is_malformed_and_never_a_default() {
         }
     }
     let whole = paid().to_string();
-    let renamed = ["unspecified", "APPLIED", "paid"].map(|name| whole.replace("refund_due_wrong_amount", name));
-    for body in ["", "{}", "[]", &whole[..whole.len() - 1]].into_iter().chain(renamed.iter().map(String::as_str)) {
+    let renamed = ["unspecified", "APPLIED", "paid"]
+        .map(|name| whole.replace("refund_due_wrong_amount", name));
+    for body in ["", "{}", "[]", &whole[..whole.len() - 1]]
+        .into_iter()
+        .chain(renamed.iter().map(String::as_str))
+    {
         assert!(outcome(&pay(), http(200, JSON, &body)).await.is_err(), "{body}");
     }
     assert!(outcome(&pay(), http(200, "text/html", &whole)).await.is_err());
@@ -93,18 +127,34 @@ async fn missing_or_mistyped_field_is_malformed_and_never_a_default() {
 
 #[tokio::test]
 async fn problem_is_classified_by_its_effect() {
-    let classify = async |request: &Request, body: Value| outcome(request, http(409, PROBLEM, &body)).await;
+    let classify =
+        async |request: &Request, body: Value| outcome(request, http(409, PROBLEM, &body)).await;
     let position = json!({ "log_index": "9", "offset": "2", "term": "4" });
     let mut reused = problem(409, "PAYMENT_ID_REUSED", "none", &position);
     reused["field"] = "amount_idr".into();
     let place = Some(Place { log_index: 9, offset: 2 });
-    let refused = Outcome::Refused { reason: "PAYMENT_ID_REUSED".into(), field: "amount_idr".into(), place, term: 4 };
+    let refused = Outcome::Refused {
+        reason: "PAYMENT_ID_REUSED".into(),
+        field: "amount_idr".into(),
+        place,
+        term: 4,
+    };
     assert_eq!(classify(&pay(), reused).await, Ok(refused));
     let with_effect = |effect| problem(409, "WHY", effect, &json!({}));
-    assert_eq!(classify(&CANCEL, with_effect("retry")).await, Ok(Outcome::NotDone { reason: "WHY".into() }));
-    assert_eq!(classify(&CANCEL, with_effect("unknown")).await, Ok(Outcome::Unknown { why: "WHY".into() }));
-    let absent = Outcome::Read(Read { read_index: Some(5), ledger_time_ms: 0, answer: ReadAnswer::Absent });
-    assert_eq!(classify(&READ, problem(409, "ORDER_UNKNOWN", "none", &json!({ "read_index": "5" }))).await, Ok(absent));
+    assert_eq!(
+        classify(&CANCEL, with_effect("retry")).await,
+        Ok(Outcome::NotDone { reason: "WHY".into() })
+    );
+    assert_eq!(
+        classify(&CANCEL, with_effect("unknown")).await,
+        Ok(Outcome::Unknown { why: "WHY".into() })
+    );
+    let absent =
+        Outcome::Read(Read { read_index: Some(5), ledger_time_ms: 0, answer: ReadAnswer::Absent });
+    assert_eq!(
+        classify(&READ, problem(409, "ORDER_UNKNOWN", "none", &json!({ "read_index": "5" }))).await,
+        Ok(absent)
+    );
     for malformed in [
         with_effect("maybe"),
         json!({ "status": 409, "reason": "WHY", "metadata": {} }),
@@ -122,18 +172,25 @@ async fn error_without_problem_details_may_come_only_from_a_proxy() {
     let local = address(port, Dialer::default());
     let external = address(port, Dialer::external(External::default()));
     assert!(Rest::new(&local).call(&CANCEL, None, &Receipts::default()).await.is_err());
-    assert!(matches!(Rest::new(&external).call(&CANCEL, None, &Receipts::default()).await, Ok(Outcome::Unknown { .. })));
+    assert!(matches!(
+        Rest::new(&external).call(&CANCEL, None, &Receipts::default()).await,
+        Ok(Outcome::Unknown { .. })
+    ));
     assert!(rest_problem(&external).await.unwrap().contains("status 502"));
 }
 
 #[tokio::test]
 async fn only_a_refused_connection_is_certainly_not_sent() {
-    let refused = Rest::new(&address(UNUSED_PORT, Dialer::default())).call(&CANCEL, None, &Receipts::default()).await;
+    let refused = Rest::new(&address(UNUSED_PORT, Dialer::default()))
+        .call(&CANCEL, None, &Receipts::default())
+        .await;
     assert_eq!(refused, Ok(Outcome::NotDone { reason: CONNECTION_REFUSED.into() }));
     let whole = http(200, JSON, &paid());
     for cut in [0, 20, whole.len() - 1] {
         let (port, requests) = serve(whole[..cut].to_owned()).await;
-        let broken = Rest::new(&address(port, Dialer::default())).call(&pay(), None, &Receipts::default()).await;
+        let broken = Rest::new(&address(port, Dialer::default()))
+            .call(&pay(), None, &Receipts::default())
+            .await;
         assert!(matches!(broken, Ok(Outcome::Unknown { .. })), "{broken:?}");
         assert_eq!(requests.len(), 1, "the pool does not retry");
     }
@@ -142,13 +199,23 @@ async fn only_a_refused_connection_is_certainly_not_sent() {
 #[tokio::test]
 async fn request_carries_drill_key_and_deadline() {
     let (port, mut requests) = serve(String::new()).await;
-    let external = External { authorization: Some("Bearer key".parse().unwrap()), ..External::default() };
+    let external =
+        External { authorization: Some("Bearer key".parse().unwrap()), ..External::default() };
     let rest = Rest::new(&address(port, Dialer::external(external).in_drill(77)));
-    let verify = Request::VerifySerial { code: "A/B C".into(), consistency: Consistency::Stale, document: Some([0xab; 32]) };
+    let verify = Request::VerifySerial {
+        code: "A/B C".into(),
+        consistency: Consistency::Stale,
+        document: Some([0xab; 32]),
+    };
     rest.call(&verify, Some(Duration::from_millis(400)), &Receipts::default()).await.unwrap();
     let sent = requests.recv().await.unwrap();
-    let line = format!("GET /v1/stamps/A%2FB%20C?consistency=stale&document_sha256={} HTTP/1.1", "ab".repeat(32));
-    for expected in [&line, "stampede-drill: 77", "authorization: Bearer key", "stampede-timeout-ms: 400"] {
+    let line = format!(
+        "GET /v1/stamps/A%2FB%20C?consistency=stale&document_sha256={} HTTP/1.1",
+        "ab".repeat(32)
+    );
+    for expected in
+        [&line, "stampede-drill: 77", "authorization: Bearer key", "stampede-timeout-ms: 400"]
+    {
         assert!(sent.lines().any(|line| line == expected), "{expected} in {sent}");
     }
 }
@@ -157,11 +224,22 @@ async fn request_carries_drill_key_and_deadline() {
 #[tokio::test]
 async fn malformed_response_is_unknown_and_a_problem_of_the_run() {
     let (port, _) = serve(http(200, JSON, &"{}")).await;
-    let (market, recorded) = test_workload(&[port], |clients| clients.attempt_deadline = limits::DELAY_MAX.into());
+    let (market, recorded) =
+        test_workload(&[port], |clients| clients.attempt_deadline = limits::DELAY_MAX.into());
     let way = Transport::Rest { deadline_on_wire: false };
-    let call = Call { session: 1, intended_ns: 0, node: 1, purpose: Purpose::Traffic, request: pay(), way };
+    let call = Call {
+        session: 1,
+        intended_ns: 0,
+        node: 1,
+        purpose: Purpose::Traffic,
+        request: pay(),
+        way,
+    };
     let sent = market.client.send(call, None).await;
     assert!(matches!(sent, Ok(CallResult::Sent(_, Outcome::Unknown { .. }))), "{sent:?}");
-    assert_eq!(market.client.oddities(), ["node 1 sent a malformed REST response: status 200: outcome: missing"]);
+    assert_eq!(
+        market.client.oddities(),
+        ["node 1 sent a malformed REST response: status 200: outcome: missing"]
+    );
     assert!(recorded.read(market).await.invokes[0].through_rest);
 }

@@ -29,19 +29,32 @@ pub(crate) async fn hashes(node: &Node, from_index: u64) -> anyhow::Result<BTree
 
 /// The hash of the record at `kept_through`, and the entries that follow it. The last one that a
 /// restore writes is the new membership.
-pub(crate) async fn restore_entries(node: &Node, kept_through: u64) -> anyhow::Result<(String, Vec<ExportLogResponse>)> {
+pub(crate) async fn restore_entries(
+    node: &Node,
+    kept_through: u64,
+) -> anyhow::Result<(String, Vec<ExportLogResponse>)> {
     let mut records = Export::open(node, kept_through).await?;
-    let head =
-        records.next().await?.filter(|first| first.log_index == kept_through).context("the last kept record is missing")?;
+    let head = records
+        .next()
+        .await?
+        .filter(|first| first.log_index == kept_through)
+        .context("the last kept record is missing")?;
     let mut entries = Vec::new();
     while let Some(exported) = records.next().await? {
-        let record = AuditRecord::decode(exported.record.as_slice()).context("decoding an audit record")?;
+        let record =
+            AuditRecord::decode(exported.record.as_slice()).context("decoding an audit record")?;
         let term = record.position.map_or(0, |position| position.term);
-        let mut entry = ExportLogResponse { log_index: exported.log_index, term, ..ExportLogResponse::default() };
+        let mut entry = ExportLogResponse {
+            log_index: exported.log_index,
+            term,
+            ..ExportLogResponse::default()
+        };
         if let Some(Body::Commands(audited)) = &record.body {
-            let batch = CommandBatch::decode(audited.batch.as_slice()).context("decoding the commands of an audit record")?;
+            let batch = CommandBatch::decode(audited.batch.as_slice())
+                .context("decoding the commands of an audit record")?;
             entry.proposed_at_ms = i64::try_from(batch.proposed_at_ms)?;
-            entry.commands = batch.commands.into_iter().map(logged).collect::<anyhow::Result<_>>()?;
+            entry.commands =
+                batch.commands.into_iter().map(logged).collect::<anyhow::Result<_>>()?;
         }
         entries.push(entry);
         if matches!(record.body, Some(Body::Membership(_))) {
@@ -59,15 +72,17 @@ fn hash(exported: &ExportAuditResponse) -> String {
 fn logged(stored: storage::Command) -> anyhow::Result<admin::LoggedCommand> {
     let command = match stored.command {
         Some(Stored::RecordRestore(restore)) => Logged::RecordRestore(admin::RecordRestore {
-            old_cluster_id: uuid::Uuid::from_slice(&restore.old_cluster_id).context("old_cluster_id")?.to_string(),
+            old_cluster_id: uuid::Uuid::from_slice(&restore.old_cluster_id)
+                .context("old_cluster_id")?
+                .to_string(),
             restored_at_ms: i64::try_from(restore.restored_at_ms)?,
         }),
         Some(Stored::SkipSerials(storage::SkipSerials { series_code, floor })) => {
             Logged::SkipSerials(admin::SkipSerials { series_code, floor })
         }
-        Some(Stored::Recovery(command)) => {
-            Logged::Recovery(admin::RecoveryCommand { command: Some(recovery_start(command.command)?) })
-        }
+        Some(Stored::Recovery(command)) => Logged::Recovery(admin::RecoveryCommand {
+            command: Some(recovery_start(command.command)?),
+        }),
         other => bail!("an unexpected command follows the kept history: {other:?}"),
     };
     Ok(admin::LoggedCommand { command: Some(command) })
@@ -80,12 +95,26 @@ fn recovery_start(stored: Option<StoredRecovery>) -> anyhow::Result<LoggedRecove
             is_rehearsal,
             knows_all_series,
             needs_new_key,
-        })) => LoggedRecovery::Begin(admin::RecoveryTerms { holds_traffic, is_rehearsal, knows_all_series, needs_new_key }),
+        })) => LoggedRecovery::Begin(admin::RecoveryTerms {
+            holds_traffic,
+            is_rehearsal,
+            knows_all_series,
+            needs_new_key,
+        }),
         Some(StoredRecovery::SetLeases(change)) => {
-            let storage::SerialLeases { revision, target, record } = change.leases.unwrap_or_default();
-            let ceiling = |storage::SeriesCeiling { series_code, ceiling }| admin::SeriesCeiling { series_code, ceiling };
+            let storage::SerialLeases { revision, target, record } =
+                change.leases.unwrap_or_default();
+            let ceiling = |storage::SeriesCeiling { series_code, ceiling }| admin::SeriesCeiling {
+                series_code,
+                ceiling,
+            };
             let ceilings = change.ceilings.into_iter().map(ceiling).collect();
-            LoggedRecovery::SetLeases(admin::LeaseChange { revision, target: target.unwrap_or_default(), record, ceilings })
+            LoggedRecovery::SetLeases(admin::LeaseChange {
+                revision,
+                target: target.unwrap_or_default(),
+                record,
+                ceilings,
+            })
         }
         other => bail!("an unexpected command of a recovery follows the kept history: {other:?}"),
     })
@@ -96,8 +125,11 @@ struct Export(tonic::Streaming<ExportAuditResponse>);
 
 impl Export {
     async fn open(node: &Node, from_index: u64) -> anyhow::Result<Self> {
-        let opened =
-            timeout(limits::ADMIN_DEADLINE, node.admin_api().export_audit(ExportAuditRequest { from_index })).await??;
+        let opened = timeout(
+            limits::ADMIN_DEADLINE,
+            node.admin_api().export_audit(ExportAuditRequest { from_index }),
+        )
+        .await??;
         Ok(Self(opened.into_inner()))
     }
 

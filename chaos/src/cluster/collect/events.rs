@@ -25,7 +25,10 @@ impl EventTail {
     /// # Errors
     /// The file cannot be created.
     pub fn create(folder: &RunFolder) -> std::io::Result<Self> {
-        Ok(Self { writer: DelimitedWriter::create(&folder.events())?, next: WatchLedgerRequest::default() })
+        Ok(Self {
+            writer: DelimitedWriter::create(&folder.events())?,
+            next: WatchLedgerRequest::default(),
+        })
     }
 
     /// Skips the events before `from_index`.
@@ -42,7 +45,11 @@ impl EventTail {
     ///
     /// # Errors
     /// The file cannot be written.
-    pub async fn follow(mut self, cluster: Arc<Cluster>, mut stop: watch::Receiver<bool>) -> anyhow::Result<Self> {
+    pub async fn follow(
+        mut self,
+        cluster: Arc<Cluster>,
+        mut stop: watch::Receiver<bool>,
+    ) -> anyhow::Result<Self> {
         for node in cluster.nodes().iter().cycle() {
             tokio::select! {
                 () = stopped(&mut stop) => break,
@@ -64,13 +71,20 @@ impl EventTail {
         for node in cluster.nodes() {
             // The reader may be far behind, so it stays with a node for as long as it advances.
             let mut before = None;
-            while self.next.from_index <= index && before.replace(self.next.from_index) < Some(self.next.from_index) {
-                timeout(limits::ADMIN_DEADLINE, self.read_from(node, index)).await.unwrap_or(Ok(()))?;
+            while self.next.from_index <= index
+                && before.replace(self.next.from_index) < Some(self.next.from_index)
+            {
+                timeout(limits::ADMIN_DEADLINE, self.read_from(node, index))
+                    .await
+                    .unwrap_or(Ok(()))?;
             }
         }
         self.writer.finish().context("closing events.bin")?;
         if self.next.from_index <= index {
-            bail!("the event stream ends at log index {}, but must reach {index}", self.next.from_index);
+            bail!(
+                "the event stream ends at log index {}, but must reach {index}",
+                self.next.from_index
+            );
         }
         Ok(())
     }
@@ -83,7 +97,8 @@ impl EventTail {
         let mut answers = answers.into_inner();
         // Progress marks arrive every few seconds. Without one, the node is paused or partitioned.
         while self.next.from_index <= index
-            && let Ok(Ok(Some(answer))) = timeout(limits::WATCH_IDLE_TIMEOUT, answers.message()).await
+            && let Ok(Ok(Some(answer))) =
+                timeout(limits::WATCH_IDLE_TIMEOUT, answers.message()).await
         {
             self.append(&answer)?;
         }
@@ -95,7 +110,10 @@ impl EventTail {
             self.writer.write(answer).context("writing events.bin")?;
         }
         if answer.next_index != self.next.from_index {
-            self.next = WatchLedgerRequest { from_index: answer.next_index, after: answer.next_after.clone() };
+            self.next = WatchLedgerRequest {
+                from_index: answer.next_index,
+                after: answer.next_after.clone(),
+            };
         }
         Ok(())
     }

@@ -42,9 +42,15 @@ impl LogFile {
         self.add_range_of(node, from_index..=u64::MAX).await
     }
 
-    async fn add_range_of(&self, node: &Node, indexes: RangeInclusive<u64>) -> Result<(), ReadError> {
+    async fn add_range_of(
+        &self,
+        node: &Node,
+        indexes: RangeInclusive<u64>,
+    ) -> Result<(), ReadError> {
         let mut entries = Export::open(node, *indexes.start()).await?;
-        while let Some(entry) = entries.next().await?.filter(|entry| entry.log_index <= *indexes.end()) {
+        while let Some(entry) =
+            entries.next().await?.filter(|entry| entry.log_index <= *indexes.end())
+        {
             self.add(&entry)?;
         }
         Ok(())
@@ -79,7 +85,11 @@ impl LogTail {
 
     /// Starts the log of a restored cluster: the old log through `kept_through`, then the entries
     /// that the restore wrote.
-    pub(crate) fn after_restore(folder: &RunFolder, kept_through: u64, written: &[ExportLogResponse]) -> anyhow::Result<Self> {
+    pub(crate) fn after_restore(
+        folder: &RunFolder,
+        kept_through: u64,
+        written: &[ExportLogResponse],
+    ) -> anyhow::Result<Self> {
         let mut writer = DelimitedWriter::create(&folder.log())?;
         for entry in DelimitedReader::<ExportLogResponse>::open(&folder.old_log())? {
             let entry = entry?;
@@ -100,7 +110,10 @@ impl LogTail {
     pub(crate) async fn finish_early(mut self, node: &Node, index: u64) -> anyhow::Result<u64> {
         match self.read_from(node).await {
             Ok(()) if self.next_index > index => {}
-            Ok(()) => bail!("the exported log ends before index {}, but must reach {index}", self.next_index),
+            Ok(()) => bail!(
+                "the exported log ends before index {}, but must reach {index}",
+                self.next_index
+            ),
             Err(ReadError::Node(error)) => bail!(error),
             Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
         }
@@ -113,7 +126,11 @@ impl LogTail {
     ///
     /// # Errors
     /// The file cannot be written.
-    pub async fn follow(mut self, cluster: Arc<Cluster>, mut stop: watch::Receiver<bool>) -> anyhow::Result<Self> {
+    pub async fn follow(
+        mut self,
+        cluster: Arc<Cluster>,
+        mut stop: watch::Receiver<bool>,
+    ) -> anyhow::Result<Self> {
         let mut ticks = interval(limits::EXPORT_INTERVAL);
         let mut turn = 0;
         loop {
@@ -163,7 +180,9 @@ impl LogTail {
         if self.next_index <= index {
             let next = self.next_index;
             let error = self.last_error.take().unwrap_or_default();
-            errors.push(format!("the exported log ends before index {next}, but must reach {index}: {error}"));
+            errors.push(format!(
+                "the exported log ends before index {next}, but must reach {index}: {error}"
+            ));
         }
         for node in cluster.nodes() {
             let added = match cluster.live() {
@@ -172,7 +191,9 @@ impl LogTail {
             };
             match added {
                 Ok(()) => {}
-                Err(ReadError::Node(error)) => errors.push(format!("failed to export a node's log for comparison: {error}")),
+                Err(ReadError::Node(error)) => {
+                    errors.push(format!("failed to export a node's log for comparison: {error}"))
+                }
                 Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
             }
         }
@@ -183,7 +204,9 @@ impl LogTail {
     /// Resumes where the last read ended.
     async fn read_from(&mut self, node: &Node) -> Result<(), ReadError> {
         let mut entries = Export::open(node, self.next_index).await?;
-        while let Some(entry) = entries.next().await?.filter(|entry| entry.log_index <= self.last_index) {
+        while let Some(entry) =
+            entries.next().await?.filter(|entry| entry.log_index <= self.last_index)
+        {
             // Accept only the next index: a node must not hide a gap by starting later.
             if entry.log_index > self.next_index && self.next_index > 0 {
                 return Err(ReadError::Node(format!(
@@ -211,7 +234,9 @@ impl Export {
         let mut admin = node.admin_api();
         let id = node.id();
         let opening = admin.export_log(ExportLogRequest { from_index });
-        let opened = tokio::time::timeout(limits::ADMIN_DEADLINE, opening).await.map_err(|_| no_response(id))?;
+        let opened = tokio::time::timeout(limits::ADMIN_DEADLINE, opening)
+            .await
+            .map_err(|_| no_response(id))?;
         Ok(Self { node: id, entries: opened.map_err(|status| refused(id, &status))?.into_inner() })
     }
 

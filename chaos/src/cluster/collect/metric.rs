@@ -23,20 +23,27 @@ const PAYMENTS_CLASS: &str = "confirmation";
 pub async fn payments_shed(node: &Node) -> anyhow::Result<Option<u64>> {
     let Some(address) = node.metrics() else { return Ok(None) };
     let asked = async {
-        let http =
-            legacy::Client::builder(TokioExecutor::new()).build::<_, Empty<Bytes>>(Connector(node.address().door.for_http1()));
+        let http = legacy::Client::builder(TokioExecutor::new())
+            .build::<_, Empty<Bytes>>(Connector(node.address().door.for_http1()));
         let answer = http.get(format!("http://{address}/metrics").parse()?).await?;
         let page = Limited::new(answer.into_body(), limits::METRICS_BYTES_MAX).collect().await;
         let page = page.map_err(|error| anyhow::anyhow!("{error}"))?.to_bytes();
         payments_shed_in(std::str::from_utf8(&page)?)
             .with_context(|| format!("{SHED_COUNTER}{{class=\"{PAYMENTS_CLASS}\"}} is missing"))
     };
-    let answered = tokio::time::timeout(limits::ADMIN_DEADLINE, asked).await.context("no response")?;
+    let answered =
+        tokio::time::timeout(limits::ADMIN_DEADLINE, asked).await.context("no response")?;
     answered.map(Some).with_context(|| format!("reading the metrics of node {}", node.id()))
 }
 
 fn payments_shed_in(page: &str) -> Option<u64> {
-    Some(samples(page).find(|sample| sample.name == SHED_COUNTER && sample.label("class") == Some(PAYMENTS_CLASS))?.value)
+    Some(
+        samples(page)
+            .find(|sample| {
+                sample.name == SHED_COUNTER && sample.label("class") == Some(PAYMENTS_CLASS)
+            })?
+            .value,
+    )
 }
 
 #[cfg(test)]

@@ -49,7 +49,12 @@ pub async fn read_all_data(node: &Node, recorder: &Recorder, log: &LogFile) -> a
         let at_ns = recorder.now_ns();
         let log_index = header.applied_index;
         for digest in [header.digest, header.scanned_digest] {
-            recorder.record(Record::Digest { at_ns, node: node.id(), log_index, digest: digest.as_str().into() })?;
+            recorder.record(Record::Digest {
+                at_ns,
+                node: node.id(),
+                log_index,
+                digest: digest.as_str().into(),
+            })?;
         }
     }
     // The audit record has files of its own, which a scan does not read.
@@ -75,9 +80,13 @@ async fn read_ledger(node: &Node) -> Option<ScanHeader> {
 pub async fn scan(node: &Node, folder: &RunFolder) -> anyhow::Result<()> {
     let whole = async {
         let mut writer = DelimitedWriter::create(&folder.scan(node.id()))?;
-        let opened = timeout(limits::SCAN_DEADLINE, node.admin_api().scan_ledger(ScanLedgerRequest {})).await;
+        let opened =
+            timeout(limits::SCAN_DEADLINE, node.admin_api().scan_ledger(ScanLedgerRequest {}))
+                .await;
         let mut items = opened.context("no response")??.into_inner();
-        while let Some(item) = timeout(limits::SCAN_DEADLINE, items.message()).await.context("no response")?? {
+        while let Some(item) =
+            timeout(limits::SCAN_DEADLINE, items.message()).await.context("no response")??
+        {
             writer.write(&item)?;
         }
         writer.finish()?;

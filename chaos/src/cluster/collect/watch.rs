@@ -7,7 +7,9 @@ use tokio::sync::{Mutex, watch};
 use super::{interval, stopped};
 use crate::cluster::{Cluster, Node};
 use crate::history::cluster::repair::RepairSample;
-use crate::history::{Appended, HistoryClosed, RealTotals, Record, Recorder, StatusSample, Text, wire};
+use crate::history::{
+    Appended, HistoryClosed, RealTotals, Record, Recorder, StatusSample, Text, wire,
+};
 use crate::limits;
 use crate::proto::admin::{GetStatusResponse, IndexDigest, ListDigestsRequest};
 
@@ -51,7 +53,11 @@ pub async fn watch_footprints(
         }
         for node in cluster.nodes() {
             if let Some(taken) = node.footprint().await {
-                recorder.record(Record::Footprint { at_ns: recorder.now_ns(), node: node.id(), taken })?;
+                recorder.record(Record::Footprint {
+                    at_ns: recorder.now_ns(),
+                    node: node.id(),
+                    taken,
+                })?;
             }
         }
     }
@@ -64,13 +70,20 @@ pub async fn sample_status(node: &Node, recorder: &Recorder) -> Result<(), Histo
 }
 
 /// Asks for a node's status, and records it if the node responds.
-pub(crate) async fn recorded_status(node: &Node, recorder: &Recorder) -> Result<Option<GetStatusResponse>, HistoryClosed> {
-    in_turn(&node.sampling, node.status(), |status| record_status(node.id(), status, recorder)).await
+pub(crate) async fn recorded_status(
+    node: &Node,
+    recorder: &Recorder,
+) -> Result<Option<GetStatusResponse>, HistoryClosed> {
+    in_turn(&node.sampling, node.status(), |status| record_status(node.id(), status, recorder))
+        .await
 }
 
 /// Records a status that notes a repair in the node's log. One whose only cause is a restart is not
 /// listed, and can end between two samples.
-pub(crate) async fn record_logged_repair(node: &Node, recorder: &Recorder) -> Result<(), HistoryClosed> {
+pub(crate) async fn record_logged_repair(
+    node: &Node,
+    recorder: &Recorder,
+) -> Result<(), HistoryClosed> {
     let record = |status: &GetStatusResponse| {
         let mut sample = sample(node.id(), status, recorder.now_ns());
         sample.repair.is_logged = true;
@@ -94,10 +107,19 @@ async fn in_turn<T>(
 ///
 /// # Errors
 /// The history can no longer be written.
-pub fn record_status(node: u16, status: &GetStatusResponse, recorder: &Recorder) -> Result<(), HistoryClosed> {
+pub fn record_status(
+    node: u16,
+    status: &GetStatusResponse,
+    recorder: &Recorder,
+) -> Result<(), HistoryClosed> {
     let at_ns = recorder.now_ns();
     if let Some(totals) = status.real_totals.as_ref().map(wire::totals) {
-        recorder.record(Record::RealTotals(Box::new(RealTotals { at_ns, node, log_index: status.applied_index, totals })))?;
+        recorder.record(Record::RealTotals(Box::new(RealTotals {
+            at_ns,
+            node,
+            log_index: status.applied_index,
+            totals,
+        })))?;
     }
     recorder.record(Record::Status(Box::new(sample(node, status, at_ns))))
 }
@@ -128,14 +150,25 @@ fn sample(node: u16, status: &GetStatusResponse, at_ns: u64) -> StatusSample {
 ///
 /// # Errors
 /// The history can no longer be written.
-async fn sample_digests(node: &Node, recorder: &Recorder, from_index: u64) -> Result<u64, HistoryClosed> {
+async fn sample_digests(
+    node: &Node,
+    recorder: &Recorder,
+    from_index: u64,
+) -> Result<u64, HistoryClosed> {
     let mut admin = node.admin_api();
     let request = admin.list_digests(ListDigestsRequest { from_index });
-    let Ok(Ok(response)) = tokio::time::timeout(limits::STATUS_DEADLINE, request).await else { return Ok(from_index) };
+    let Ok(Ok(response)) = tokio::time::timeout(limits::STATUS_DEADLINE, request).await else {
+        return Ok(from_index);
+    };
     let digests = response.into_inner().digests;
     let newest = digests.last().map(|digest| digest.log_index);
     for (log_index, digest) in digests_to_keep(&digests) {
-        recorder.record(Record::Digest { at_ns: recorder.now_ns(), node: node.id(), log_index, digest })?;
+        recorder.record(Record::Digest {
+            at_ns: recorder.now_ns(),
+            node: node.id(),
+            log_index,
+            digest,
+        })?;
     }
     // A restarted node may be behind this index. It is still asked from here.
     Ok(newest.map_or(from_index, |newest| newest + 1))
@@ -188,7 +221,9 @@ mod tests {
     #[test]
     fn omitted_index_is_kept_with_empty_digest() {
         let listed = |indexes: &[u64]| {
-            let digests = indexes.iter().map(|index| IndexDigest { log_index: *index, digest: format!("{index:x}") });
+            let digests = indexes
+                .iter()
+                .map(|index| IndexDigest { log_index: *index, digest: format!("{index:x}") });
             let kept = digests_to_keep(&digests.collect::<Vec<_>>());
             kept.into_iter().map(|(index, digest)| (index, digest.to_string())).collect::<Vec<_>>()
         };

@@ -22,7 +22,8 @@ impl Node {
         let undo = undo_of(&self.address());
         runner.filter(|_| drained).map_or(Ok(()), |runner| runner.mark_pending(&undo))?;
         let verb = if drained { "drain" } else { "undrain" };
-        let unavailable = |error| NodeUnavailable(format!("failed to {verb} node {}: {error}", self.id()));
+        let unavailable =
+            |error| NodeUnavailable(format!("failed to {verb} node {}: {error}", self.id()));
         send(self.admin_api(), drained).await.map_err(unavailable)?;
         runner.filter(|_| !drained).map_or(Ok(()), |runner| runner.mark_undone(&undo))
     }
@@ -30,12 +31,18 @@ impl Node {
 
 async fn send(mut admin: AdminApi, drained: bool) -> anyhow::Result<()> {
     let call = timeout(limits::CONTROL_DEADLINE, admin.set_drained(SetDrainedRequest { drained }));
-    call.await.context("no response")?.map(drop).map_err(|status| anyhow::anyhow!("{}", status.message()))
+    call.await
+        .context("no response")?
+        .map(drop)
+        .map_err(|status| anyhow::anyhow!("{}", status.message()))
 }
 
 /// It names the address, because discovery may only guess a node's id.
 fn undo_of(node: &NodeAddress) -> UndoCommand {
-    UndoCommand { what: format!("the drain of node {}", node.node), command: vec!["undrain".to_owned(), node.admin.clone()] }
+    UndoCommand {
+        what: format!("the drain of node {}", node.node),
+        command: vec!["undrain".to_owned(), node.admin.clone()],
+    }
 }
 
 /// Lets a clean-up undo a drill's drain of `node`.
@@ -51,11 +58,19 @@ pub(in crate::cluster) fn confirm_undo(node: &NodeAddress, confirmed: &mut Confi
 
 /// Checks that every node lets this drill undo a drain, by undoing one that is not there.
 pub(in crate::cluster) async fn check_undo(cluster: &Cluster) -> anyhow::Result<()> {
-    ensure!(cluster.live().is_some(), "a drain needs a cluster with drill ledgers: form and upgrade it, or remove the fault");
+    ensure!(
+        cluster.live().is_some(),
+        "a drain needs a cluster with drill ledgers: form and upgrade it, or remove the fault"
+    );
     for node in cluster.nodes() {
-        let undrain = |mut admin: AdminApi| async move { admin.set_drained(SetDrainedRequest { drained: false }).await };
+        let undrain = |mut admin: AdminApi| async move {
+            admin.set_drained(SetDrainedRequest { drained: false }).await
+        };
         until_served(&[node.admin_api()], undrain).await.with_context(|| {
-            format!("node {} would not let this drill undo a drain; upgrade it, or remove the fault", node.id())
+            format!(
+                "node {} would not let this drill undo a drain; upgrade it, or remove the fault",
+                node.id()
+            )
         })?;
     }
     Ok(())

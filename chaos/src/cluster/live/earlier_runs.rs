@@ -20,7 +20,8 @@ use crate::limits;
 use crate::proto::admin::ListPaymentsRequest;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
 use crate::proto::v1::{
-    GetOrderRequest, Order, Payment, PaymentOutcome, PlaceOrderRequest, Position, Receipt, RecordPaymentRequest, SerialRange,
+    GetOrderRequest, Order, Payment, PaymentOutcome, PlaceOrderRequest, Position, Receipt,
+    RecordPaymentRequest, SerialRange,
 };
 
 const REGISTER_DRILL_ID: u64 = 1;
@@ -33,19 +34,35 @@ type Issuance = IssuanceServiceClient<Channel>;
 /// # Errors
 /// The cluster does not serve a call in time.
 pub(crate) async fn retry(cluster: &Cluster, seed: u64) -> anyhow::Result<Vec<EarlierRun>> {
-    let register = Ledger::of(cluster, REGISTER_DRILL_ID).first_payments(limits::EARLIER_RUNS_LISTED_MAX).await?;
-    let names = register.iter().filter_map(|entry| entry.name.as_ref()).filter(|name| name.gateway == REGISTER_GATEWAY);
+    let register = Ledger::of(cluster, REGISTER_DRILL_ID)
+        .first_payments(limits::EARLIER_RUNS_LISTED_MAX)
+        .await?;
+    let names = register
+        .iter()
+        .filter_map(|entry| entry.name.as_ref())
+        .filter(|name| name.gateway == REGISTER_GATEWAY);
     let entries: Vec<_> = names.filter_map(|name| parse_entry(&name.payment_id)).collect();
     let Some((newest, older)) = entries.split_first() else { return Ok(Vec::new()) };
-    let other = usize::try_from(seed).ok().and_then(|seed| older.get(seed.checked_rem(older.len())?));
+    let other =
+        usize::try_from(seed).ok().and_then(|seed| older.get(seed.checked_rem(older.len())?));
     let mut runs = Vec::new();
     for (drill_id, registered) in [newest].into_iter().chain(other) {
         let ledger = Ledger::of(cluster, *drill_id);
-        let requests = ledger.first_requests().await.with_context(|| format!("reading the ledger of drill {drill_id}"))?;
+        let requests = ledger
+            .first_requests()
+            .await
+            .with_context(|| format!("reading the ledger of drill {drill_id}"))?;
         let mut retried = Vec::new();
         for request in &requests {
-            let again = ledger.send(&request.body).await.with_context(|| format!("retrying {}", request.body.name()))?;
-            retried.push(Retried { request: request.body.name(), first: request.answer.clone(), again });
+            let again = ledger
+                .send(&request.body)
+                .await
+                .with_context(|| format!("retrying {}", request.body.name()))?;
+            retried.push(Retried {
+                request: request.body.name(),
+                first: request.answer.clone(),
+                again,
+            });
         }
         let registered = (*registered).to_owned();
         let found = fingerprint(&requests);
@@ -63,7 +80,9 @@ pub(crate) async fn register(cluster: &Cluster, live: LiveFacts) -> anyhow::Resu
     let entry = RecordPaymentRequest {
         gateway: REGISTER_GATEWAY.to_owned(),
         payment_id: entry_id(live, &fingerprint(&requests)),
-        order_id: uuid::Builder::from_random_bytes(u128::from(live.drill_id).to_be_bytes()).into_uuid().to_string(),
+        order_id: uuid::Builder::from_random_bytes(u128::from(live.drill_id).to_be_bytes())
+            .into_uuid()
+            .to_string(),
         amount_idr: 1,
         ..RecordPaymentRequest::default()
     };
@@ -85,7 +104,10 @@ fn parse_entry(payment_id: &str) -> Option<(u64, &str)> {
 
 /// Later versions compare this with what they compute, so its input must never change.
 fn fingerprint(requests: &[AnsweredRequest]) -> String {
-    let text: Vec<String> = requests.iter().map(|request| format!("{}: {}", request.body.name(), request.answer)).collect();
+    let text: Vec<String> = requests
+        .iter()
+        .map(|request| format!("{}: {}", request.body.name(), request.answer))
+        .collect();
     blake3::hash(text.join("\n").as_bytes()).to_hex()[..16].to_owned()
 }
 
@@ -106,7 +128,13 @@ impl Body {
             Self::Order(PlaceOrderRequest { order_id, account_id, series_code, quantity }) => {
                 format!("order {order_id} of {account_id} for {quantity} of {series_code}")
             }
-            Self::Payment(RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, .. }) => {
+            Self::Payment(RecordPaymentRequest {
+                gateway,
+                payment_id,
+                order_id,
+                amount_idr,
+                ..
+            }) => {
                 format!("payment {gateway}/{payment_id} of {amount_idr} IDR for order {order_id}")
             }
         }
@@ -117,31 +145,60 @@ impl AnsweredRequest {
     fn of_order(order: Order) -> Self {
         let answer = placed_text(order.placed, order.amount_idr, order.expires_at_ms);
         let Order { order_id, account_id, series_code, quantity, .. } = order;
-        Self { body: Body::Order(PlaceOrderRequest { order_id, account_id, series_code, quantity }), answer }
+        Self {
+            body: Body::Order(PlaceOrderRequest { order_id, account_id, series_code, quantity }),
+            answer,
+        }
     }
 
     fn of_payment(payment: Payment, order: Option<&Order>) -> Self {
-        let serials = order.and_then(|order| order.serials.as_ref()).filter(|_| payment.outcome() == PaymentOutcome::Applied);
+        let serials = order
+            .and_then(|order| order.serials.as_ref())
+            .filter(|_| payment.outcome() == PaymentOutcome::Applied);
         let answer = recorded_text(payment.recorded, payment.outcome(), serials);
         let Payment { name, order_id, amount_idr, fee_idr, .. } = payment;
-        let (gateway, payment_id) = name.map(|name| (name.gateway, name.payment_id)).unwrap_or_default();
-        let body =
-            RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, fee_idr, ..RecordPaymentRequest::default() };
+        let (gateway, payment_id) =
+            name.map(|name| (name.gateway, name.payment_id)).unwrap_or_default();
+        let body = RecordPaymentRequest {
+            gateway,
+            payment_id,
+            order_id,
+            amount_idr,
+            fee_idr,
+            ..RecordPaymentRequest::default()
+        };
         Self { body: Body::Payment(body), answer }
     }
 }
 
 fn placed_text(position: Option<Position>, amount_idr: i64, expires_at_ms: i64) -> String {
-    format!("placed at {} for {amount_idr} IDR until {expires_at_ms}", wire::place(position.unwrap_or_default()))
+    format!(
+        "placed at {} for {amount_idr} IDR until {expires_at_ms}",
+        wire::place(position.unwrap_or_default())
+    )
 }
 
-fn recorded_text(position: Option<Position>, outcome: PaymentOutcome, serials: Option<&SerialRange>) -> String {
-    let serials = serials.map(|range| format!(" with {} of {} from {}", range.quantity, range.series_code, range.first_number));
-    format!("{} at {}{}", outcome.as_str_name(), wire::place(position.unwrap_or_default()), serials.unwrap_or_default())
+fn recorded_text(
+    position: Option<Position>,
+    outcome: PaymentOutcome,
+    serials: Option<&SerialRange>,
+) -> String {
+    let serials = serials.map(|range| {
+        format!(" with {} of {} from {}", range.quantity, range.series_code, range.first_number)
+    });
+    format!(
+        "{} at {}{}",
+        outcome.as_str_name(),
+        wire::place(position.unwrap_or_default()),
+        serials.unwrap_or_default()
+    )
 }
 
 /// A response that is not a replay differs from every first answer.
-fn response_text(receipt: Option<Receipt>, text: impl FnOnce(Option<Position>) -> String) -> String {
+fn response_text(
+    receipt: Option<Receipt>,
+    text: impl FnOnce(Option<Position>) -> String,
+) -> String {
     let Receipt { position, replayed, .. } = receipt.unwrap_or_default();
     if replayed { text(position) } else { format!("executed as new: {}", text(position)) }
 }
@@ -160,8 +217,11 @@ struct Ledger {
 impl Ledger {
     fn of(cluster: &Cluster, drill_id: u64) -> Self {
         let nodes = cluster.addresses().into_iter().map(|node| in_drill(&node, drill_id));
-        let (clients, admins) =
-            nodes.map(|node| (issuance_client(&node.client, &node.door), admin_client(&node.admin, &node.door))).unzip();
+        let (clients, admins) = nodes
+            .map(|node| {
+                (issuance_client(&node.client, &node.door), admin_client(&node.admin, &node.door))
+            })
+            .unzip();
         Self { clients, admins }
     }
 
@@ -172,7 +232,8 @@ impl Ledger {
             let mut payments = Vec::new();
             let mut page_token = String::new();
             loop {
-                let request = ListPaymentsRequest { page_size, page_token, ..ListPaymentsRequest::default() };
+                let request =
+                    ListPaymentsRequest { page_size, page_token, ..ListPaymentsRequest::default() };
                 let page = admin.list_payments(request).await?.into_inner();
                 payments.extend(page.payments);
                 if payments.len() >= count || page.next_page_token.is_empty() {
@@ -186,8 +247,13 @@ impl Ledger {
     }
 
     async fn order(&self, order_id: &str) -> anyhow::Result<Option<Order>> {
-        let request = || GetOrderRequest { order_id: order_id.to_owned(), ..GetOrderRequest::default() };
-        match until_answered(&self.clients, |mut client: Issuance| async move { client.get_order(request()).await }).await? {
+        let request =
+            || GetOrderRequest { order_id: order_id.to_owned(), ..GetOrderRequest::default() };
+        match until_answered(&self.clients, |mut client: Issuance| async move {
+            client.get_order(request()).await
+        })
+        .await?
+        {
             Ok(response) => Ok(response.order),
             Err(refusal) if reason(&refusal) == "ORDER_UNKNOWN" => Ok(None),
             Err(refusal) => anyhow::bail!("reading order {order_id}: {}", refusal.message()),
@@ -209,15 +275,22 @@ impl Ledger {
     async fn send(&self, body: &Body) -> anyhow::Result<String> {
         let answer = match body {
             Body::Order(request) => {
-                let place = |mut client: Issuance| async move { client.place_order(request.clone()).await };
-                until_answered(&self.clients, place)
-                    .await?
-                    .map(|placed| response_text(placed.receipt, |at| placed_text(at, placed.amount_idr, placed.expires_at_ms)))
+                let place =
+                    |mut client: Issuance| async move { client.place_order(request.clone()).await };
+                until_answered(&self.clients, place).await?.map(|placed| {
+                    response_text(placed.receipt, |at| {
+                        placed_text(at, placed.amount_idr, placed.expires_at_ms)
+                    })
+                })
             }
             Body::Payment(request) => {
-                let record = |mut client: Issuance| async move { client.record_payment(request.clone()).await };
+                let record = |mut client: Issuance| async move {
+                    client.record_payment(request.clone()).await
+                };
                 until_answered(&self.clients, record).await?.map(|recorded| {
-                    response_text(recorded.receipt, |at| recorded_text(at, recorded.outcome(), recorded.serials.as_ref()))
+                    response_text(recorded.receipt, |at| {
+                        recorded_text(at, recorded.outcome(), recorded.serials.as_ref())
+                    })
                 })
             }
         };
@@ -232,7 +305,10 @@ mod tests {
     #[test]
     fn newest_run_sorts_first_and_its_entry_fits_a_payment_id() {
         let entry = |first_index, drill_id| {
-            entry_id(LiveFacts { drill_id, first_index, ledger_time_ms: 0, skips_webhooks: false }, &fingerprint(&[]))
+            entry_id(
+                LiveFacts { drill_id, first_index, ledger_time_ms: 0, skips_webhooks: false },
+                &fingerprint(&[]),
+            )
         };
         let newer = entry(1_000, u64::MAX);
         let older = entry(999, 5);
@@ -244,7 +320,12 @@ mod tests {
     #[test]
     fn input_of_the_fingerprint_is_stable() {
         let at = |log_index| Some(Position { log_index, offset: 1 });
-        let serials = SerialRange { series_code: "EM1".into(), first_number: 9, quantity: 2, codes: Vec::new() };
+        let serials = SerialRange {
+            series_code: "EM1".into(),
+            first_number: 9,
+            quantity: 2,
+            codes: Vec::new(),
+        };
         let order = Order {
             order_id: "o".into(),
             account_id: "a".into(),
@@ -257,7 +338,10 @@ mod tests {
             ..Order::default()
         };
         let payment = Payment {
-            name: Some(crate::proto::v1::PaymentName { gateway: "g".into(), payment_id: "p".into() }),
+            name: Some(crate::proto::v1::PaymentName {
+                gateway: "g".into(),
+                payment_id: "p".into(),
+            }),
             order_id: "o".into(),
             amount_idr: 20,
             outcome: PaymentOutcome::Applied.into(),
@@ -265,8 +349,11 @@ mod tests {
             ..Payment::default()
         };
         let payment = AnsweredRequest::of_payment(payment, Some(&order));
-        let text = "order o of a for 2 of EM1: placed at 4.1 for 20 IDR until 77\n\
-                    payment g/p of 20 IDR for order o: PAYMENT_OUTCOME_APPLIED at 5.1 with 2 of EM1 from 9";
-        assert_eq!(fingerprint(&[AnsweredRequest::of_order(order), payment]), blake3::hash(text.as_bytes()).to_hex()[..16]);
+        let text = "order o of a for 2 of EM1: placed at 4.1 for 20 IDR until 77\npayment g/p of \
+                    20 IDR for order o: PAYMENT_OUTCOME_APPLIED at 5.1 with 2 of EM1 from 9";
+        assert_eq!(
+            fingerprint(&[AnsweredRequest::of_order(order), payment]),
+            blake3::hash(text.as_bytes()).to_hex()[..16]
+        );
     }
 }

@@ -34,7 +34,10 @@ impl Health {
         let end = Instant::now() + limits::HEALTH_WAIT;
         loop {
             let health = Self::ask(file).await?;
-            if health.problems().is_empty() || health.is_test_cluster() || health.obstacle().is_some() || Instant::now() >= end
+            if health.problems().is_empty()
+                || health.is_test_cluster()
+                || health.obstacle().is_some()
+                || Instant::now() >= end
             {
                 return Ok(health);
             }
@@ -43,7 +46,8 @@ impl Health {
     }
 
     async fn ask(file: &ClusterFile) -> anyhow::Result<Self> {
-        let nodes: Vec<_> = file.nodes.iter().map(|node| in_drill(&node.address, DRILL_IDS.start)).collect();
+        let nodes: Vec<_> =
+            file.nodes.iter().map(|node| in_drill(&node.address, DRILL_IDS.start)).collect();
         let mut health = Self {
             statuses: Vec::new(),
             unreachable: Vec::new(),
@@ -62,7 +66,8 @@ impl Health {
             health.unreachable.first().map_or("there are no nodes", String::as_str)
         );
         let responding = nodes.iter().filter(|node| health.has_status_of(node));
-        health.webhook_problem = join_all(responding.map(webhook_problem)).await.into_iter().flatten().next();
+        health.webhook_problem =
+            join_all(responding.map(webhook_problem)).await.into_iter().flatten().next();
         Ok(health)
     }
 
@@ -80,9 +85,12 @@ impl Health {
             return Ok(Some(format!("node {} (version {}) has no REST", old.node_id, old.version)));
         }
         let responding = file.nodes.iter().filter(|node| self.has_status_of(&node.address));
-        let nodes: Vec<_> = responding.map(|node| in_drill(&node.address, DRILL_IDS.start)).collect();
+        let nodes: Vec<_> =
+            responding.map(|node| in_drill(&node.address, DRILL_IDS.start)).collect();
         match join_all(nodes.iter().map(rest_problem)).await.into_iter().flatten().next() {
-            Some(problem) => anyhow::bail!("{problem}; if a proxy passes only gRPC, set rest = false in the cluster file"),
+            Some(problem) => anyhow::bail!(
+                "{problem}; if a proxy passes only gRPC, set rest = false in the cluster file"
+            ),
             None => Ok(None),
         }
     }
@@ -101,7 +109,8 @@ impl Health {
     /// needs an empty real ledger. Such a cluster has no customers to protect.
     #[must_use]
     pub fn is_test_cluster(&self) -> bool {
-        let is_unused = |totals: Totals| Totals { ledger_time_ms: 0, ..totals } == Totals::default();
+        let is_unused =
+            |totals: Totals| Totals { ledger_time_ms: 0, ..totals } == Totals::default();
         let is_empty = self.statuses.iter().all(|status| status.real_totals.is_some_and(is_unused));
         self.has_serial_key && (is_empty || obstacle(&self.statuses, DRILL_IDS.start).is_some())
     }
@@ -120,25 +129,36 @@ impl Health {
     pub fn problems(&self) -> Vec<String> {
         let of_nodes = self.statuses.iter().flat_map(|status| {
             let flags = [
-                (!matches!(status.role(), NodeRole::Leader | NodeRole::Follower), "is no active voter"),
+                (
+                    !matches!(status.role(), NodeRole::Leader | NodeRole::Follower),
+                    "is no active voter",
+                ),
                 (!status.hears_leader, "has no leader"),
                 (status.draining, "is drained"),
                 (status.disk_low, "is low on disk space"),
                 (status.ledger_differs, "has a ledger that differs from the others"),
                 (status.other_serial_key, "lacks a serial key"),
-                (status.apply_lag_entries > limits::HEALTHY_LAG_ENTRIES_MAX, "is behind in applying the log"),
+                (
+                    status.apply_lag_entries > limits::HEALTHY_LAG_ENTRIES_MAX,
+                    "is behind in applying the log",
+                ),
             ];
-            let flagged =
-                flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, what)| format!("node {} {what}", status.node_id));
+            let flagged = flags
+                .into_iter()
+                .filter(|(is_set, _)| *is_set)
+                .map(|(_, what)| format!("node {} {what}", status.node_id));
             // A note on timing is advice on the configuration, not a failure.
             let reported = status.problems.iter().filter(|problem| problem.cause != "timing");
-            let reported = reported.map(|problem| format!("node {}: {}", status.node_id, problem.description));
+            let reported =
+                reported.map(|problem| format!("node {}: {}", status.node_id, problem.description));
             flagged.chain(reported)
         });
         let leaders = self.statuses.iter().filter(|status| status.role() == NodeRole::Leader);
         let followers = leaders.flat_map(|leader| &leader.members);
-        let behind = followers.filter(|member| !member.heard || member.lag_entries > limits::HEALTHY_LAG_ENTRIES_MAX);
-        let behind = behind.map(|member| format!("node {} is not keeping up with the leader", member.node_id));
+        let behind = followers
+            .filter(|member| !member.heard || member.lag_entries > limits::HEALTHY_LAG_ENTRIES_MAX);
+        let behind = behind
+            .map(|member| format!("node {} is not keeping up with the leader", member.node_id));
         self.unreachable.iter().cloned().chain(of_nodes).chain(behind).collect()
     }
 }
@@ -147,7 +167,10 @@ impl Health {
 pub(in crate::cluster) async fn reported_ids(file: &ClusterFile) -> Vec<Option<u16>> {
     let ask = async |address: NodeAddress| {
         let mut admin = admin_client(&address.admin, &address.door);
-        let status = timeout(limits::ADMIN_DEADLINE, admin.get_status(GetStatusRequest {})).await.ok()?.ok()?;
+        let status = timeout(limits::ADMIN_DEADLINE, admin.get_status(GetStatusRequest {}))
+            .await
+            .ok()?
+            .ok()?;
         u16::try_from(status.get_ref().node_id).ok().filter(|id| *id > 0)
     };
     join_all(file.nodes.iter().map(|node| ask(in_drill(&node.address, DRILL_IDS.start)))).await
@@ -159,10 +182,20 @@ async fn webhook_problem(node: &NodeAddress) -> Option<String> {
     if node.webhook.is_empty() {
         return Some(format!("node {} has no webhook address", node.node));
     }
-    let client = legacy::Client::builder(TokioExecutor::new()).build::<_, Empty<Bytes>>(Connector(node.door.for_webhooks()));
-    let ask =
-        async { anyhow::Ok(timeout(limits::ADMIN_DEADLINE, client.get(format!("http://{}/", node.webhook).parse()?)).await??) };
-    ask.await.err().map(|error| format!("the webhook port of node {} does not respond: {}", node.node, error.root_cause()))
+    let client = legacy::Client::builder(TokioExecutor::new())
+        .build::<_, Empty<Bytes>>(Connector(node.door.for_webhooks()));
+    let ask = async {
+        anyhow::Ok(
+            timeout(
+                limits::ADMIN_DEADLINE,
+                client.get(format!("http://{}/", node.webhook).parse()?),
+            )
+            .await??,
+        )
+    };
+    ask.await.err().map(|error| {
+        format!("the webhook port of node {} does not respond: {}", node.node, error.root_cause())
+    })
 }
 
 #[cfg(test)]
@@ -173,18 +206,32 @@ mod tests {
     fn health(change: impl FnOnce(&mut GetStatusResponse)) -> Health {
         let members = vec![Member { node_id: 2, heard: true, ..Member::default() }];
         let role = NodeRole::Leader.into();
-        let mut status = GetStatusResponse { node_id: 1, role, hears_leader: true, members, ..GetStatusResponse::default() };
+        let mut status = GetStatusResponse {
+            node_id: 1,
+            role,
+            hears_leader: true,
+            members,
+            ..GetStatusResponse::default()
+        };
         status.drill_id = DRILL_IDS.start;
         status.level = 1;
         change(&mut status);
-        Health { statuses: vec![status], unreachable: Vec::new(), has_serial_key: true, webhook_problem: None }
+        Health {
+            statuses: vec![status],
+            unreachable: Vec::new(),
+            has_serial_key: true,
+            webhook_problem: None,
+        }
     }
 
     #[test]
     fn each_problem_names_its_node() {
         assert_eq!(health(|_| {}).problems(), [""; 0]);
         assert_eq!(health(|status| status.draining = true).problems(), ["node 1 is drained"]);
-        assert_eq!(health(|status| status.members[0].heard = false).problems(), ["node 2 is not keeping up with the leader"]);
+        assert_eq!(
+            health(|status| status.members[0].heard = false).problems(),
+            ["node 2 is not keeping up with the leader"]
+        );
         assert_eq!(health(|status| status.members[0].lag_entries = u64::MAX).problems().len(), 1);
     }
 
@@ -192,13 +239,25 @@ mod tests {
     async fn rest_is_left_out_only_for_an_old_node_or_if_the_file_says_so() {
         // Nothing listens on this port.
         let node = "[[nodes]]\nid = 1\nclient = '127.0.0.1:1'\nadmin = '127.0.0.1:1'";
-        let file = |keys: &str| ClusterFile::parse(format!("{keys}\n{node}"), std::path::Path::new(".")).unwrap();
+        let file = |keys: &str| {
+            ClusterFile::parse(format!("{keys}\n{node}"), std::path::Path::new(".")).unwrap()
+        };
         let current = health(|_| {});
         let old = health(|status| status.drill_id = 0);
-        assert!(current.reason_for_no_rest(&file("rest = false")).await.unwrap().unwrap().contains("rest = false"));
+        assert!(
+            current
+                .reason_for_no_rest(&file("rest = false"))
+                .await
+                .unwrap()
+                .unwrap()
+                .contains("rest = false")
+        );
         assert!(old.reason_for_no_rest(&file("")).await.unwrap().unwrap().contains("has no REST"));
         let error = current.reason_for_no_rest(&file("")).await.unwrap_err().to_string();
-        assert!(error.contains("node 1 does not serve REST") && error.contains("set rest = false"), "{error}");
+        assert!(
+            error.contains("node 1 does not serve REST") && error.contains("set rest = false"),
+            "{error}"
+        );
     }
 
     #[test]
@@ -206,7 +265,8 @@ mod tests {
         let with = |totals| health(|status| status.real_totals = Some(totals)).is_test_cluster();
         assert!(with(Totals::default()));
         assert!(
-            !with(Totals { orders_expired: 1, ..Totals::default() }) && !with(Totals { received_idr: 1, ..Totals::default() })
+            !with(Totals { orders_expired: 1, ..Totals::default() })
+                && !with(Totals { received_idr: 1, ..Totals::default() })
         );
         assert!(!Health { has_serial_key: false, ..health(|_| {}) }.is_test_cluster());
     }

@@ -22,7 +22,8 @@ use crate::limits;
 use crate::proto::admin::{GetStatusRequest, ListOrdersRequest, OpenSeriesRequest};
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
 use crate::proto::v1::{
-    CancelOrderRequest, Command, OrderState, PlaceOrderRequest, SubmitBatchRequest, command, command_result,
+    CancelOrderRequest, Command, OrderState, PlaceOrderRequest, SubmitBatchRequest, command,
+    command_result,
 };
 
 const LEASE_DRILL_ID: u64 = 2;
@@ -59,7 +60,9 @@ impl Lease {
     /// [`LeaseHeld`], or the cluster does not serve the calls.
     pub(crate) fn acquire(file: &ClusterFile) -> anyhow::Result<Self> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-        let Some(mut orders) = runtime.block_on(Orders::place_first(file))? else { return Ok(Self::default()) };
+        let Some(mut orders) = runtime.block_on(Orders::place_first(file))? else {
+            return Ok(Self::default());
+        };
         let (stop, stopped) = oneshot::channel();
         let (lose, is_lost) = watch::channel(false);
         let hold = async move {
@@ -69,7 +72,9 @@ impl Lease {
             }
             orders.cancel().await;
         };
-        let thread = std::thread::Builder::new().name("lease".into()).spawn(move || runtime.block_on(hold))?;
+        let thread = std::thread::Builder::new()
+            .name("lease".into())
+            .spawn(move || runtime.block_on(hold))?;
         Ok(Self(Some(Renewer { stop, is_lost, thread })))
     }
 
@@ -78,7 +83,8 @@ impl Lease {
         if let Some(renewer) = &self.0
             && renewer.is_lost.clone().wait_for(|is_lost| *is_lost).await.is_ok()
         {
-            return "this drill could not renew its lease in time, and another drill has taken it".to_owned();
+            return "this drill could not renew its lease in time, and another drill has taken it"
+                .to_owned();
         }
         std::future::pending().await
     }
@@ -114,16 +120,21 @@ impl Orders {
             payment_window_ms: i64::try_from(limits::LEASE_DURATION.as_millis())?,
             ..OpenSeriesRequest::default()
         };
-        let admins: Vec<_> = nodes.iter().map(|node| admin_client(&node.admin, &node.door)).collect();
+        let admins: Vec<_> =
+            nodes.iter().map(|node| admin_client(&node.admin, &node.door)).collect();
         let open = |mut admin: AdminApi| async move { admin.open_series(series.clone()).await };
         until_served(&admins, open).await.context("opening the series of the drill's lease")?;
         let clients = nodes.iter().map(|node| issuance_client(&node.client, &node.door)).collect();
         let orders = Self { clients, nonce: ledger.facts.drill_id, placed: 0 };
         let first = &orders.order(0);
-        let place = |mut client: IssuanceServiceClient<_>| async move { in_time(client.place_order(first.clone())).await };
+        let place = |mut client: IssuanceServiceClient<_>| async move {
+            in_time(client.place_order(first.clone())).await
+        };
         match until_answered(&orders.clients, place).await.context("acquiring the drill's lease")? {
             Ok(_) => Ok(Some(orders)),
-            Err(refusal) if refusal.get_details_error_info().is_some_and(|info| info.reason == TAKEN) => {
+            Err(refusal)
+                if refusal.get_details_error_info().is_some_and(|info| info.reason == TAKEN) =>
+            {
                 let unknown = || LeaseHeld { holder: "an unknown process".to_owned() };
                 Err(holder(file).await.ok().flatten().unwrap_or_else(unknown).into())
             }
@@ -132,10 +143,17 @@ impl Orders {
     }
 
     fn order(&self, number: u32) -> PlaceOrderRequest {
-        let id = uuid::Builder::from_random_bytes((u128::from(self.nonce) << 64 | u128::from(number)).to_be_bytes());
+        let id = uuid::Builder::from_random_bytes(
+            (u128::from(self.nonce) << 64 | u128::from(number)).to_be_bytes(),
+        );
         let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
         let account_id = account_id(std::process::id(), &host);
-        PlaceOrderRequest { order_id: id.into_uuid().to_string(), account_id, series_code: SERIES.to_owned(), quantity: 1 }
+        PlaceOrderRequest {
+            order_id: id.into_uuid().to_string(),
+            account_id,
+            series_code: SERIES.to_owned(),
+            quantity: 1,
+        }
     }
 
     fn cancellation(&self, number: u32) -> command::Command {
@@ -148,7 +166,10 @@ impl Orders {
         let mut pause = limits::LEASE_RENEW_INTERVAL;
         loop {
             sleep(pause).await;
-            let renewal = [self.cancellation(self.placed), command::Command::PlaceOrder(self.order(self.placed + 1))];
+            let renewal = [
+                self.cancellation(self.placed),
+                command::Command::PlaceOrder(self.order(self.placed + 1)),
+            ];
             pause = match self.submit(renewal).await {
                 Some(command_result::Result::PlaceOrder(_)) => {
                     self.placed += 1;
@@ -163,7 +184,11 @@ impl Orders {
     /// Also cancels the next order, which an abandoned renewal may have placed.
     async fn cancel(&mut self) {
         for _ in 0..self.clients.len() {
-            if self.submit([self.placed, self.placed + 1].map(|number| self.cancellation(number))).await.is_some() {
+            if self
+                .submit([self.placed, self.placed + 1].map(|number| self.cancellation(number)))
+                .await
+                .is_some()
+            {
                 return;
             }
         }
@@ -173,13 +198,19 @@ impl Orders {
     async fn submit(&mut self, commands: [command::Command; 2]) -> Option<command_result::Result> {
         let commands = commands.map(|command| Command { command: Some(command) }).into();
         self.clients.rotate_left(1);
-        let response = in_time(self.clients.first_mut()?.submit_batch(SubmitBatchRequest { batch_id: 0, commands })).await;
+        let response = in_time(
+            self.clients.first_mut()?.submit_batch(SubmitBatchRequest { batch_id: 0, commands }),
+        )
+        .await;
         response.ok()?.into_inner().results.pop()?.result
     }
 }
 
 fn account_id(pid: u32, host: &str) -> String {
-    let label = host.chars().take_while(|c| c.is_ascii_alphanumeric() || *c == '-').take(limits::LEASE_HOST_CHARS_MAX);
+    let label = host
+        .chars()
+        .take_while(|c| c.is_ascii_alphanumeric() || *c == '-')
+        .take(limits::LEASE_HOST_CHARS_MAX);
     format!("process_{pid}_on_{}", label.collect::<String>())
 }
 
@@ -187,8 +218,12 @@ fn lease_ledger(file: &ClusterFile) -> Vec<NodeAddress> {
     file.nodes.iter().map(|node| in_drill(&node.address, LEASE_DRILL_ID)).collect()
 }
 
-async fn in_time<T>(call: impl Future<Output = Result<Response<T>, Status>>) -> Result<Response<T>, Status> {
-    timeout(limits::LEASE_CALL_DEADLINE, call).await.unwrap_or_else(|_| Err(Status::deadline_exceeded("no response")))
+async fn in_time<T>(
+    call: impl Future<Output = Result<Response<T>, Status>>,
+) -> Result<Response<T>, Status> {
+    timeout(limits::LEASE_CALL_DEADLINE, call)
+        .await
+        .unwrap_or_else(|_| Err(Status::deadline_exceeded("no response")))
 }
 
 /// Refuses a drill early, with reads only. Only [`Lease::acquire`] settles a race, so a lease that
@@ -203,7 +238,9 @@ pub(in crate::cluster) async fn ensure_free(file: &ClusterFile) -> Result<(), Le
 /// No node answers.
 pub(crate) async fn holder(file: &ClusterFile) -> anyhow::Result<Option<LeaseHeld>> {
     anyhow::ensure!(!file.nodes.is_empty(), "the cluster file lists no nodes");
-    let answers = lease_ledger(file).into_iter().map(|node| ask_for_holder(admin_client(&node.admin, &node.door)).boxed());
+    let answers = lease_ledger(file)
+        .into_iter()
+        .map(|node| ask_for_holder(admin_client(&node.admin, &node.door)).boxed());
     Ok(select_ok(answers).await.map_err(|status| anyhow!("{}", status.message()))?.0)
 }
 
@@ -212,11 +249,17 @@ async fn ask_for_holder(mut admin: AdminApi) -> Result<Option<LeaseHeld>, Status
     if status.drill_id != LEASE_DRILL_ID || status.level < LEVEL_MIN {
         return Ok(None);
     }
-    let mut request = ListOrdersRequest { states: vec![OrderState::AwaitingPayment.into()], ..ListOrdersRequest::default() };
+    let mut request = ListOrdersRequest {
+        states: vec![OrderState::AwaitingPayment.into()],
+        ..ListOrdersRequest::default()
+    };
     loop {
         let page = in_time(admin.list_orders(request.clone())).await?.into_inner();
         if !page.orders.is_empty() || page.next_page_token.is_empty() {
-            return Ok(page.orders.first().map(|order| LeaseHeld { holder: order.account_id.replace('_', " ") }));
+            return Ok(page
+                .orders
+                .first()
+                .map(|order| LeaseHeld { holder: order.account_id.replace('_', " ") }));
         }
         request.page_token = page.next_page_token;
     }

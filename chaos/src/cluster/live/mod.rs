@@ -51,20 +51,34 @@ pub(super) fn public_serial_key() -> String {
 /// A node does not respond or denies the call, the nodes are not those of the file, or neither kind
 /// of drill is possible.
 pub(super) async fn survey(file: &ClusterFile) -> anyhow::Result<Option<DrillLedger>> {
-    #[expect(clippy::disallowed_methods, reason = "a run that repeats a seed needs an empty ledger too")]
+    #[expect(
+        clippy::disallowed_methods,
+        reason = "a run that repeats a seed needs an empty ledger too"
+    )]
     let drill_id = rand::rng().random_range(DRILL_IDS);
-    let nodes: Vec<NodeAddress> = file.nodes.iter().map(|node| in_drill(&node.address, drill_id)).collect();
+    let nodes: Vec<NodeAddress> =
+        file.nodes.iter().map(|node| in_drill(&node.address, drill_id)).collect();
     let statuses = try_join_all(nodes.iter().map(first_status)).await?;
     if let Some(obstacle) = obstacle(&statuses, drill_id) {
         return if file.serial_key.is_some() { Ok(None) } else { Err(anyhow!(obstacle)) };
     }
-    let newest = statuses.iter().max_by_key(|status| status.applied_index).context("the cluster file lists no nodes")?;
+    let newest = statuses
+        .iter()
+        .max_by_key(|status| status.applied_index)
+        .context("the cluster file lists no nodes")?;
     ensure_members(newest, &nodes.iter().map(|node| node.node.into()).collect())?;
-    let totals = newest.totals.with_context(|| format!("node {} failed to read its ledger: see its log", newest.node_id))?;
-    let clients: Vec<_> = nodes.iter().map(|node| DrillLedgerServiceClient::new(channel(&node.admin, &node.door))).collect();
-    let fetch =
-        |mut client: DrillLedgerServiceClient<_>| async move { client.get_webhook_secret(GetWebhookSecretRequest {}).await };
-    let secret = until_served(&clients, fetch).await.context("fetching the drill's webhook secret")?.secret;
+    let totals = newest.totals.with_context(|| {
+        format!("node {} failed to read its ledger: see its log", newest.node_id)
+    })?;
+    let clients: Vec<_> = nodes
+        .iter()
+        .map(|node| DrillLedgerServiceClient::new(channel(&node.admin, &node.door)))
+        .collect();
+    let fetch = |mut client: DrillLedgerServiceClient<_>| async move {
+        client.get_webhook_secret(GetWebhookSecretRequest {}).await
+    };
+    let secret =
+        until_served(&clients, fetch).await.context("fetching the drill's webhook secret")?.secret;
     Ok(Some(DrillLedger {
         facts: LiveFacts {
             drill_id,
@@ -72,7 +86,10 @@ pub(super) async fn survey(file: &ClusterFile) -> anyhow::Result<Option<DrillLed
             ledger_time_ms: totals.ledger_time_ms,
             skips_webhooks: false,
         },
-        gateways: GatewaySecrets { midtrans_server_key: secret.clone(), xendit_callback_token: secret },
+        gateways: GatewaySecrets {
+            midtrans_server_key: secret.clone(),
+            xendit_callback_token: secret,
+        },
     }))
 }
 
@@ -81,11 +98,16 @@ fn in_drill(address: &NodeAddress, drill_id: u64) -> NodeAddress {
 }
 
 async fn first_status(node: &NodeAddress) -> anyhow::Result<GetStatusResponse> {
-    let fetch = |mut admin: super::AdminApi| async move { admin.get_status(GetStatusRequest {}).await };
-    let status = until_served(&[admin_client(&node.admin, &node.door)], fetch).await.map_err(|error| {
-        let NodeAddress { node, admin, .. } = node;
-        anyhow!("failed to get the status of node {node} at {admin}: {error:#}; check its address, tls_dir, tls_name and api_key_file")
-    })?;
+    let fetch =
+        |mut admin: super::AdminApi| async move { admin.get_status(GetStatusRequest {}).await };
+    let status =
+        until_served(&[admin_client(&node.admin, &node.door)], fetch).await.map_err(|error| {
+            let NodeAddress { node, admin, .. } = node;
+            anyhow!(
+                "failed to get the status of node {node} at {admin}: {error:#}; check its \
+                 address, tls_dir, tls_name and api_key_file"
+            )
+        })?;
     ensure_id(node.node, &status)?;
     Ok(status)
 }
@@ -94,8 +116,8 @@ async fn first_status(node: &NodeAddress) -> anyhow::Result<GetStatusResponse> {
 fn obstacle(statuses: &[GetStatusResponse], drill_id: u64) -> Option<String> {
     if let Some(old) = statuses.iter().find(|status| status.drill_id != drill_id) {
         return Some(format!(
-            "node {} (version {}) has no drill ledgers, so a drill would write to the real ledger: \
-             upgrade every node, then run `stampede upgrade finalize`",
+            "node {} (version {}) has no drill ledgers, so a drill would write to the real \
+             ledger: upgrade every node, then run `stampede upgrade finalize`",
             old.node_id, old.version
         ));
     }
@@ -104,7 +126,10 @@ fn obstacle(statuses: &[GetStatusResponse], drill_id: u64) -> Option<String> {
     }
     let level = statuses.iter().map(|status| status.level).max().unwrap_or_default();
     (level < LEVEL_MIN).then(|| {
-        format!("the cluster is at feature level {level}, but a live drill needs {LEVEL_MIN}: run `stampede upgrade finalize`")
+        format!(
+            "the cluster is at feature level {level}, but a live drill needs {LEVEL_MIN}: run \
+             `stampede upgrade finalize`"
+        )
     })
 }
 
@@ -120,11 +145,16 @@ async fn until_answered<C: Clone, T, F: Future<Output = Result<Response<T>, Stat
     for client in clients.iter().cycle() {
         let failure = match timeout(limits::ADMIN_DEADLINE, call(client.clone())).await {
             Ok(Ok(response)) => return Ok(Ok(response.into_inner())),
-            Ok(Err(status)) if matches!(outcome_of_status(&status, false), Outcome::Refused { .. }) => return Ok(Err(status)),
+            Ok(Err(status))
+                if matches!(outcome_of_status(&status, false), Outcome::Refused { .. }) =>
+            {
+                return Ok(Err(status));
+            }
             Ok(Err(status)) => status,
             Err(_) => Status::new(Code::DeadlineExceeded, "no response"),
         };
-        let causes = || std::iter::successors(std::error::Error::source(&failure), |cause| cause.source());
+        let causes =
+            || std::iter::successors(std::error::Error::source(&failure), |cause| cause.source());
         let is_tls = |cause: &(dyn std::error::Error + 'static)| {
             cause
                 .downcast_ref::<std::io::Error>()
@@ -132,7 +162,9 @@ async fn until_answered<C: Clone, T, F: Future<Output = Result<Response<T>, Stat
                 .is_some_and(|inner| inner.is::<rustls::Error>())
         };
         if Instant::now() >= end || causes().any(is_tls) {
-            bail!(causes().last().map_or_else(|| failure.message().to_owned(), ToString::to_string));
+            bail!(
+                causes().last().map_or_else(|| failure.message().to_owned(), ToString::to_string)
+            );
         }
         sleep(limits::LIVE_RETRY_PAUSE).await;
     }
@@ -162,7 +194,11 @@ mod tests {
         };
         let ready = status(7, NodeRole::Leader, 1);
         let unformed = status(7, NodeRole::Uninitialized, 0);
-        assert_eq!(obstacle(&[ready.clone(), status(7, NodeRole::Follower, 0)], 7), None, "a follower may lag");
+        assert_eq!(
+            obstacle(&[ready.clone(), status(7, NodeRole::Follower, 0)], 7),
+            None,
+            "a follower may lag"
+        );
         for (statuses, expected) in [
             (vec![ready, status(0, NodeRole::Follower, 0)], "upgrade every node"),
             (vec![unformed.clone(), unformed], "run `stampede init`"),

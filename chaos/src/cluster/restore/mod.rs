@@ -54,7 +54,8 @@ impl Storage {
     /// Creates the folder of its target, and returns the setting that names it.
     fn create(self, nodes: &Path) -> anyhow::Result<Table> {
         let target = self.within(nodes).join(TARGET);
-        std::fs::create_dir_all(&target).with_context(|| format!("creating {}", target.display()))?;
+        std::fs::create_dir_all(&target)
+            .with_context(|| format!("creating {}", target.display()))?;
         let target = text(&target)?;
         Ok(toml::toml! { backup.target = target })
     }
@@ -145,15 +146,19 @@ pub(crate) fn archived_through(target: &Path, index: u64) -> std::io::Result<u64
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(index),
         files => files?.collect::<Result<Vec<_>, _>>()?,
     };
-    let mut segments: Vec<_> = files.iter().filter_map(|file| segment_span(file.file_name().to_str()?)).collect();
+    let mut segments: Vec<_> =
+        files.iter().filter_map(|file| segment_span(file.file_name().to_str()?)).collect();
     segments.sort_unstable();
-    Ok(segments.into_iter().fold(index, |end, (first, last)| if first <= end + 1 { end.max(last) } else { end }))
+    Ok(segments
+        .into_iter()
+        .fold(index, |end, (first, last)| if first <= end + 1 { end.max(last) } else { end }))
 }
 
 /// Returns `None` for an unfinished upload, which has a suffix after its hash.
 fn segment_span(name: &str) -> Option<(u64, u64)> {
     let (first, rest) = name.split_once('-')?;
-    let (last, _) = rest.split_once('-').filter(|(_, hash)| blake3::Hash::from_hex(hash).is_ok())?;
+    let (last, _) =
+        rest.split_once('-').filter(|(_, hash)| blake3::Hash::from_hex(hash).is_ok())?;
     Some((first.parse().ok()?, last.parse().ok()?))
 }
 
@@ -161,8 +166,11 @@ impl Node {
     /// Runs `backup create` against this node, and returns the backup's log index.
     pub(crate) async fn back_up(&self) -> anyhow::Result<u64> {
         let target = self.storage(Storage::Old)?.join(TARGET);
-        let printed = self.operate(&["backup", "create", text(&target)?, "--admin", &self.address().admin]).await?;
-        let created: CreatedBackup = serde_json::from_slice(&printed).context("parsing the output of `backup create`")?;
+        let printed = self
+            .operate(&["backup", "create", text(&target)?, "--admin", &self.address().admin])
+            .await?;
+        let created: CreatedBackup =
+            serde_json::from_slice(&printed).context("parsing the output of `backup create`")?;
         Ok(created.log_index)
     }
 
@@ -170,7 +178,8 @@ impl Node {
     /// its new path.
     pub(crate) fn cut_off_backups(&self) -> anyhow::Result<PathBuf> {
         let unreachable = self.storage(Storage::CutOff)?;
-        std::fs::rename(self.storage(Storage::Old)?, &unreachable).context("moving the backup target")?;
+        std::fs::rename(self.storage(Storage::Old)?, &unreachable)
+            .context("moving the backup target")?;
         Ok(unreachable.join(TARGET))
     }
 
@@ -178,9 +187,11 @@ impl Node {
     pub(crate) fn reconnect_backups(&self) -> anyhow::Result<PathBuf> {
         let reachable = self.storage(Storage::Old)?;
         if reachable.exists() {
-            std::fs::rename(&reachable, self.storage(Storage::MountPoint)?).context("hiding the mount point's contents")?;
+            std::fs::rename(&reachable, self.storage(Storage::MountPoint)?)
+                .context("hiding the mount point's contents")?;
         }
-        std::fs::rename(self.storage(Storage::CutOff)?, &reachable).context("moving the backup target back")?;
+        std::fs::rename(self.storage(Storage::CutOff)?, &reachable)
+            .context("moving the backup target back")?;
         Ok(reachable.join(TARGET))
     }
 
@@ -191,7 +202,11 @@ impl Node {
 
     /// Moves the data directory of this stopped node aside, and returns its new path.
     pub(crate) fn move_data_aside(&self) -> anyhow::Result<PathBuf> {
-        ensure!(!self.is_running(), "cannot move the data of node {} while it is running", self.id());
+        ensure!(
+            !self.is_running(),
+            "cannot move the data of node {} while it is running",
+            self.id()
+        );
         let data = self.data()?;
         let aside = self.data()?.with_file_name(SURVIVOR);
         std::fs::rename(data, &aside).with_context(|| format!("moving {}", data.display()))?;
@@ -201,20 +216,37 @@ impl Node {
     /// Runs `init` against this node, which was restored.
     pub(crate) async fn init_restored(&self) -> anyhow::Result<()> {
         let timeout = format!("{}s", limits::FORM_DEADLINE.as_secs());
-        self.operate(&["init", "--admin", &self.address().admin, "--timeout", &timeout]).await.map(drop)
+        self.operate(&["init", "--admin", &self.address().admin, "--timeout", &timeout])
+            .await
+            .map(drop)
     }
 
     /// Runs `backup restore` into this node's data directory. Returns `None` if it is refused.
-    pub(crate) async fn restore_unless_refused(&self, target: &Path) -> anyhow::Result<Option<Restored>> {
+    pub(crate) async fn restore_unless_refused(
+        &self,
+        target: &Path,
+    ) -> anyhow::Result<Option<Restored>> {
         let local = self.local()?;
-        let (mut command, shown) =
-            self.command(&["backup", "restore", text(target)?, "--config", text(&local.files.config)?])?;
-        let output = run_to_end(&mut command, &shown, &local.journal, limits::RESTORE_COMMAND_DEADLINE).await?;
+        let (mut command, shown) = self.command(&[
+            "backup",
+            "restore",
+            text(target)?,
+            "--config",
+            text(&local.files.config)?,
+        ])?;
+        let output =
+            run_to_end(&mut command, &shown, &local.journal, limits::RESTORE_COMMAND_DEADLINE)
+                .await?;
         if output.status.code() == Some(RecoveryStep::REFUSED) {
             return Ok(None);
         }
         let said = String::from_utf8_lossy(&output.stderr);
-        ensure!(output.status.success(), "`{shown}` failed with {}: {}", output.status, said.trim());
+        ensure!(
+            output.status.success(),
+            "`{shown}` failed with {}: {}",
+            output.status,
+            said.trim()
+        );
         Restored::parse(&output.stdout).map(Some)
     }
 
@@ -228,7 +260,8 @@ impl Node {
 
     fn settings(&self) -> anyhow::Result<Table> {
         let path = &self.local()?.files.config;
-        let file = std::fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
+        let file =
+            std::fs::read_to_string(path).with_context(|| format!("reading {}", path.display()))?;
         toml::from_str(&file).with_context(|| format!("parsing {}", path.display()))
     }
 
@@ -242,20 +275,23 @@ impl Node {
     /// Gives the node a second serial key from its next start on.
     pub(crate) fn add_serial_key(&self, seed: u64) -> anyhow::Result<()> {
         let path = self.local()?.files.directory.join("serial-2.key");
-        std::fs::write(&path, config::serial_key(seed)).with_context(|| format!("writing {}", path.display()))?;
+        std::fs::write(&path, config::serial_key(seed))
+            .with_context(|| format!("writing {}", path.display()))?;
         let path = path.display().to_string();
         self.reconfigure(&toml::toml! { serials.more_key_files = [path] })
     }
 
     fn write_settings(&self, settings: &Table) -> anyhow::Result<()> {
         let path = &self.local()?.files.config;
-        std::fs::write(path, toml::to_string_pretty(settings)?).with_context(|| format!("writing {}", path.display()))
+        std::fs::write(path, toml::to_string_pretty(settings)?)
+            .with_context(|| format!("writing {}", path.display()))
     }
 
     /// Runs the node's program with its planted bug, if any, and returns the output.
     async fn operate(&self, arguments: &[&str]) -> anyhow::Result<Vec<u8>> {
         let (mut command, shown) = self.command(arguments)?;
-        run_command(&mut command, &shown, &self.local()?.journal, limits::RESTORE_COMMAND_DEADLINE).await
+        run_command(&mut command, &shown, &self.local()?.journal, limits::RESTORE_COMMAND_DEADLINE)
+            .await
     }
 
     /// Also returns the command as errors show it.
@@ -273,7 +309,12 @@ impl Cluster {
     ///
     /// # Errors
     /// A command failed, or `recover apply` did not keep what `recover plan` had said.
-    pub(crate) async fn restore(&self, node: &Node, source: &RestoreSource, terms: &RestoreTerms) -> anyhow::Result<Restored> {
+    pub(crate) async fn restore(
+        &self,
+        node: &Node,
+        source: &RestoreSource,
+        terms: &RestoreTerms,
+    ) -> anyhow::Result<Restored> {
         let mut planned = None;
         let mut arguments = match source {
             RestoreSource::Backup(target) => vec!["backup", "restore", text(target)?],
@@ -283,7 +324,8 @@ impl Cluster {
                     from.extend(["--from", text(directory)?]);
                 }
                 let printed = node.operate(&[&["recover", "plan"], &from[..]].concat()).await?;
-                let plan: RecoveryPlan = serde_json::from_slice(&printed).context("parsing the output of `recover plan`")?;
+                let plan: RecoveryPlan = serde_json::from_slice(&printed)
+                    .context("parsing the output of `recover plan`")?;
                 planned = Some(plan.kept_through);
                 [&["recover", "apply", "--confirm", &self.name], &from[..]].concat()
             }
@@ -294,7 +336,10 @@ impl Cluster {
         let restored = Restored::parse(&node.operate(&arguments).await?)?;
         let kept = restored.announced.kept_through;
         let planned = planned.unwrap_or(kept);
-        ensure!(kept == planned, "`recover apply` kept the log through index {kept}, but `recover plan` said {planned}");
+        ensure!(
+            kept == planned,
+            "`recover apply` kept the log through index {kept}, but `recover plan` said {planned}"
+        );
         Ok(restored)
     }
 }
@@ -310,8 +355,15 @@ mod tests {
         assert_eq!(archived_through(target.path(), 12).unwrap(), 12);
         std::fs::create_dir(target.path().join(ARCHIVE)).unwrap();
         for (first, last, suffix) in [(10, 19, ""), (20, 29, ""), (30, 39, "#1"), (40, 49, "")] {
-            std::fs::write(target.path().join(format!("{ARCHIVE}/{first:020}-{last:020}-{hash}{suffix}")), "").unwrap();
+            std::fs::write(
+                target.path().join(format!("{ARCHIVE}/{first:020}-{last:020}-{hash}{suffix}")),
+                "",
+            )
+            .unwrap();
         }
-        assert_eq!([8, 9, 12, 35].map(|index| archived_through(target.path(), index).unwrap()), [8, 29, 29, 35]);
+        assert_eq!(
+            [8, 9, 12, 35].map(|index| archived_through(target.path(), index).unwrap()),
+            [8, 29, 29, 35]
+        );
     }
 }

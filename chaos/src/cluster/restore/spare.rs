@@ -27,7 +27,8 @@ impl Cluster {
     /// Writes the configuration of the spare nodes, and changes the peer addresses with which the
     /// other nodes start next. None of them may restart before the disaster.
     pub(crate) fn prepare_spare(&self) -> anyhow::Result<&Spare> {
-        let own = &self.ports.as_ref().context("spare nodes need a cluster that the tool started")?.ports;
+        let own =
+            &self.ports.as_ref().context("spare nodes need a cluster that the tool started")?.ports;
         let claim = ports::claim(u16::try_from(own.len())?)?;
         let moved = members(own, &claim.ports);
         let spare = members(&claim.ports, own);
@@ -62,11 +63,19 @@ fn spare_of(node: &Node, member: &Member, members: &[Member]) -> anyhow::Result<
     let data_dir = text(&data)?;
     merge(&mut settings, &toml::toml! { node.data_dir = data_dir });
     merge(&mut settings, &config::addresses(member, members, &|_| None));
-    if let Some(socket) = settings.get_mut("listen").and_then(|listen| listen.get_mut("local_socket")) {
+    if let Some(socket) =
+        settings.get_mut("listen").and_then(|listen| listen.get_mut("local_socket"))
+    {
         *socket = format!("{}2", socket.as_str().unwrap_or_default()).into();
     }
 
-    let files = Files { directory, config, data, metrics: member.metrics(), admin_tls_dir: local.files.admin_tls_dir.clone() };
+    let files = Files {
+        directory,
+        config,
+        data,
+        metrics: member.metrics(),
+        admin_tls_dir: local.files.admin_tls_dir.clone(),
+    };
     let process = LocalProcess {
         binaries: local.binaries.clone(),
         files,
@@ -95,7 +104,8 @@ impl Spare {
         let from = node.data()?;
         let to = self.of(node).data()?;
         node.pause().await?;
-        let copied = Command::new("cp").arg("-a").arg(from).arg(to).kill_on_drop(true).status().await;
+        let copied =
+            Command::new("cp").arg("-a").arg(from).arg(to).kill_on_drop(true).status().await;
         node.resume().await?;
         let status = copied.context("starting cp")?;
         ensure!(status.success(), "failed to copy {}: {status}", from.display());
@@ -107,7 +117,8 @@ impl Spare {
         let data = node.data()?;
         let spare = self.of(node);
         spare.lose_disk()?;
-        std::fs::rename(data, spare.data()?).with_context(|| format!("moving {}", data.display()))?;
+        std::fs::rename(data, spare.data()?)
+            .with_context(|| format!("moving {}", data.display()))?;
         let target = spare.storage(Storage::Old)?.join(TARGET);
         let target = text(&target)?;
         spare.reconfigure(&toml::toml! { backup.target = target })
@@ -120,8 +131,16 @@ mod tests {
 
     #[test]
     fn only_the_peer_port_is_exchanged() {
-        let from = |first| Ports { client: first, peer: first + 1, admin: first + 2, metrics: first + 3, webhook: first + 4 };
-        let [member] = members(&[from(10)], &[from(20)])[..] else { panic!("one node gives one member") };
+        let from = |first| Ports {
+            client: first,
+            peer: first + 1,
+            admin: first + 2,
+            metrics: first + 3,
+            webhook: first + 4,
+        };
+        let [member] = members(&[from(10)], &[from(20)])[..] else {
+            panic!("one node gives one member")
+        };
         assert_eq!((member.id, member.ports), (1, Ports { peer: 21, ..from(10) }));
     }
 }

@@ -40,8 +40,7 @@ const SIDECAR: &str = "stampede-drill-from-";
 const IMPAIR: &str = r#"name=$1 to=$2 ready=$3; shift 3
 addresses=$(docker inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}} {{end}}' "$to")
 { docker run --name="$name" "$@" "$to" "${addresses%% *}" & } | grep -qx "$ready""#;
-const RESTORE: &str =
-    r#"found=$(docker ps --all --quiet --filter "name=^/?$1$"); [ -z "$found" ] || docker rm --force --volumes "$found""#;
+const RESTORE: &str = r#"found=$(docker ps --all --quiet --filter "name=^/?$1$"); [ -z "$found" ] || docker rm --force --volumes "$found""#;
 
 /// Also returns a copy of the project's drill certificate, if it has one and `copies_credentials`.
 pub(super) fn discover(
@@ -49,20 +48,32 @@ pub(super) fn discover(
     copies_credentials: bool,
     tool: &Path,
 ) -> anyhow::Result<(File, Option<TempDir>)> {
-    let ids = output_of(&["docker", "ps", "--all", "--quiet", "--filter", &format!("label={PROJECT}")], "")?;
-    let inspect: Vec<&str> = ["docker", "inspect"].into_iter().chain(ids.split_whitespace()).collect();
-    let all: Vec<Value> = if ids.trim().is_empty() { Vec::new() } else { serde_json::from_str(&output_of(&inspect, "")?)? };
+    let ids = output_of(
+        &["docker", "ps", "--all", "--quiet", "--filter", &format!("label={PROJECT}")],
+        "",
+    )?;
+    let inspect: Vec<&str> =
+        ["docker", "inspect"].into_iter().chain(ids.split_whitespace()).collect();
+    let all: Vec<Value> = if ids.trim().is_empty() {
+        Vec::new()
+    } else {
+        serde_json::from_str(&output_of(&inspect, "")?)?
+    };
     let mut projects: BTreeMap<String, Vec<&Value>> = BTreeMap::new();
     for container in all.iter().filter(|container| is_node(container)) {
         projects.entry(label(container, PROJECT).to_owned()).or_default().push(container);
     }
     let nodes = pick(projects, project, "project", "in a Compose project")?;
-    let mut file = File { nodes: nodes.iter().map(|node| entry(node)).collect::<anyhow::Result<_>>()?, ..File::default() };
+    let mut file = File {
+        nodes: nodes.iter().map(|node| entry(node)).collect::<anyhow::Result<_>>()?,
+        ..File::default()
+    };
     add_commands(&mut file);
     add_sidecar_commands(&mut file, tool);
     file.leftovers = sidecars(&nodes)?;
-    let is_issuer =
-        |other: &&Value| label(other, PROJECT) == label(nodes[0], PROJECT) && label(other, SERVICE) == CERTIFICATE.0;
+    let is_issuer = |other: &&Value| {
+        label(other, PROJECT) == label(nodes[0], PROJECT) && label(other, SERVICE) == CERTIFICATE.0
+    };
     let issuer = all.iter().find(is_issuer).filter(|_| copies_credentials);
     Ok((file, issuer.map(copy_certificate).transpose()?))
 }
@@ -76,7 +87,10 @@ fn name(container: &Value) -> &str {
 }
 
 fn node_id(container: &Value) -> Option<&str> {
-    container["Config"]["Env"].as_array()?.iter().find_map(|pair| pair.as_str()?.strip_prefix("STAMPEDE_NODE__ID="))
+    container["Config"]["Env"]
+        .as_array()?
+        .iter()
+        .find_map(|pair| pair.as_str()?.strip_prefix("STAMPEDE_NODE__ID="))
 }
 
 /// A container of `docker compose run` has a node's environment, but is no node.
@@ -88,7 +102,9 @@ fn entry(container: &Value) -> anyhow::Result<NodeEntry> {
     let id = node_id(container).and_then(|id| id.parse().ok());
     let image = container["Image"].as_str().unwrap_or_default();
     Ok(NodeEntry {
-        id: id.with_context(|| format!("STAMPEDE_NODE__ID of {} must be 1 to {}", name(container), u16::MAX))?,
+        id: id.with_context(|| {
+            format!("STAMPEDE_NODE__ID of {} must be 1 to {}", name(container), u16::MAX)
+        })?,
         client: address(container, 7700),
         admin: address(container, 7703),
         webhook: Some(address(container, 7702)),
@@ -102,12 +118,19 @@ fn entry(container: &Value) -> anyhow::Result<NodeEntry> {
 fn address(container: &Value, port: u16) -> String {
     let text = |value: &Value| value.as_str().filter(|text| !text.is_empty()).map(str::to_owned);
     let binding = &container["HostConfig"]["PortBindings"][format!("{port}/tcp")][0];
-    if let Some(published) = text(&binding["HostPort"]).filter(|port| port.parse::<u16>().is_ok_and(|port| port > 0)) {
+    if let Some(published) =
+        text(&binding["HostPort"]).filter(|port| port.parse::<u16>().is_ok_and(|port| port > 0))
+    {
         let host = text(&binding["HostIp"]).filter(|host| host != "0.0.0.0" && host != "::");
-        let host = host.map_or("127.0.0.1".to_owned(), |host| if host.contains(':') { format!("[{host}]") } else { host });
+        let host = host.map_or("127.0.0.1".to_owned(), |host| {
+            if host.contains(':') { format!("[{host}]") } else { host }
+        });
         return format!("{host}:{published}");
     }
-    let mut networks = container["NetworkSettings"]["Networks"].as_object().into_iter().flat_map(|all| all.values());
+    let mut networks = container["NetworkSettings"]["Networks"]
+        .as_object()
+        .into_iter()
+        .flat_map(|all| all.values());
     // A stopped container has no address. `heal` needs none, and `run` reports it as unreachable.
     let own = networks.find_map(|network| text(&network["IPAddress"]));
     format!("{}:{port}", own.unwrap_or_else(|| "stopped-container.invalid".to_owned()))
@@ -120,8 +143,11 @@ fn add_commands(file: &mut File) {
     // Docker completes a restart even if this tool is killed.
     file.add_command("stop", ["docker", "restart", "{container}"]);
     file.add_command("resume", ["sh", "-ec", &literal(RESUME), "resume", "{container}"]);
-    let Some(ip) = IP_PROGRAMS.into_iter().find(|program| Path::new(program).exists()) else { return };
-    let mut ip_in_sender = [vec!["docker".to_owned(), "run".to_owned()], flags_in_sender()].concat();
+    let Some(ip) = IP_PROGRAMS.into_iter().find(|program| Path::new(program).exists()) else {
+        return;
+    };
+    let mut ip_in_sender =
+        [vec!["docker".to_owned(), "run".to_owned()], flags_in_sender()].concat();
     ip_in_sender.extend([format!("--entrypoint={ip}"), "{from.image}".to_owned()]);
     for (name, script) in [("cut", CUT), ("heal", HEAL)] {
         let script = literal(&format!("{PRELUDE}{script}"));
@@ -132,17 +158,30 @@ fn add_commands(file: &mut File) {
 
 /// Flags of `docker run` for a program of this machine, in the sender's network namespace.
 fn flags_in_sender() -> Vec<String> {
-    let flags = "--rm --read-only --user=0 --cap-drop=ALL --cap-add=NET_ADMIN --network=container:{from.container}";
+    let flags = "--rm --read-only --user=0 --cap-drop=ALL --cap-add=NET_ADMIN \
+                 --network=container:{from.container}";
     let mounts = SYSTEM_FOLDERS.into_iter().filter(|folder| Path::new(folder).exists());
-    flags.split(' ').map(str::to_owned).chain(mounts.map(|folder| format!("--volume={folder}:{folder}:ro"))).collect()
+    flags
+        .split(' ')
+        .map(str::to_owned)
+        .chain(mounts.map(|folder| format!("--volume={folder}:{folder}:ro")))
+        .collect()
 }
 
 fn add_sidecar_commands(file: &mut File, tool: &Path) {
     let name = format!("{SIDECAR}{{from.container}}-to-{{to.container}}");
     let mount = format!("--volume={}:/stampede-chaos:ro", literal(&tool.display().to_string()));
-    let script = ["sh", "-ec", &literal(IMPAIR), "impair", &name, "{to.container}", READY].map(str::to_owned);
-    let flags = [&mount, "--cap-add=NET_RAW", "--device=/dev/net/tun", "--no-healthcheck", "--entrypoint=/stampede-chaos"];
-    let arguments = ["{from.image}", sidecar::COMMAND, "run", "--netem={netem}", "--seconds={seconds}"];
+    let script = ["sh", "-ec", &literal(IMPAIR), "impair", &name, "{to.container}", READY]
+        .map(str::to_owned);
+    let flags = [
+        &mount,
+        "--cap-add=NET_RAW",
+        "--device=/dev/net/tun",
+        "--no-healthcheck",
+        "--entrypoint=/stampede-chaos",
+    ];
+    let arguments =
+        ["{from.image}", sidecar::COMMAND, "run", "--netem={netem}", "--seconds={seconds}"];
     let rest = flags.into_iter().chain(arguments).map(str::to_owned);
     file.add_command("impair", script.into_iter().chain(flags_in_sender()).chain(rest));
     file.add_command("restore", ["sh", "-ec", &literal(RESTORE), "restore", &name]);
@@ -150,8 +189,13 @@ fn add_sidecar_commands(file: &mut File, tool: &Path) {
 
 /// The sidecars of these nodes that are still there.
 fn sidecars(nodes: &[&Value]) -> anyhow::Result<Vec<Leftover>> {
-    let listed = output_of(&["docker", "ps", "--all", "--format={{.Names}}", &format!("--filter=name={SIDECAR}")], "")?;
-    let is_ours = |found: &&str| nodes.iter().any(|node| found.starts_with(&format!("{SIDECAR}{}-to-", name(node))));
+    let listed = output_of(
+        &["docker", "ps", "--all", "--format={{.Names}}", &format!("--filter=name={SIDECAR}")],
+        "",
+    )?;
+    let is_ours = |found: &&str| {
+        nodes.iter().any(|node| found.starts_with(&format!("{SIDECAR}{}-to-", name(node))))
+    };
     let leftover = |found: &str| Leftover {
         what: format!("the sidecar {found}"),
         undo: ["sh", "-ec", RESTORE, "restore", found].map(str::to_owned).into(),
@@ -161,10 +205,12 @@ fn sidecars(nodes: &[&Value]) -> anyhow::Result<Vec<Leftover>> {
 
 fn copy_certificate(issuer: &Value) -> anyhow::Result<TempDir> {
     use std::os::unix::fs::PermissionsExt as _;
-    let folder = tempfile::Builder::new().permissions(std::fs::Permissions::from_mode(0o700)).tempdir()?;
+    let folder =
+        tempfile::Builder::new().permissions(std::fs::Permissions::from_mode(0o700)).tempdir()?;
     let from = format!("{}:{}/.", name(issuer), CERTIFICATE.1);
     let to = folder.path().display().to_string();
-    output_of(&["docker", "cp", &from, &to], "").context("copying the drill's certificate; pass --credentials instead")?;
+    output_of(&["docker", "cp", &from, &to], "")
+        .context("copying the drill's certificate; pass --credentials instead")?;
     Ok(folder)
 }
 
@@ -188,7 +234,10 @@ mod tests {
                 "HostConfig": {"PortBindings": {"7700/tcp": [{"HostIp": host, "HostPort": port}]}},
                 "NetworkSettings": {"Networks": {"default": {"IPAddress": "172.18.0.4"}}},
             });
-            assert_eq!([address(&container, 7700), address(&container, 7703)], [expected, "172.18.0.4:7703"]);
+            assert_eq!(
+                [address(&container, 7700), address(&container, 7703)],
+                [expected, "172.18.0.4:7703"]
+            );
         }
     }
 }

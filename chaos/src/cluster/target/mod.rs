@@ -76,15 +76,20 @@ impl Target {
     /// The flags that were given, each with a leading space.
     #[must_use]
     pub fn flags(&self) -> String {
-        let platform = self.platform.and_then(|it| clap::ValueEnum::to_possible_value(&it)).map(|it| it.get_name().to_owned());
+        let platform = self
+            .platform
+            .and_then(|it| clap::ValueEnum::to_possible_value(&it))
+            .map(|it| it.get_name().to_owned());
         let credentials = self.credentials.as_ref().map(|folder| folder.display().to_string());
         let values = [&platform, &self.project, &self.namespace, &self.release, &credentials];
-        let flags = ["target", "project", "namespace", "release", "credentials"].into_iter().zip(values);
+        let flags =
+            ["target", "project", "namespace", "release", "credentials"].into_iter().zip(values);
         flags.filter_map(|(flag, value)| Some(format!(" --{flag} {}", value.as_ref()?))).collect()
     }
 
     /// Returns `None` without `--target`. `tool` is this program, which some commands run.
-    /// `is_for_run` lets it take the platform's own credentials if none are named, and call the nodes.
+    /// `is_for_run` lets it take the platform's own credentials if none are named, and call the
+    /// nodes.
     ///
     /// # Errors
     /// The platform's program is missing or fails, or it has no such cluster, or several. For a
@@ -98,16 +103,39 @@ impl Target {
         self.find(tool, true, false).or_else(|_| self.find(tool, false, false))
     }
 
-    fn find(&self, tool: &Path, takes_credentials: bool, calls_nodes: bool) -> anyhow::Result<Option<Discovered>> {
+    fn find(
+        &self,
+        tool: &Path,
+        takes_credentials: bool,
+        calls_nodes: bool,
+    ) -> anyhow::Result<Option<Discovered>> {
         let (mut file, copied) = match self.platform {
             None => return Ok(None),
             Some(Platform::Compose) => {
-                ensure!(self.namespace.is_none() && self.release.is_none(), "--target compose takes --project instead");
-                compose::discover(self.project.as_deref(), takes_credentials && self.credentials.is_none(), tool)?
+                ensure!(
+                    self.namespace.is_none() && self.release.is_none(),
+                    "--target compose takes --project instead"
+                );
+                compose::discover(
+                    self.project.as_deref(),
+                    takes_credentials && self.credentials.is_none(),
+                    tool,
+                )?
             }
             Some(Platform::Kubernetes) => {
-                ensure!(self.project.is_none(), "--target kubernetes takes --namespace and --release instead of --project");
-                (kubernetes::discover(self.namespace.as_deref(), self.release.as_deref(), tool, calls_nodes)?, None)
+                ensure!(
+                    self.project.is_none(),
+                    "--target kubernetes takes --namespace and --release instead of --project"
+                );
+                (
+                    kubernetes::discover(
+                        self.namespace.as_deref(),
+                        self.release.as_deref(),
+                        tool,
+                        calls_nodes,
+                    )?,
+                    None,
+                )
             }
         };
         let folder = self.credentials.as_deref().or(copied.as_ref().map(TempDir::path));
@@ -123,7 +151,11 @@ impl Target {
             take_reported_ids(&mut file)?;
         }
         file.nodes.sort_by_key(|node| node.id);
-        Ok(Some(Discovered { text: toml::to_string(&file)?, leftovers: file.leftovers, _copied: copied }))
+        Ok(Some(Discovered {
+            text: toml::to_string(&file)?,
+            leftovers: file.leftovers,
+            _copied: copied,
+        }))
     }
 }
 
@@ -152,7 +184,11 @@ impl File {
         ClusterFile::parse(toml::to_string(self)?, Path::new("."))
     }
 
-    fn add_command(&mut self, name: &'static str, words: impl IntoIterator<Item = impl Into<String>>) {
+    fn add_command(
+        &mut self,
+        name: &'static str,
+        words: impl IntoIterator<Item = impl Into<String>>,
+    ) {
         self.commands.insert(name, words.into_iter().map(Into::into).collect());
     }
 }
@@ -179,12 +215,21 @@ fn literal(text: &str) -> String {
 }
 
 /// Picks the wanted one of the groups, or the only one. `what` is also the name of its flag.
-fn pick<T>(mut groups: BTreeMap<String, T>, wanted: Option<&str>, what: &str, place: &str) -> anyhow::Result<T> {
+fn pick<T>(
+    mut groups: BTreeMap<String, T>,
+    wanted: Option<&str>,
+    what: &str,
+    place: &str,
+) -> anyhow::Result<T> {
     let names = groups.keys().cloned().collect::<Vec<_>>().join(", ");
     match wanted {
         _ if groups.is_empty() => bail!("found no stampede nodes {place}: start the cluster first"),
-        Some(name) => groups.remove(name).with_context(|| format!("--{what} {name} has no nodes {place}; found: {names}")),
-        None if groups.len() > 1 => bail!("found several clusters {place}: pass --{what} with one of {names}"),
+        Some(name) => groups
+            .remove(name)
+            .with_context(|| format!("--{what} {name} has no nodes {place}; found: {names}")),
+        None if groups.len() > 1 => {
+            bail!("found several clusters {place}: pass --{what} with one of {names}")
+        }
         None => groups.into_values().next().context("there is one group"),
     }
 }
@@ -193,11 +238,17 @@ fn pick<T>(mut groups: BTreeMap<String, T>, wanted: Option<&str>, what: &str, pl
 fn output_of(words: &[&str], input: &str) -> anyhow::Result<String> {
     let mut command = Command::new(words[0]);
     command.args(&words[1..]).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    let mut child =
-        command.spawn().with_context(|| format!("failed to run {}: install it, and put it on the PATH", words[0]))?;
+    let mut child = command.spawn().with_context(|| {
+        format!("failed to run {}: install it, and put it on the PATH", words[0])
+    })?;
     let written = child.stdin.take().map_or(Ok(()), |mut stdin| stdin.write_all(input.as_bytes()));
     let output = child.wait_with_output()?;
-    ensure!(output.status.success(), "`{}` failed: {}", words.join(" "), String::from_utf8_lossy(&output.stderr).trim());
+    ensure!(
+        output.status.success(),
+        "`{}` failed: {}",
+        words.join(" "),
+        String::from_utf8_lossy(&output.stderr).trim()
+    );
     written?;
     Ok(String::from_utf8(output.stdout)?)
 }
@@ -209,7 +260,8 @@ mod tests {
     #[test]
     fn only_an_unambiguous_cluster_is_picked() {
         let picked = |names: &[&str], wanted| {
-            let groups = names.iter().map(|name| ((*name).to_owned(), (*name).to_owned())).collect();
+            let groups =
+                names.iter().map(|name| ((*name).to_owned(), (*name).to_owned())).collect();
             pick(groups, wanted, "project", "here").unwrap_or_else(|error| error.to_string())
         };
         assert_eq!([picked(&["a"], None), picked(&["a", "b"], Some("b"))], ["a", "b"]);

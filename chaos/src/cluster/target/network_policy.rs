@@ -39,7 +39,9 @@ impl Link {
     /// kubectl fails for another reason than a race, or keeps losing it.
     pub fn change(&self) -> anyhow::Result<()> {
         let is_race = |error: &anyhow::Error| {
-            ["(Conflict)", "(AlreadyExists)", "(NotFound)"].iter().any(|reason| error.to_string().contains(reason))
+            ["(Conflict)", "(AlreadyExists)", "(NotFound)"]
+                .iter()
+                .any(|reason| error.to_string().contains(reason))
         };
         for _ in 1..ATTEMPTS_MAX {
             match self.attempt() {
@@ -52,30 +54,50 @@ impl Link {
 
     fn kubectl(&self, words: &[&str], input: &str) -> anyhow::Result<String> {
         let scope = self.scope.iter().map(String::as_str);
-        output_of(&["kubectl"].into_iter().chain(scope).chain(words.iter().copied()).collect::<Vec<_>>(), input)
+        output_of(
+            &["kubectl"].into_iter().chain(scope).chain(words.iter().copied()).collect::<Vec<_>>(),
+            input,
+        )
     }
 
     fn attempt(&self) -> anyhow::Result<()> {
         let name = format!("{PREFIX}{}", self.to);
-        let found = self.kubectl(&["get", "networkpolicy", &name, "--ignore-not-found", "--output=json"], "")?;
+        let found = self
+            .kubectl(&["get", "networkpolicy", &name, "--ignore-not-found", "--output=json"], "")?;
         if found.trim().is_empty() {
             let policy = policy(&name, &self.to, &[&self.from]).to_string();
             return match self.action {
-                Action::Cut => self.kubectl(&["create", "--validate=false", "--filename=-"], &policy).map(drop),
+                Action::Cut => {
+                    self.kubectl(&["create", "--validate=false", "--filename=-"], &policy).map(drop)
+                }
                 Action::Heal => Ok(()),
             };
         }
         let found: Value = serde_json::from_str(&found)?;
-        let listed = found.pointer(SENDERS).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str);
+        let listed = found
+            .pointer(SENDERS)
+            .and_then(Value::as_array)
+            .into_iter()
+            .flatten()
+            .filter_map(Value::as_str);
         let mut senders: Vec<&str> = listed.filter(|sender| *sender != self.from).collect();
         senders.extend((self.action == Action::Cut).then_some(self.from.as_str()));
         // A run never cuts and heals at once, so no sender is added between the read and a delete.
         if senders.is_empty() {
-            return self.kubectl(&["delete", "networkpolicy", &name, "--ignore-not-found", "--wait=false"], "").map(drop);
+            return self
+                .kubectl(
+                    &["delete", "networkpolicy", &name, "--ignore-not-found", "--wait=false"],
+                    "",
+                )
+                .map(drop);
         }
         let mut patch = policy(&name, &self.to, &senders);
         patch["metadata"]["resourceVersion"] = found["metadata"]["resourceVersion"].clone();
-        self.kubectl(&["patch", "networkpolicy", &name, "--type=merge", "--patch", &patch.to_string()], "").map(drop)
+        self.kubectl(
+            &["patch", "networkpolicy", &name, "--type=merge", "--patch", &patch.to_string()],
+            "",
+        )
+        .map(drop)
     }
 }
 

@@ -72,7 +72,9 @@ impl LinkSidecar {
     pub fn execute(&self) -> anyhow::Result<()> {
         match self {
             Self::Run { terms, peer, address, until } => {
-                let seconds = until.map_or(u64::MAX, |until| until.saturating_sub(unix_seconds())).min(terms.seconds.into());
+                let seconds = until
+                    .map_or(u64::MAX, |until| until.saturating_sub(unix_seconds()))
+                    .min(terms.seconds.into());
                 ensure!(seconds > 0, "it started after its fault had ended");
                 block_on(sidecar::run(peer, *address, terms.netem, Duration::from_secs(seconds)))?
             }
@@ -86,17 +88,27 @@ impl LinkSidecar {
 impl PodLink {
     fn add(&self, terms: &Terms, image: &str) -> anyhow::Result<()> {
         let receiver = self.pod(&self.to)?;
-        let address = receiver["status"]["podIP"].as_str().with_context(|| format!("the pod {} has no address", self.to))?;
+        let address = receiver["status"]["podIP"]
+            .as_str()
+            .with_context(|| format!("the pod {} has no address", self.to))?;
         let netem = format!("--netem={}", to_netem(&terms.netem));
         let seconds = format!("--seconds={}", terms.seconds);
         let end = (unix_seconds() + u64::from(terms.seconds)).to_string();
         let args = [COMMAND, "run", &self.to, address, &netem, &seconds, "--until", &end];
-        let name = self.start(json!({"image": image, "args": args, "securityContext": sidecar_rights()}), "")?;
+        let name = self.start(
+            json!({"image": image, "args": args, "securityContext": sidecar_rights()}),
+            "",
+        )?;
         until(&format!("the sidecar {name} of {} did not start", self.from), || {
             let state = state(&self.pod(&self.from)?, &name);
             if state != State::Waiting {
                 let log = self.kubectl(&["logs", &self.from, "--container", &name], "")?;
-                ensure!(state == State::Running, "the sidecar {name} of {} exited: {}", self.from, log.trim());
+                ensure!(
+                    state == State::Running,
+                    "the sidecar {name} of {} exited: {}",
+                    self.from,
+                    log.trim()
+                );
                 return Ok(log.lines().any(|line| line == READY).then_some(()));
             }
             Ok(None)
@@ -107,12 +119,20 @@ impl PodLink {
         let mut is_asked = false;
         until(&format!("the sidecar of {} for {} did not exit", self.from, self.to), || {
             let pod = self.pod(&self.from)?;
-            let Some((_, container)) = active(&pod).find(|(peer, _)| *peer == self.to) else { return Ok(Some(())) };
+            let Some((_, container)) = active(&pod).find(|(peer, _)| *peer == self.to) else {
+                return Ok(Some(()));
+            };
             // A sidecar that is still starting would miss the request.
-            if !is_asked && state(&pod, container["name"].as_str().unwrap_or_default()) == State::Running {
-                let rights = json!({"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}});
+            if !is_asked
+                && state(&pod, container["name"].as_str().unwrap_or_default()) == State::Running
+            {
+                let rights =
+                    json!({"allowPrivilegeEscalation": false, "capabilities": {"drop": ["ALL"]}});
                 let args = [COMMAND, "stop", &self.to];
-                self.start(json!({"image": container["image"], "args": args, "securityContext": rights}), "")?;
+                self.start(
+                    json!({"image": container["image"], "args": args, "securityContext": rights}),
+                    "",
+                )?;
                 is_asked = true;
             }
             Ok(None)
@@ -124,9 +144,15 @@ impl PodLink {
     fn start(&self, mut container: Value, query: &str) -> anyhow::Result<String> {
         until(&format!("the pod {} kept changing", self.from), || {
             let mut pod = self.pod(&self.from)?;
-            let namespace = pod["metadata"]["namespace"].as_str().with_context(|| format!("there is no pod {}", self.from))?;
-            let path = format!("/api/v1/namespaces/{namespace}/pods/{}/ephemeralcontainers{query}", self.from);
-            let mut containers = pod["spec"]["ephemeralContainers"].as_array().cloned().unwrap_or_default();
+            let namespace = pod["metadata"]["namespace"]
+                .as_str()
+                .with_context(|| format!("there is no pod {}", self.from))?;
+            let path = format!(
+                "/api/v1/namespaces/{namespace}/pods/{}/ephemeralcontainers{query}",
+                self.from
+            );
+            let mut containers =
+                pod["spec"]["ephemeralContainers"].as_array().cloned().unwrap_or_default();
             let name = format!("stampede-drill-{}", containers.len());
             container["name"] = json!(name);
             containers.push(container.clone());
@@ -140,13 +166,17 @@ impl PodLink {
 
     /// Returns null if there is no such pod.
     fn pod(&self, name: &str) -> anyhow::Result<Value> {
-        let found = self.kubectl(&["get", "pod", name, "--ignore-not-found", "--output=json"], "")?;
+        let found =
+            self.kubectl(&["get", "pod", name, "--ignore-not-found", "--output=json"], "")?;
         Ok(if found.trim().is_empty() { Value::Null } else { serde_json::from_str(&found)? })
     }
 
     fn kubectl(&self, words: &[&str], input: &str) -> anyhow::Result<String> {
         let scope = self.scope.iter().map(String::as_str);
-        output_of(&["kubectl"].into_iter().chain(scope).chain(words.iter().copied()).collect::<Vec<_>>(), input)
+        output_of(
+            &["kubectl"].into_iter().chain(scope).chain(words.iter().copied()).collect::<Vec<_>>(),
+            input,
+        )
     }
 }
 
@@ -158,10 +188,13 @@ fn sidecar_rights() -> Value {
     })
 }
 
-/// Asks in a dry run whether `pod` may get a sidecar, so that a drill is refused before its first fault.
+/// Asks in a dry run whether `pod` may get a sidecar, so that a drill is refused before its first
+/// fault.
 pub(super) fn ensure_allowed(pod: &str, image: &str, scope: &[String]) -> anyhow::Result<()> {
     let link = PodLink { from: pod.to_owned(), to: String::new(), scope: scope.to_vec() };
-    let Err(error) = link.start(json!({"image": image, "securityContext": sidecar_rights()}), "?dryRun=All") else {
+    let Err(error) =
+        link.start(json!({"image": image, "securityContext": sidecar_rights()}), "?dryRun=All")
+    else {
         return Ok(());
     };
     let advice = if error.to_string().contains("violates PodSecurity") {
@@ -178,7 +211,10 @@ fn unix_seconds() -> u64 {
     SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).map_or(0, |since| since.as_secs())
 }
 
-fn until<T>(failure: &str, mut poll: impl FnMut() -> anyhow::Result<Option<T>>) -> anyhow::Result<T> {
+fn until<T>(
+    failure: &str,
+    mut poll: impl FnMut() -> anyhow::Result<Option<T>>,
+) -> anyhow::Result<T> {
     let end = Instant::now() + limits::SIDECAR_DEADLINE;
     while Instant::now() < end {
         if let Some(result) = poll()? {
@@ -207,21 +243,31 @@ fn state(pod: &Value, container: &str) -> State {
 
 /// The peer and the container of each sidecar that runs, or may still start in time.
 fn active(pod: &Value) -> impl Iterator<Item = (&str, &Value)> {
-    pod["spec"]["ephemeralContainers"].as_array().into_iter().flatten().filter_map(move |container| {
-        let args = &container["args"];
-        let name = container["name"].as_str()?;
-        let is_too_late = args[7].as_str().and_then(|end| end.parse().ok()).is_some_and(|end: u64| end <= unix_seconds());
-        let may_run = state(pod, name) == State::Running || (state(pod, name) == State::Waiting && !is_too_late);
-        let is_active = args[0] == COMMAND && args[1] == "run" && may_run;
-        is_active.then_some((args[2].as_str()?, container))
-    })
+    pod["spec"]["ephemeralContainers"].as_array().into_iter().flatten().filter_map(
+        move |container| {
+            let args = &container["args"];
+            let name = container["name"].as_str()?;
+            let is_too_late = args[7]
+                .as_str()
+                .and_then(|end| end.parse().ok())
+                .is_some_and(|end: u64| end <= unix_seconds());
+            let may_run = state(pod, name) == State::Running
+                || (state(pod, name) == State::Waiting && !is_too_late);
+            let is_active = args[0] == COMMAND && args[1] == "run" && may_run;
+            is_active.then_some((args[2].as_str()?, container))
+        },
+    )
 }
 
 pub(super) fn leftovers(pod: &Value, tool: &str, scope: &[String]) -> Vec<Leftover> {
     let name = pod["metadata"]["name"].as_str().unwrap_or_default();
     let leftover = |(peer, _): (&str, &Value)| Leftover {
         what: format!("the sidecar of {name} for its link to {peer}"),
-        undo: [tool, COMMAND, "remove", name, peer, "--"].map(str::to_owned).into_iter().chain(scope.to_vec()).collect(),
+        undo: [tool, COMMAND, "remove", name, peer, "--"]
+            .map(str::to_owned)
+            .into_iter()
+            .chain(scope.to_vec())
+            .collect(),
     };
     active(pod).map(leftover).collect()
 }
@@ -247,7 +293,11 @@ mod tests {
             "spec": {"ephemeralContainers": containers},
             "status": {"ephemeralContainerStatuses": [status("a", "terminated"), status("c", "running")]},
         });
-        let undos: Vec<_> = leftovers(&pod, "tool", &[]).iter().map(|leftover| leftover.undo.join(" ")).collect();
-        assert_eq!(undos, ["tool link-sidecar remove p-0 p-2 --", "tool link-sidecar remove p-0 p-3 --"]);
+        let undos: Vec<_> =
+            leftovers(&pod, "tool", &[]).iter().map(|leftover| leftover.undo.join(" ")).collect();
+        assert_eq!(
+            undos,
+            ["tool link-sidecar remove p-0 p-2 --", "tool link-sidecar remove p-0 p-3 --"]
+        );
     }
 }

@@ -13,9 +13,10 @@ use std::time::Instant;
 use anyhow::ensure;
 
 use crate::checks::invariant::Invariant::{
-    AfterRestore, DiskFaults, DocumentsStampedOnce, Durability, Expiry, Idempotence, IssuedOrRefunded, Linearizability,
-    MoneyBalances, Monotonicity, NoEffect, Notifications, PortalEvents, PortalShares, RaftSafety, Reconciliation, Recovery,
-    RefundsPaidOnce, ReplicasAgree, Restore, SerialAccounting, UniqueSerials,
+    AfterRestore, DiskFaults, DocumentsStampedOnce, Durability, Expiry, Idempotence,
+    IssuedOrRefunded, Linearizability, MoneyBalances, Monotonicity, NoEffect, Notifications,
+    PortalEvents, PortalShares, RaftSafety, Reconciliation, Recovery, RefundsPaidOnce,
+    ReplicasAgree, Restore, SerialAccounting, UniqueSerials,
 };
 use crate::checks::verdict::{Exit, FailOn};
 use crate::cluster::{Binaries, Nodes, remove_data};
@@ -113,12 +114,23 @@ pub const PLANTED_BUGS: [PlantedBug; 45] = [
         scenario: "isolate-leader",
         breaks: &[UniqueSerials.id(), Linearizability.id()],
     },
-    PlantedBug { number: 9, what: "reads the local clock in apply", scenario: "leader-kill", breaks: &[ReplicasAgree.id()] },
+    PlantedBug {
+        number: 9,
+        what: "reads the local clock in apply",
+        scenario: "leader-kill",
+        breaks: &[ReplicasAgree.id()],
+    },
     PlantedBug {
         number: 10,
         what: "writes changes and the applied index separately",
         scenario: "restart-all",
-        breaks: &[UniqueSerials.id(), SerialAccounting.id(), MoneyBalances.id(), Linearizability.id(), ReplicasAgree.id()],
+        breaks: &[
+            UniqueSerials.id(),
+            SerialAccounting.id(),
+            MoneyBalances.id(),
+            Linearizability.id(),
+            ReplicasAgree.id(),
+        ],
     },
     PlantedBug {
         number: 11,
@@ -132,7 +144,12 @@ pub const PLANTED_BUGS: [PlantedBug; 45] = [
         scenario: "leader-kill",
         breaks: &[Notifications.id()],
     },
-    PlantedBug { number: 13, what: "trusts the leader's own clock", scenario: "clock-jump", breaks: &[Expiry.id()] },
+    PlantedBug {
+        number: 13,
+        what: "trusts the leader's own clock",
+        scenario: "clock-jump",
+        breaks: &[Expiry.id()],
+    },
     PlantedBug {
         number: 14,
         what: "purges the log before the snapshot is durable",
@@ -151,12 +168,42 @@ pub const PLANTED_BUGS: [PlantedBug; 45] = [
         scenario: "stall-disk-leader",
         breaks: &[Recovery.id()],
     },
-    PlantedBug { number: 17, what: "restores without the serial rule", scenario: "lose-majority", breaks: &[Restore.id()] },
-    PlantedBug { number: 18, what: "forgets a payment that has left the write buffer", scenario: "old-data", breaks: REPEATS },
-    PlantedBug { number: 19, what: "ignores a lost tail of its log", scenario: "lost-tail", breaks: LOSES_WRITES },
-    PlantedBug { number: 20, what: "votes while it waits for its repair", scenario: "lost-tail", breaks: LOSES_WRITES },
-    PlantedBug { number: 24, what: "ends a repair's wait with only a majority", scenario: "lost-tail", breaks: LOSES_WRITES },
-    PlantedBug { number: 27, what: "ignores `repair.distrust_restarts`", scenario: "old-disk", breaks: LOSES_WRITES },
+    PlantedBug {
+        number: 17,
+        what: "restores without the serial rule",
+        scenario: "lose-majority",
+        breaks: &[Restore.id()],
+    },
+    PlantedBug {
+        number: 18,
+        what: "forgets a payment that has left the write buffer",
+        scenario: "old-data",
+        breaks: REPEATS,
+    },
+    PlantedBug {
+        number: 19,
+        what: "ignores a lost tail of its log",
+        scenario: "lost-tail",
+        breaks: LOSES_WRITES,
+    },
+    PlantedBug {
+        number: 20,
+        what: "votes while it waits for its repair",
+        scenario: "lost-tail",
+        breaks: LOSES_WRITES,
+    },
+    PlantedBug {
+        number: 24,
+        what: "ends a repair's wait with only a majority",
+        scenario: "lost-tail",
+        breaks: LOSES_WRITES,
+    },
+    PlantedBug {
+        number: 27,
+        what: "ignores `repair.distrust_restarts`",
+        scenario: "old-disk",
+        breaks: LOSES_WRITES,
+    },
     PlantedBug {
         number: 32,
         what: "issues above its lease's ceiling",
@@ -187,13 +234,48 @@ pub const PLANTED_BUGS: [PlantedBug; 45] = [
         scenario: "lose-majority",
         breaks: &[AfterRestore.id()],
     },
-    PlantedBug { number: 37, what: "ignores receipts", scenario: "lose-majority", breaks: &[AfterRestore.id()] },
-    PlantedBug { number: 38, what: "restores without marking the target", scenario: "restore-twice", breaks: &[Restore.id()] },
-    PlantedBug { number: 39, what: "ignores an earlier restore", scenario: "restore-twice", breaks: &[Restore.id()] },
-    PlantedBug { number: 40, what: "restores beside live members", scenario: "restore-beside-old", breaks: &[Restore.id()] },
-    PlantedBug { number: 41, what: "restores below the ceiling", scenario: "restore-from-backup", breaks: &[Restore.id()] },
-    PlantedBug { number: 42, what: "ignores a restore's mark", scenario: "restore-beside-old", breaks: &[Restore.id()] },
-    PlantedBug { number: 43, what: "ignores an archive that is ahead", scenario: "revert-all-disks", breaks: &[Restore.id()] },
+    PlantedBug {
+        number: 37,
+        what: "ignores receipts",
+        scenario: "lose-majority",
+        breaks: &[AfterRestore.id()],
+    },
+    PlantedBug {
+        number: 38,
+        what: "restores without marking the target",
+        scenario: "restore-twice",
+        breaks: &[Restore.id()],
+    },
+    PlantedBug {
+        number: 39,
+        what: "ignores an earlier restore",
+        scenario: "restore-twice",
+        breaks: &[Restore.id()],
+    },
+    PlantedBug {
+        number: 40,
+        what: "restores beside live members",
+        scenario: "restore-beside-old",
+        breaks: &[Restore.id()],
+    },
+    PlantedBug {
+        number: 41,
+        what: "restores below the ceiling",
+        scenario: "restore-from-backup",
+        breaks: &[Restore.id()],
+    },
+    PlantedBug {
+        number: 42,
+        what: "ignores a restore's mark",
+        scenario: "restore-beside-old",
+        breaks: &[Restore.id()],
+    },
+    PlantedBug {
+        number: 43,
+        what: "ignores an archive that is ahead",
+        scenario: "revert-all-disks",
+        breaks: &[Restore.id()],
+    },
     PlantedBug {
         number: 44,
         what: "sends a refund again without a look-up",
@@ -218,7 +300,12 @@ pub const PLANTED_BUGS: [PlantedBug; 45] = [
         scenario: "portal-webhooks",
         breaks: &[PortalShares.id()],
     },
-    PlantedBug { number: 48, what: "ignores an account's quota", scenario: "portal-webhooks", breaks: &[PortalShares.id()] },
+    PlantedBug {
+        number: 48,
+        what: "ignores an account's quota",
+        scenario: "portal-webhooks",
+        breaks: &[PortalShares.id()],
+    },
     PlantedBug {
         number: 49,
         what: "records a webhook cursor before delivery",
@@ -231,7 +318,12 @@ pub const PLANTED_BUGS: [PlantedBug; 45] = [
         scenario: "portal-webhooks",
         breaks: &[PortalEvents.id()],
     },
-    PlantedBug { number: 51, what: "forgets a stamping that has left the write buffer", scenario: "old-data", breaks: REPEATS },
+    PlantedBug {
+        number: 51,
+        what: "forgets a stamping that has left the write buffer",
+        scenario: "old-data",
+        breaks: REPEATS,
+    },
     PlantedBug {
         number: 52,
         what: "forgets a settlement that has left the write buffer",
@@ -244,7 +336,12 @@ pub const PLANTED_BUGS: [PlantedBug; 45] = [
         scenario: "smoke",
         breaks: REPEATS,
     },
-    PlantedBug { number: 54, what: "does not find a payment by its second id", scenario: "smoke", breaks: REPEATS },
+    PlantedBug {
+        number: 54,
+        what: "does not find a payment by its second id",
+        scenario: "smoke",
+        breaks: REPEATS,
+    },
 ];
 
 /// Scenarios for the bug-free build, run in turn. Every bug's scenario is here, because a violation
@@ -302,7 +399,10 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     );
     let mut all_well = true;
     let mut rows = Vec::new();
-    for bug in PLANTED_BUGS.iter().filter(|bug| options.only.is_empty() || options.only.contains(&bug.number)) {
+    for bug in PLANTED_BUGS
+        .iter()
+        .filter(|bug| options.only.is_empty() || options.only.contains(&bug.number))
+    {
         let mut row = Row::of(bug);
         for find in 0..options.finds {
             match search_for_bug(options, bug, find * options.seeds + 1, interrupt)? {
@@ -324,7 +424,10 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
             return Ok(Exit::Interrupted);
         }
         let held = result.exit == Exit::Held;
-        say!("sound build  {scenario:<22} seed {seed:<3} {}", if held { "held" } else { "NOT HELD" });
+        say!(
+            "sound build  {scenario:<22} seed {seed:<3} {}",
+            if held { "held" } else { "NOT HELD" }
+        );
         if !held {
             say!("             {}", result.summary());
         }
@@ -343,7 +446,12 @@ enum SearchResult {
     Interrupted,
 }
 
-fn search_for_bug(options: &Options, bug: &PlantedBug, first_seed: u64, interrupt: &Interrupt) -> anyhow::Result<SearchResult> {
+fn search_for_bug(
+    options: &Options,
+    bug: &PlantedBug,
+    first_seed: u64,
+    interrupt: &Interrupt,
+) -> anyhow::Result<SearchResult> {
     let node = options.planted.clone();
     let binaries = Binaries { node, planted_bug: Some(bug.number), ..options.sound.clone() };
     let start = Instant::now();
@@ -353,16 +461,34 @@ fn search_for_bug(options: &Options, bug: &PlantedBug, first_seed: u64, interrup
         if result.exit == Exit::Interrupted {
             return Ok(SearchResult::Interrupted);
         }
-        let named: Vec<&str> = result.violated.iter().map(String::as_str).filter(|id| bug.breaks.contains(id)).collect();
+        let named: Vec<&str> = result
+            .violated
+            .iter()
+            .map(String::as_str)
+            .filter(|id| bug.breaks.contains(id))
+            .collect();
         if result.exit == Exit::Violated && !named.is_empty() {
             let names = named.join(" ");
             let seconds = start.elapsed().as_secs();
-            say!("planted bug {:<2} found by {names} with seed {seed} after {seconds} s: {}", bug.number, bug.what);
-            return Ok(SearchResult::Found { by: named.iter().map(|id| (*id).to_owned()).collect(), seconds });
+            say!(
+                "planted bug {:<2} found by {names} with seed {seed} after {seconds} s: {}",
+                bug.number,
+                bug.what
+            );
+            return Ok(SearchResult::Found {
+                by: named.iter().map(|id| (*id).to_owned()).collect(),
+                seconds,
+            });
         }
         last = Some(result);
     }
-    say!("planted bug {:<2} NOT FOUND in {} seeds of {}: {}", bug.number, options.seeds, bug.scenario, bug.what);
+    say!(
+        "planted bug {:<2} NOT FOUND in {} seeds of {}: {}",
+        bug.number,
+        options.seeds,
+        bug.scenario,
+        bug.what
+    );
     if let Some(result) = last {
         say!("             last run: {}", result.summary());
     }
@@ -371,12 +497,25 @@ fn search_for_bug(options: &Options, bug: &PlantedBug, first_seed: u64, interrup
 
 /// Runs one drill without progress output. A failure of the tool is returned as such, never as a
 /// violation.
-fn one_run(scenario: &str, seed: u64, binaries: &Binaries, interrupt: &Interrupt) -> anyhow::Result<RunResult> {
+fn one_run(
+    scenario: &str,
+    seed: u64,
+    binaries: &Binaries,
+    interrupt: &Interrupt,
+) -> anyhow::Result<RunResult> {
     let (loaded, text) = Scenario::load(scenario)?;
     let command = binaries.run_command(scenario, seed);
     let nodes = Nodes::Started(binaries.clone());
-    let options =
-        run::Options { scenario: loaded, text, seed, out: None, nodes, live: ProgressMode::Nothing, metrics: None, command };
+    let options = run::Options {
+        scenario: loaded,
+        text,
+        seed,
+        out: None,
+        nodes,
+        live: ProgressMode::Nothing,
+        metrics: None,
+        command,
+    };
     match drill_watching(None, FailOn::Any, &options, interrupt) {
         Ok((folder, result)) => {
             // The nodes' data from dozens of runs would fill the disk.
@@ -396,7 +535,11 @@ mod tests {
     fn every_bug_scenario_also_runs_on_the_bug_free_build() {
         let runs = usize::try_from(CLEAN_RUNS).unwrap();
         for bug in &PLANTED_BUGS {
-            assert!(CLEAN_SCENARIOS.iter().take(runs).any(|name| *name == bug.scenario), "{}", bug.scenario);
+            assert!(
+                CLEAN_SCENARIOS.iter().take(runs).any(|name| *name == bug.scenario),
+                "{}",
+                bug.scenario
+            );
         }
         assert!(CLEAN_SCENARIOS.len() <= runs, "each has its turn");
     }

@@ -50,16 +50,23 @@ pub(super) fn write(file: &Path, rows: &[Row]) -> anyhow::Result<()> {
 }
 
 fn replaced(text: &str, rows: &[Row]) -> anyhow::Result<String> {
-    let (before, rest) =
-        text.split_once(BEGIN).with_context(|| format!("the table's opening marker is missing: {}", BEGIN.trim_end()))?;
-    let (old, after) = rest.split_once(END).with_context(|| format!("the table's closing marker is missing: {END}"))?;
+    let (before, rest) = text
+        .split_once(BEGIN)
+        .with_context(|| format!("the table's opening marker is missing: {}", BEGIN.trim_end()))?;
+    let (old, after) = rest
+        .split_once(END)
+        .with_context(|| format!("the table's closing marker is missing: {END}"))?;
     let mut lines: BTreeMap<u8, String> = BTreeMap::new();
     for line in old.lines() {
-        let number = line.strip_prefix("| ").and_then(|line| line.split_once(' ')).and_then(|(number, _)| number.parse().ok());
+        let number = line
+            .strip_prefix("| ")
+            .and_then(|line| line.split_once(' '))
+            .and_then(|(number, _)| number.parse().ok());
         lines.extend(number.map(|number| (number, line.to_owned())));
     }
     lines.extend(rows.iter().map(|row| (row.number, line(row))));
-    let mut table = String::from("| bug | scenario | found by | found | median s |\n|---|---|---|---|---|\n");
+    let mut table =
+        String::from("| bug | scenario | found by | found | median s |\n|---|---|---|---|---|\n");
     for line in lines.values() {
         // Writing to a string cannot fail.
         let _infallible = writeln!(table, "{line}");
@@ -70,8 +77,18 @@ fn replaced(text: &str, rows: &[Row]) -> anyhow::Result<String> {
 fn line(row: &Row) -> String {
     let by: Vec<String> = row.by.keys().cloned().collect();
     let median = row.median_s().map_or_else(|| "-".to_owned(), |median| median.to_string());
-    let found = if row.seconds.len() == 1 { "once".to_owned() } else { format!("{} times", row.seconds.len()) };
-    format!("| {} {} | `{}` | {} | {found} | {median} |", row.number, row.what, row.scenario, by.join(", "))
+    let found = if row.seconds.len() == 1 {
+        "once".to_owned()
+    } else {
+        format!("{} times", row.seconds.len())
+    };
+    format!(
+        "| {} {} | `{}` | {} | {found} | {median} |",
+        row.number,
+        row.what,
+        row.scenario,
+        by.join(", ")
+    )
 }
 
 #[cfg(test)]
@@ -90,11 +107,19 @@ mod tests {
     #[test]
     fn update_replaces_only_the_given_rows() {
         let old = format!(
-            "# Title\n{BEGIN}| bug |\n|---|\n| 2 old | `a` | V1 | once | 3 |\n| 11 old | `b` | V2 | once | 4 |\n{END}\nrest\n"
+            "# Title\n{BEGIN}| bug |\n|---|\n| 2 old | `a` | V1 | once | 3 |\n| 11 old | `b` | V2 \
+             | once | 4 |\n{END}\nrest\n"
         );
-        let new = replaced(&old, &[row(11, &[(&["V9"], 30), (&["V1", "V9"], 10), (&["V9"], 20)])]).unwrap();
+        let new = replaced(&old, &[row(11, &[(&["V9"], 30), (&["V1", "V9"], 10), (&["V9"], 20)])])
+            .unwrap();
         assert!(new.starts_with("# Title\n") && new.ends_with("rest\n"), "{new}");
-        assert!(new.contains("| 2 old | `a` | V1 | once | 3 |\n| 11 forgets | `smoke` | V1, V9 | 3 times | 20 |\n"), "{new}");
+        assert!(
+            new.contains(
+                "| 2 old | `a` | V1 | once | 3 |\n| 11 forgets | `smoke` | V1, V9 | 3 times | 20 \
+                 |\n"
+            ),
+            "{new}"
+        );
         assert_eq!(replaced(&new, &[]).unwrap(), new, "nothing was looked for");
     }
 

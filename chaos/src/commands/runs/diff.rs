@@ -35,11 +35,15 @@ pub struct Difference {
 #[must_use]
 pub fn compare(a: &PastRun, b: &PastRun) -> Comparison {
     // Titles may be reworded between versions, so findings are matched by id.
-    let findings = [a, b].into_iter().filter_map(|run| run.verdict.as_ref()).flat_map(Verdict::findings);
-    let titles: BTreeMap<String, String> = findings.map(|finding| (finding.id, finding.name)).collect();
+    let findings =
+        [a, b].into_iter().filter_map(|run| run.verdict.as_ref()).flat_map(Verdict::findings);
+    let titles: BTreeMap<String, String> =
+        findings.map(|finding| (finding.id, finding.name)).collect();
     let of_a = facts(a, &titles);
     let of_b = facts(b, &titles);
-    let find = |facts: &[Fact], what: &str| facts.iter().find(|fact| fact.what == what).map(|fact| fact.value.clone());
+    let find = |facts: &[Fact], what: &str| {
+        facts.iter().find(|fact| fact.what == what).map(|fact| fact.value.clone())
+    };
     let only_b = of_b.iter().filter(|fact| find(&of_a, &fact.what).is_none());
     let mut comparison = Comparison { differences: Vec::new(), same: 0 };
     for fact in of_a.iter().chain(only_b) {
@@ -80,14 +84,22 @@ fn facts(run: &PastRun, titles: &BTreeMap<String, String>) -> Vec<Fact> {
         Fact::label("scenario's text", fingerprint(run)),
         Fact::label("seed", run.facts.seed),
     ];
-    facts.extend(run.facts.versions.iter().map(|(program, version)| Fact::label(format!("build of {program}"), version)));
+    facts.extend(
+        run.facts
+            .versions
+            .iter()
+            .map(|(program, version)| Fact::label(format!("build of {program}"), version)),
+    );
     facts.extend([Fact::label("exit", run.facts.exit), Fact::label("verdict", run.ruling())]);
     if let Some(verdict) = &run.verdict {
-        facts.extend([Fact::label("safety", verdict.safety), Fact::label("objectives", verdict.objectives)]);
+        facts.extend([
+            Fact::label("safety", verdict.safety),
+            Fact::label("objectives", verdict.objectives),
+        ]);
         let findings = verdict.findings();
-        facts.extend(
-            findings.iter().map(|finding| Fact::label(format!("{} {}", finding.id, titles[&finding.id]), state(finding))),
-        );
+        facts.extend(findings.iter().map(|finding| {
+            Fact::label(format!("{} {}", finding.id, titles[&finding.id]), state(finding))
+        }));
         facts.extend(measurements(verdict));
     }
     facts
@@ -111,21 +123,40 @@ fn measurements(verdict: &Verdict) -> Vec<Fact> {
     let latency = verdict.latency_ms;
     let mut facts = vec![
         Fact::measurement("orders/s", verdict.orders_per_s),
-        Fact::measurement("measured capacity, orders/s", verdict.sizing.map(|sizing| sizing.capacity_per_s)),
+        Fact::measurement(
+            "measured capacity, orders/s",
+            verdict.sizing.map(|sizing| sizing.capacity_per_s),
+        ),
         Fact::measurement("latency p50, ms", latency.map(|latency| latency.p50)),
         Fact::measurement("latency p99, ms", latency.map(|latency| latency.p99)),
         Fact::measurement("latency max, ms", latency.map(|latency| latency.max)),
-        Fact::measurement("machine's own sync max, ms", verdict.machine_sync_ms.map(|sync| sync.max)),
-        Fact::measurement("answered at once, %", verdict.availability.map(|availability| availability.answered_percent)),
+        Fact::measurement(
+            "machine's own sync max, ms",
+            verdict.machine_sync_ms.map(|sync| sync.max),
+        ),
+        Fact::measurement(
+            "answered at once, %",
+            verdict.availability.map(|availability| availability.answered_percent),
+        ),
         Fact::measurement("calls unknown", verdict.calls.unknown),
         Fact::measurement("longest pause of writes, ms", verdict.write_pause_ms.max),
         Fact::measurement("duration, s", verdict.run_s),
     ];
     for kind in by_kind(&verdict.fault_times) {
         facts.push(Fact::measurement(format!("{} landed", kind.kind), kind.landed));
-        for (what, spread) in [("detected", kind.detected_ms), ("writes", kind.writes_ms), ("recovered", kind.recovered_ms)] {
-            facts.push(Fact::measurement(format!("{} {what} p50, ms", kind.kind), spread.map(|spread| spread.p50)));
-            facts.push(Fact::measurement(format!("{} {what} max, ms", kind.kind), spread.map(|spread| spread.max)));
+        for (what, spread) in [
+            ("detected", kind.detected_ms),
+            ("writes", kind.writes_ms),
+            ("recovered", kind.recovered_ms),
+        ] {
+            facts.push(Fact::measurement(
+                format!("{} {what} p50, ms", kind.kind),
+                spread.map(|spread| spread.p50),
+            ));
+            facts.push(Fact::measurement(
+                format!("{} {what} max, ms", kind.kind),
+                spread.map(|spread| spread.max),
+            ));
         }
     }
     facts
@@ -140,7 +171,10 @@ pub fn render(a: &PastRun, b: &PastRun, format: Format) -> String {
         Format::Json => {
             let object = |one: &Difference| json!({"what": one.what, "a": one.a, "b": one.b, "ratio": one.ratio});
             let differences: Vec<Value> = differences.iter().map(object).collect();
-            format!("{:#}\n", json!({"a": a.folder.root(), "b": b.folder.root(), "same": same, "differences": differences}))
+            format!(
+                "{:#}\n",
+                json!({"a": a.folder.root(), "b": b.folder.root(), "same": same, "differences": differences})
+            )
         }
         Format::Table => {
             let row = |one: &Difference| {
@@ -155,7 +189,10 @@ pub fn render(a: &PastRun, b: &PastRun, format: Format) -> String {
                 return format!("nothing differs: all {same} values are equal\n");
             }
             let rows: Vec<Vec<String>> = differences.iter().map(row).collect();
-            format!("a  {name_a}\nb  {name_b}\n\n{}\n{same} other values are equal\n", table(&["what", "a", "b", "b/a"], &rows))
+            format!(
+                "a  {name_a}\nb  {name_b}\n\n{}\n{same} other values are equal\n",
+                table(&["what", "a", "b", "b/a"], &rows)
+            )
         }
     }
 }

@@ -41,7 +41,8 @@ pub fn render(runs: &[PastRun], format: Format) -> String {
     match format {
         Format::Json => format!("{:#}\n", Value::Array(runs.iter().map(object).collect())),
         Format::Table => {
-            let header = ["started", "scenario", "seed", "verdict", "exit", "orders/s", "duration", "run"];
+            let header =
+                ["started", "scenario", "seed", "verdict", "exit", "orders/s", "duration", "run"];
             table(&header, &runs.iter().map(row).collect::<Vec<_>>())
         }
     }

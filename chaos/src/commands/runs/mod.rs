@@ -40,7 +40,9 @@ pub struct PastRun {
 pub fn find(run: &Path) -> anyhow::Result<RunFolder> {
     let by_name = Path::new(DRILLS).join(run);
     let root = [run.to_owned(), by_name.clone()].into_iter().find(|path| path.exists());
-    let Some(root) = root else { bail!("run not found: neither {} nor {} exists", run.display(), by_name.display()) };
+    let Some(root) = root else {
+        bail!("run not found: neither {} nor {} exists", run.display(), by_name.display())
+    };
     Ok(RunFolder::open(&root)?)
 }
 
@@ -50,7 +52,10 @@ pub fn find(run: &Path) -> anyhow::Result<RunFolder> {
 /// There is none.
 pub fn newest() -> anyhow::Result<RunFolder> {
     let (runs, _) = list::read(Path::new(DRILLS))?;
-    let newest = runs.into_iter().next().with_context(|| format!("no runs in {DRILLS}; pass the path of a run's folder"))?;
+    let newest = runs
+        .into_iter()
+        .next()
+        .with_context(|| format!("no runs in {DRILLS}; pass the path of a run's folder"))?;
     Ok(newest.folder)
 }
 
@@ -58,11 +63,15 @@ impl PastRun {
     /// # Errors
     /// A file is corrupt, or was written by a newer version.
     pub fn read(folder: RunFolder) -> anyhow::Result<Self> {
-        let facts = RunFacts::read(&folder).with_context(|| format!("reading {}", folder.facts().display()))?;
+        let facts = RunFacts::read(&folder)
+            .with_context(|| format!("reading {}", folder.facts().display()))?;
         let verdict = read_verdict(&folder.verdict()).with_context(|| {
             let verdict = folder.verdict();
             let root = folder.root().display();
-            format!("reading {} (`stampede-chaos recheck {root}` writes it again)", verdict.display())
+            format!(
+                "reading {} (`stampede-chaos recheck {root}` writes it again)",
+                verdict.display()
+            )
         })?;
         Ok(Self { folder, facts, verdict })
     }
@@ -71,7 +80,8 @@ impl PastRun {
     #[must_use]
     pub fn name(&self) -> String {
         let root = self.folder.root();
-        root.file_name().map_or_else(|| root.display().to_string(), |name| name.to_string_lossy().into_owned())
+        root.file_name()
+            .map_or_else(|| root.display().to_string(), |name| name.to_string_lossy().into_owned())
     }
 
     #[must_use]
@@ -105,7 +115,8 @@ fn read_verdict(path: &PathBuf) -> anyhow::Result<Option<Verdict>> {
     let verdict: Verdict = serde_json::from_str(&text)?;
     ensure!(
         verdict.schema <= VERDICT_SCHEMA,
-        "verdict.json has schema {}, but this tool reads only up to {VERDICT_SCHEMA}; use a newer stampede-chaos",
+        "verdict.json has schema {}, but this tool reads only up to {VERDICT_SCHEMA}; use a newer \
+         stampede-chaos",
         verdict.schema
     );
     Ok(Some(verdict))

@@ -51,7 +51,12 @@ fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
     }
     writeln!(text, "verdict   {}", run.headline())?;
     if let Some(verdict) = &run.verdict {
-        writeln!(text, "          safety {}\n          objectives {}", verdict.safety_text(), verdict.objectives_text())?;
+        writeln!(
+            text,
+            "          safety {}\n          objectives {}",
+            verdict.safety_text(),
+            verdict.objectives_text()
+        )?;
         verdict.narrowed.iter().try_for_each(|narrowed| writeln!(text, "narrowed  {narrowed}"))?;
     }
     writeln!(text, "exit      {}", run.exit())?;
@@ -63,14 +68,21 @@ fn write_run(text: &mut String, run: &PastRun) -> fmt::Result {
             write_findings(text, &verdict.findings())?;
             writeln!(text, "\nreport    {}", run.folder.report().display())?;
         }
-        None => writeln!(text, "\nto check  stampede-chaos recheck {}", run.folder.root().display())?,
+        None => {
+            writeln!(text, "\nto check  stampede-chaos recheck {}", run.folder.root().display())?
+        }
     }
     writeln!(text, "again     {}", facts.command)
 }
 
 fn write_statistics(text: &mut String, verdict: &Verdict) -> fmt::Result {
     if let Some(run_s) = verdict.run_s {
-        writeln!(text, "duration  {}, including {} s of traffic", duration(run_s * 1_000.0), verdict.traffic_s)?;
+        writeln!(
+            text,
+            "duration  {}, including {} s of traffic",
+            duration(run_s * 1_000.0),
+            verdict.traffic_s
+        )?;
     }
     if let Some(bulk) = verdict.bulk {
         writeln!(text, "bulk      {bulk}")?;
@@ -78,12 +90,20 @@ fn write_statistics(text: &mut String, verdict: &Verdict) -> fmt::Result {
     if let Some(sizing) = verdict.sizing {
         writeln!(text, "load      {sizing}")?;
     }
-    writeln!(text, "orders    {} issued, {} orders/s", verdict.orders_issued, verdict.orders_per_s)?;
+    writeln!(
+        text,
+        "orders    {} issued, {} orders/s",
+        verdict.orders_issued, verdict.orders_per_s
+    )?;
     if let Some(recovered) = verdict.payments_recovered {
         writeln!(text, "payments  {recovered} recovered by reconciliation")?;
     }
     if let Some(Goodput { peak_per_s, surge_per_s, offered_per_s }) = verdict.goodput {
-        writeln!(text, "goodput   {surge_per_s} orders/s of {offered_per_s} offered in the surge; peak {peak_per_s}")?;
+        writeln!(
+            text,
+            "goodput   {surge_per_s} orders/s of {offered_per_s} offered in the surge; peak \
+             {peak_per_s}"
+        )?;
     }
     verdict.footprints.iter().try_for_each(|growth| writeln!(text, "taken     {growth}"))?;
     if let Some(latency) = verdict.latency_ms {
@@ -119,7 +139,10 @@ fn write_statistics(text: &mut String, verdict: &Verdict) -> fmt::Result {
     }
     if let Pause { median: Some(median), max: Some(max), count } = verdict.write_pause_ms {
         let [median, max] = [median, max].map(duration);
-        writeln!(text, "pauses    in writes around {count} leader kills: median {median}, longest {max}")?;
+        writeln!(
+            text,
+            "pauses    in writes around {count} leader kills: median {median}, longest {max}"
+        )?;
     }
     Ok(())
 }
@@ -144,15 +167,28 @@ fn write_faults(text: &mut String, faults: &[FaultTimes]) -> fmt::Result {
             fault.healed_ms.map_or("-".into(), timestamp),
         ]
     };
-    let header = ["fault", "kind", "nodes", "injected", "effective", "detected", "new leader", "writes", "recovered", "healed"];
+    let header = [
+        "fault",
+        "kind",
+        "nodes",
+        "injected",
+        "effective",
+        "detected",
+        "new leader",
+        "writes",
+        "recovered",
+        "healed",
+    ];
     write!(text, "\n{}", table(&header, &faults.iter().map(row).collect::<Vec<_>>()))?;
 
     let spread = |spread: Option<Spread>| spread.map_or("-".into(), Spread::durations);
     let kinds = by_kind(faults).into_iter().map(|kind| {
-        let times = [kind.detected_ms, kind.new_leader_ms, kind.writes_ms, kind.recovered_ms].map(spread);
+        let times =
+            [kind.detected_ms, kind.new_leader_ms, kind.writes_ms, kind.recovered_ms].map(spread);
         [vec![kind.kind, format!("{} of {}", kind.landed, kind.planned)], times.to_vec()].concat()
     });
-    let header = ["kind (p50 / p95 / max)", "effective", "detected", "new leader", "writes", "recovered"];
+    let header =
+        ["kind (p50 / p95 / max)", "effective", "detected", "new leader", "writes", "recovered"];
     write!(text, "\n{}", table(&header, &kinds.collect::<Vec<_>>()))
 }
 
@@ -161,7 +197,13 @@ fn write_held(text: &mut String, verdict: &Verdict) -> fmt::Result {
     let held = verdict.invariants.iter().filter(|finding| is_held(finding)).count();
     writeln!(text, "\nheld      {held} of {} invariants", verdict.invariants.len())?;
     for failure in &verdict.failures_2024 {
-        writeln!(text, "2024      {}: {}, {} checked", failure.name, failure.state(), failure.checked)?;
+        writeln!(
+            text,
+            "2024      {}: {}, {} checked",
+            failure.name,
+            failure.state(),
+            failure.checked
+        )?;
     }
     Ok(())
 }
@@ -173,13 +215,18 @@ fn write_findings(text: &mut String, findings: &[Finding]) -> fmt::Result {
         }
         if finding.violations > 0 {
             let state = if finding.only_missed_objectives() { "missed" } else { "VIOLATED" };
-            writeln!(text, "{state}    {} {}: {} times", finding.id, finding.name, finding.violations)?;
+            writeln!(
+                text,
+                "{state}    {} {}: {} times",
+                finding.id, finding.name, finding.violations
+            )?;
         }
         let (timing, safety): (Vec<_>, Vec<_>) =
             finding.shown.iter().partition(|shown| finding.objectives.shown.contains(&shown.text));
         for shown in safety.into_iter().chain(timing).take(VIOLATIONS_SHOWN) {
             let ops: Vec<String> = shown.ops.iter().map(u64::to_string).collect();
-            let index = shown.log_index.map(|index| format!(" [log entry {index}]")).unwrap_or_default();
+            let index =
+                shown.log_index.map(|index| format!(" [log entry {index}]")).unwrap_or_default();
             writeln!(text, "          {} [calls {}]{index}", shown.text, ops.join(" "))?;
         }
     }

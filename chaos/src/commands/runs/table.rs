@@ -7,12 +7,19 @@ const GAP: usize = 2;
 pub(super) fn table(header: &[&str], rows: &[Vec<String>]) -> String {
     let cells = |column: usize| rows.iter().filter_map(move |row| row.get(column));
     let width = |(column, name): (usize, &&str)| {
-        cells(column).map(|cell| cell.chars().count()).chain([name.chars().count()]).max().unwrap_or(0)
+        cells(column)
+            .map(|cell| cell.chars().count())
+            .chain([name.chars().count()])
+            .max()
+            .unwrap_or(0)
     };
     let widths: Vec<usize> = header.iter().enumerate().map(width).collect();
     let line = |row: &[String]| {
-        let padded: String =
-            row.iter().zip(&widths).map(|(cell, width)| format!("{cell:<wide$}", wide = width + GAP)).collect();
+        let padded: String = row
+            .iter()
+            .zip(&widths)
+            .map(|(cell, width)| format!("{cell:<wide$}", wide = width + GAP))
+            .collect();
         padded.trim_end().to_owned() + "\n"
     };
     let header: Vec<String> = header.iter().map(|name| (*name).to_owned()).collect();

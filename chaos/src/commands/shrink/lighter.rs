@@ -15,11 +15,19 @@ const PHASE_MIN: Duration = Duration::from_secs(1);
 pub(super) fn shorter(scenario: &Scenario) -> Option<Scenario> {
     let timed = scenario.faults.at.iter().map(|one| one.at.get() + one.lasts.get());
     // A condition needs this much of the phase in which to become true.
-    let conditional =
-        scenario.faults.when.iter().map(|when| when.fires_within(scenario.phases.faults).get() + when.length().get());
-    let needed = timed.chain(conditional).max().map_or(PHASE_MIN, |end| end + scenario.bounds.first_success.get());
+    let conditional = scenario
+        .faults
+        .when
+        .iter()
+        .map(|when| when.fires_within(scenario.phases.faults).get() + when.length().get());
+    let needed = timed
+        .chain(conditional)
+        .max()
+        .map_or(PHASE_MIN, |end| end + scenario.bounds.first_success.get());
     let half = scenario.phases.faults.get() / 2;
-    let phase = Duration::from_secs(needed.max(half).max(PHASE_MIN).as_millis().div_ceil(1_000).try_into().ok()?);
+    let phase = Duration::from_secs(
+        needed.max(half).max(PHASE_MIN).as_millis().div_ceil(1_000).try_into().ok()?,
+    );
     let mut shorter = scenario.clone();
     shorter.phases.faults = Span::from(phase);
     (shorter.phases.faults < scenario.phases.faults).then_some(shorter)

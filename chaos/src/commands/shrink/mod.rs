@@ -70,14 +70,22 @@ impl FailedRun {
     pub fn read(run: &PastRun) -> anyhow::Result<Self> {
         let is_violated = run.facts.exit == Some(Exit::Violated as u8);
         let name = run.name();
-        ensure!(is_violated, "{name} exited with {}; only a run that violated an invariant (1) can be shrunk", run.exit());
-        let Some(verdict) = &run.verdict else { bail!("{name} has no verdict.json; run `stampede-chaos recheck` on it first") };
+        ensure!(
+            is_violated,
+            "{name} exited with {}; only a run that violated an invariant (1) can be shrunk",
+            run.exit()
+        );
+        let Some(verdict) = &run.verdict else {
+            bail!("{name} has no verdict.json; run `stampede-chaos recheck` on it first")
+        };
         let broken = verdict.findings().into_iter().filter(|finding| finding.violations > 0);
         let violated: Vec<String> = broken.map(|finding| finding.id).collect();
-        let text = std::fs::read_to_string(run.folder.scenario()).context("reading the run's scenario.toml")?;
+        let text = std::fs::read_to_string(run.folder.scenario())
+            .context("reading the run's scenario.toml")?;
         let scenario = Scenario::parse(&text).context("parsing the run's scenario.toml")?;
         let scenario = at_the_runs_rate(scenario, run.facts.sizing);
-        let plan = serde_json::from_value(run.facts.plan.clone()).context("parsing the plan in run.json")?;
+        let plan = serde_json::from_value(run.facts.plan.clone())
+            .context("parsing the plan in run.json")?;
         Ok(Self {
             run: name,
             seed: run.facts.seed,
@@ -95,7 +103,8 @@ impl FailedRun {
     }
 }
 
-/// Fixes the rate that a sized run had, so that every trial has the same load and halving it has an effect.
+/// Fixes the rate that a sized run had, so that every trial has the same load and halving it has an
+/// effect.
 fn at_the_runs_rate(mut scenario: Scenario, sizing: Option<Sizing>) -> Scenario {
     if let (Some(_), Some(sizing)) = (scenario.traffic.capacity_share, sizing) {
         scenario = scenario.where_served(sizing.capacity_per_s);
@@ -109,20 +118,28 @@ fn at_the_runs_rate(mut scenario: Scenario, sizing: Option<Sizing>) -> Scenario 
 ///
 /// # Errors
 /// The tool or its environment failed.
-pub fn shrink(failed: &FailedRun, options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
+pub fn shrink(
+    failed: &FailedRun,
+    options: &Options,
+    interrupt: &Interrupt,
+) -> anyhow::Result<Exit> {
     if let Some(missing) = doctor::missing(&failed.scenario, &options.binaries.node) {
         say!("this machine cannot run the scenario: it lacks {missing}");
         return Ok(Exit::Inconclusive);
     }
     let folder = options.out.clone().unwrap_or_else(|| default_folder(failed));
-    std::fs::create_dir_all(folder.parent().unwrap_or(Path::new("."))).context("creating the parent of the output folder")?;
+    std::fs::create_dir_all(folder.parent().unwrap_or(Path::new(".")))
+        .context("creating the parent of the output folder")?;
     std::fs::create_dir(&folder).with_context(|| format!("creating {}", folder.display()))?;
     let pieces = Pieces::of(&failed.scenario, &failed.plan);
     let count = pieces.len();
     let violated = failed.violated.join(" ");
     say!("shrinking {}, seed {}: {count} faults, violated: {violated}", failed.run, failed.seed);
     say!("nodes     {}", options.binaries.node.display());
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().context("starting the tool's runtime")?;
+    let runtime = tokio::runtime::Builder::new_current_thread()
+        .enable_all()
+        .build()
+        .context("starting the tool's runtime")?;
     if let Some(note) = failed.build_mismatch(&runtime.block_on(node_version(&options.binaries))) {
         say!("note      {note}");
     }
@@ -157,26 +174,39 @@ fn violations_to_reproduce(violated: &[String]) -> BTreeSet<String> {
         "unknown",
         "unreachable",
     ];
-    let (times, others): (Vec<_>, Vec<_>) = violated.iter().cloned().partition(|id| TIMING_CHECKS.contains(&id.as_str()));
+    let (times, others): (Vec<_>, Vec<_>) =
+        violated.iter().cloned().partition(|id| TIMING_CHECKS.contains(&id.as_str()));
     (if others.is_empty() { times } else { others }).into_iter().collect()
 }
 
 /// Shortens the fault phase and lowers the load for as long as the scenario still fails.
 fn lighten(trials: &mut Trials<'_>) {
-    for (what, step) in [("a shorter phase", lighter::shorter as fn(&Scenario) -> _), ("fewer buyers", lighter::fewer_buyers)] {
+    for (what, step) in [
+        ("a shorter phase", lighter::shorter as fn(&Scenario) -> _),
+        ("fewer buyers", lighter::fewer_buyers),
+    ] {
         while trials.tally.stopped.is_none()
-            && let Some(candidate) = trials.tally.smallest.as_ref().and_then(|smallest| step(&smallest.scenario))
+            && let Some(candidate) =
+                trials.tally.smallest.as_ref().and_then(|smallest| step(&smallest.scenario))
         {
             let phase = candidate.phases.faults;
             let orders = candidate.traffic.orders;
-            if trials.test(&candidate, &format!("{what}: {phase} of faults, {orders}")) != Trial::Fails {
+            if trials.test(&candidate, &format!("{what}: {phase} of faults, {orders}"))
+                != Trial::Fails
+            {
                 break;
             }
         }
     }
 }
 
-fn report_result(failed: &FailedRun, found: &Found, tally: Tally, binaries: &Binaries, file: &Path) -> anyhow::Result<Exit> {
+fn report_result(
+    failed: &FailedRun,
+    found: &Found,
+    tally: Tally,
+    binaries: &Binaries,
+    file: &Path,
+) -> anyhow::Result<Exit> {
     let exit = match tally.stopped {
         Some(Stopped::Interrupted) => Exit::Interrupted,
         Some(Stopped::Residue) => Exit::Residue,
@@ -187,7 +217,11 @@ fn report_result(failed: &FailedRun, found: &Found, tally: Tally, binaries: &Bin
         if let (0, Some(failure)) = (tally.checked, tally.failure) {
             return Err(failure);
         }
-        say!("nothing to shrink: none of {} runs violated {} again", tally.runs, failed.violated.join(" or "));
+        say!(
+            "nothing to shrink: none of {} runs violated {} again",
+            tally.runs,
+            failed.violated.join(" or ")
+        );
         if tally.unchecked > 0 {
             say!("{} of them could not be checked", tally.unchecked);
         }
@@ -222,7 +256,11 @@ fn smallest_file(
         writeln!(text, "# The search was cut short: some faults may be unnecessary.")?;
     }
     if unjudged > 0 {
-        writeln!(text, "# {unjudged} of the search's runs could not be checked: some faults may be unnecessary.")?;
+        writeln!(
+            text,
+            "# {unjudged} of the search's runs could not be checked: some faults may be \
+             unnecessary."
+        )?;
     }
     writeln!(text, "# Again: {again}")?;
     Ok(text + &to_toml(&smallest.scenario)?)
@@ -277,7 +315,14 @@ mod tests {
     fn file_of(tally: Tally) -> String {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join(FILE);
-        report_result(&failed(), &Found::Smallest { kept: vec![1], is_minimal: true }, tally, &planted(), &file).unwrap();
+        report_result(
+            &failed(),
+            &Found::Smallest { kept: vec![1], is_minimal: true },
+            tally,
+            &planted(),
+            &file,
+        )
+        .unwrap();
         std::fs::read_to_string(file).unwrap()
     }
 
@@ -285,7 +330,14 @@ mod tests {
         let failed = failed();
         let scenario = Pieces::of(&failed.scenario, &failed.plan).keep(&[1]);
         let smallest = Smallest { scenario, runs: 2, violated: vec!["V11".into()] };
-        Tally { candidates: 4, runs: 9, checked: 9, smallest: Some(smallest), stopped, ..Tally::default() }
+        Tally {
+            candidates: 4,
+            runs: 9,
+            checked: 9,
+            smallest: Some(smallest),
+            stopped,
+            ..Tally::default()
+        }
     }
 
     #[test]
@@ -293,11 +345,17 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join(FILE);
         let found = Found::Smallest { kept: vec![1], is_minimal: true };
-        assert_eq!(report_result(&failed(), &found, seen_to_fail(None), &planted(), &file).unwrap(), Exit::Held);
+        assert_eq!(
+            report_result(&failed(), &found, seen_to_fail(None), &planted(), &file).unwrap(),
+            Exit::Held
+        );
         let (scenario, text) = Scenario::load(file.to_str().unwrap()).unwrap();
         assert_eq!((scenario.name.as_str(), scenario.faults.at.len()), ("smoke-smallest", 1));
         assert!(text.contains("# Shrunk from a-run (seed 7), which violated V1 V11."), "{text}");
-        assert!(text.contains("# Failed in 1 of 2 runs: V11.") && !text.contains("cut short"), "{text}");
+        assert!(
+            text.contains("# Failed in 1 of 2 runs: V11.") && !text.contains("cut short"),
+            "{text}"
+        );
         assert!(text.contains("--seed 7 --node-binary node"), "{text}");
     }
 
@@ -305,11 +363,17 @@ mod tests {
     fn stopped_search_keeps_its_best_result() {
         let folder = tempfile::tempdir().unwrap();
         let found = Found::Smallest { kept: vec![1], is_minimal: false };
-        for (stopped, exit) in
-            [(Stopped::Budget, Exit::Held), (Stopped::Interrupted, Exit::Interrupted), (Stopped::Residue, Exit::Residue)]
-        {
+        for (stopped, exit) in [
+            (Stopped::Budget, Exit::Held),
+            (Stopped::Interrupted, Exit::Interrupted),
+            (Stopped::Residue, Exit::Residue),
+        ] {
             let file = folder.path().join(format!("{stopped:?}.toml"));
-            assert_eq!(report_result(&failed(), &found, seen_to_fail(Some(stopped)), &planted(), &file).unwrap(), exit);
+            assert_eq!(
+                report_result(&failed(), &found, seen_to_fail(Some(stopped)), &planted(), &file)
+                    .unwrap(),
+                exit
+            );
             assert!(std::fs::read_to_string(file).unwrap().contains("cut short"));
         }
     }
@@ -320,7 +384,13 @@ mod tests {
         let file = folder.path().join(FILE);
         let of = |tally| report_result(&failed(), &Found::Nothing, tally, &planted(), &file);
         let failure = || Some(anyhow!("no node program"));
-        let tally = |checked, failure, stopped| Tally { runs: 3, checked, failure, stopped, ..Tally::default() };
+        let tally = |checked, failure, stopped| Tally {
+            runs: 3,
+            checked,
+            failure,
+            stopped,
+            ..Tally::default()
+        };
         assert_eq!(of(tally(3, None, None)).unwrap(), Exit::Inconclusive);
         assert_eq!(of(tally(1, failure(), None)).unwrap(), Exit::Inconclusive);
         assert_eq!(of(tally(1, None, Some(Stopped::Interrupted))).unwrap(), Exit::Interrupted);
@@ -330,18 +400,29 @@ mod tests {
 
     #[test]
     fn repeat_command_names_the_planted_bug() {
-        assert!(file_of(seen_to_fail(None)).contains("# Again: STAMPEDE_PLANTED_BUG=5 stampede-chaos run "));
+        assert!(
+            file_of(seen_to_fail(None))
+                .contains("# Again: STAMPEDE_PLANTED_BUG=5 stampede-chaos run ")
+        );
     }
 
     #[test]
     fn different_node_build_is_reported() {
         assert_eq!(failed().build_mismatch("version 1"), None);
-        assert!(failed().build_mismatch("version 2").unwrap().contains("was `version 1`, and is `version 2`"));
+        assert!(
+            failed()
+                .build_mismatch("version 2")
+                .unwrap()
+                .contains("was `version 1`, and is `version 2`")
+        );
     }
 
     #[test]
     fn unchecked_runs_add_a_caveat() {
-        assert!(file_of(Tally { unchecked: 2, ..seen_to_fail(None) }).contains("2 of the search's runs could not be checked"));
+        assert!(
+            file_of(Tally { unchecked: 2, ..seen_to_fail(None) })
+                .contains("2 of the search's runs could not be checked")
+        );
         assert!(!file_of(seen_to_fail(None)).contains("faults may be unnecessary"));
     }
 

@@ -33,14 +33,12 @@ impl Pieces {
     #[must_use]
     pub(super) fn of(scenario: &Scenario, plan: &Plan) -> Self {
         let timed = plan.faults.iter().map(|fault| Piece::At(fault_at(fault)));
-        let conditional = scenario
-            .faults
-            .when
-            .iter()
-            .enumerate()
-            .flat_map(|(condition, when)| (0..when.faults.len()).map(move |fault| Piece::When { condition, fault }));
+        let conditional = scenario.faults.when.iter().enumerate().flat_map(|(condition, when)| {
+            (0..when.faults.len()).map(move |fault| Piece::When { condition, fault })
+        });
         let mut whole = scenario.clone();
-        let named: String = whole.name.chars().take(limits::NAME_CHARS_MAX - SMALLEST.len()).collect();
+        let named: String =
+            whole.name.chars().take(limits::NAME_CHARS_MAX - SMALLEST.len()).collect();
         whole.name = named + SMALLEST;
         Self { whole, pieces: timed.chain(conditional).collect() }
     }
@@ -56,7 +54,9 @@ impl Pieces {
     pub(super) fn keep(&self, places: &[usize]) -> Scenario {
         let mut scenario = self.whole.clone();
         let kept = || places.iter().map(|place| self.pieces[*place]);
-        let at: Vec<FaultAt> = kept().filter_map(|piece| if let Piece::At(at) = piece { Some(at) } else { None }).collect();
+        let at: Vec<FaultAt> = kept()
+            .filter_map(|piece| if let Piece::At(at) = piece { Some(at) } else { None })
+            .collect();
         let mut required: BTreeMap<FaultKind, u32> = BTreeMap::new();
         // A bulk load may end the phase before a fault is due.
         for one in at.iter().filter(|_| scenario.traffic.bulk.is_none()) {
@@ -64,7 +64,8 @@ impl Pieces {
         }
         let mut when = scenario.faults.when;
         for (condition, one) in when.iter_mut().enumerate() {
-            let is_kept = |fault: usize| kept().any(|piece| piece == Piece::When { condition, fault });
+            let is_kept =
+                |fault: usize| kept().any(|piece| piece == Piece::When { condition, fault });
             one.faults = retain_with_times(one.fire_after().zip(&one.faults), is_kept);
         }
         when.retain(|one| !one.faults.is_empty());
@@ -149,8 +150,13 @@ mod tests {
                     .collect()
             };
             assert_eq!(timings(&again), timings(&planned), "{name}");
-            let choices = |plan: &Plan| plan.faults.iter().map(|one| one.choice).collect::<Vec<_>>();
-            assert_eq!(choices(&again), choices(&planned), "{name}: another follower, another file");
+            let choices =
+                |plan: &Plan| plan.faults.iter().map(|one| one.choice).collect::<Vec<_>>();
+            assert_eq!(
+                choices(&again),
+                choices(&planned),
+                "{name}: another follower, another file"
+            );
         }
     }
 
@@ -162,7 +168,10 @@ mod tests {
         let kinds: Vec<FaultKind> = kept.faults.at.iter().map(|one| one.kind).collect();
         assert_eq!(kinds, [FaultKind::KillLeader, FaultKind::KillAll]);
         assert_eq!(kept.faults.at[1].at, Span::from_millis(5_000));
-        assert_eq!(kept.required.faults, [(FaultKind::KillLeader, 1), (FaultKind::KillAll, 1)].into());
+        assert_eq!(
+            kept.required.faults,
+            [(FaultKind::KillLeader, 1), (FaultKind::KillAll, 1)].into()
+        );
         assert_eq!(pieces.names(&[0, 2]), "kill-leader at 200ms, kill-all at 5s");
         assert_eq!(kept.name, "smoke-smallest");
         let none = pieces.keep(&[]);
@@ -176,7 +185,10 @@ mod tests {
         assert_eq!(pieces.len(), 2);
         let kept = pieces.keep(&[1]);
         let [when] = &kept.faults.when[..] else { panic!("one condition") };
-        assert_eq!((when.faults.len(), when.faults[0].after), (1, scenario.faults.when[0].faults[1].after));
+        assert_eq!(
+            (when.faults.len(), when.faults[0].after),
+            (1, scenario.faults.when[0].faults[1].after)
+        );
         assert_eq!(when.faults[0].kind, FaultKind::MuteLeaderToOne);
         assert!(pieces.keep(&[]).faults.when.is_empty());
     }
@@ -185,6 +197,9 @@ mod tests {
     fn subset_requires_no_snapshot_installs() {
         let (mut scenario, _) = Scenario::load("smoke").unwrap();
         scenario.required.snapshot_installs = 2;
-        assert_eq!(Pieces::of(&scenario, &plan(&scenario, 1)).keep(&[0]).required.snapshot_installs, 0);
+        assert_eq!(
+            Pieces::of(&scenario, &plan(&scenario, 1)).keep(&[0]).required.snapshot_installs,
+            0
+        );
     }
 }

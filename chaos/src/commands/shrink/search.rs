@@ -84,7 +84,8 @@ fn candidates(kept: &[usize], parts: usize) -> Vec<(Vec<usize>, usize)> {
     let cut = |part: usize| kept.len() * part / parts;
     let ranges = || (0..parts).map(|part| cut(part)..cut(part + 1));
     let alone = ranges().map(|range| (kept[range].to_vec(), 2));
-    let without = ranges().map(|range| ([&kept[..range.start], &kept[range.end..]].concat(), (parts - 1).max(2)));
+    let without = ranges()
+        .map(|range| ([&kept[..range.start], &kept[range.end..]].concat(), (parts - 1).max(2)));
     // With two parts, each is the other's complement.
     if parts == 2 { alone.collect() } else { alone.chain(without).collect() }
 }
@@ -114,8 +115,16 @@ mod tests {
 
     #[test]
     fn finds_the_minimal_failing_subset() {
-        let rows: [(usize, &[usize]); 8] =
-            [(0, &[]), (1, &[]), (8, &[]), (1, &[0]), (8, &[5]), (8, &[0, 7]), (9, &[2, 3, 8]), (7, &[0, 1, 2, 3, 4, 5, 6])];
+        let rows: [(usize, &[usize]); 8] = [
+            (0, &[]),
+            (1, &[]),
+            (8, &[]),
+            (1, &[0]),
+            (8, &[5]),
+            (8, &[0, 7]),
+            (9, &[2, 3, 8]),
+            (7, &[0, 1, 2, 3, 4, 5, 6]),
+        ];
         for (count, cause) in rows {
             let mut asked = BTreeSet::new();
             let found = smallest(count, |kept| {
@@ -124,7 +133,11 @@ mod tests {
             });
             assert_eq!(found, minimal(cause), "of {count}");
             // The paper's worst-case bound.
-            assert!(asked.len() <= count * count + 3 * count + 2, "{} trials of {count}", asked.len());
+            assert!(
+                asked.len() <= count * count + 3 * count + 2,
+                "{} trials of {count}",
+                asked.len()
+            );
         }
     }
 

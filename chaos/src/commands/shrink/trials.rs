@@ -81,7 +81,9 @@ impl Trials<'_> {
     }
 
     fn run(&mut self, scenario: &Scenario, nth: u32) -> Trial {
-        if self.tally.stopped.is_none() && (self.tally.runs >= self.runs_max || Instant::now() >= self.until) {
+        if self.tally.stopped.is_none()
+            && (self.tally.runs >= self.runs_max || Instant::now() >= self.until)
+        {
             self.tally.stopped = Some(Stopped::Budget);
         }
         if self.tally.stopped.is_some() {
@@ -121,7 +123,9 @@ impl Trials<'_> {
             _ => (Trial::Holds, format!("no failure: {}", result.summary())),
         };
         let findings = result.verdict.as_ref().map(Verdict::findings).unwrap_or_default();
-        self.tally.unchecked += u32::from(matches!(ruled.0, Trial::Holds) && !are_conclusive(&self.to_reproduce, &findings));
+        self.tally.unchecked += u32::from(
+            matches!(ruled.0, Trial::Holds) && !are_conclusive(&self.to_reproduce, &findings),
+        );
         ruled
     }
 
@@ -133,8 +137,16 @@ impl Trials<'_> {
         let seed = self.seed;
         let command = self.binaries.run_command(file.display(), seed);
         let nodes = Nodes::Started(self.binaries.clone());
-        let options =
-            run::Options { scenario, text, seed, out: Some(out), nodes, live: ProgressMode::Nothing, metrics: None, command };
+        let options = run::Options {
+            scenario,
+            text,
+            seed,
+            out: Some(out),
+            nodes,
+            live: ProgressMode::Nothing,
+            metrics: None,
+            command,
+        };
         let (folder, result) = drill_watching(None, FailOn::Any, &options, self.interrupt)?;
         // The nodes' data from dozens of runs would fill the disk.
         remove_data(&folder)?;
@@ -144,7 +156,9 @@ impl Trials<'_> {
 
 /// Whether each of these checks ran and was conclusive.
 fn are_conclusive(named: &BTreeSet<String>, findings: &[Finding]) -> bool {
-    named.iter().all(|id| findings.iter().any(|finding| finding.id == *id && finding.inconclusive.is_empty()))
+    named.iter().all(|id| {
+        findings.iter().any(|finding| finding.id == *id && finding.inconclusive.is_empty())
+    })
 }
 
 #[cfg(test)]
@@ -184,7 +198,8 @@ mod tests {
         ] {
             let mut trials = trials(&binaries, &interrupt, 100);
             let violated = violated.split_whitespace().map(str::to_owned).collect();
-            let result = RunResult { exit, violated, reasons: Vec::new(), folder: None, verdict: None };
+            let result =
+                RunResult { exit, violated, reasons: Vec::new(), folder: None, verdict: None };
             let (trial, summary) = trials.classify(&scenario, 2, &result);
             assert_eq!((trial, trials.tally.stopped), (expected, stopped), "{exit:?}: {summary}");
             assert_eq!(trials.tally.smallest.is_some(), expected == Trial::Fails);
@@ -197,7 +212,8 @@ mod tests {
         let interrupt = Interrupt::never();
         let (scenario, _) = Scenario::load("smoke").unwrap();
         let mut without_runs = trials(&binaries, &interrupt, 0);
-        let mut without_time = Trials { until: Instant::now(), ..trials(&binaries, &interrupt, 100) };
+        let mut without_time =
+            Trials { until: Instant::now(), ..trials(&binaries, &interrupt, 100) };
         for trials in [&mut without_runs, &mut without_time] {
             assert_eq!(trials.test(&scenario, "all of it"), Trial::Untried);
             assert_eq!((trials.tally.stopped, trials.tally.runs), (Some(Stopped::Budget), 0));
@@ -223,7 +239,13 @@ mod tests {
             trials.classify(
                 &scenario,
                 1,
-                &RunResult { exit, violated: Vec::new(), reasons: Vec::new(), folder: None, verdict: None },
+                &RunResult {
+                    exit,
+                    violated: Vec::new(),
+                    reasons: Vec::new(),
+                    folder: None,
+                    verdict: None,
+                },
             );
         }
         assert_eq!(trials.tally.unchecked, 2, "after an interrupt the search does not go on");

@@ -49,13 +49,20 @@ impl RepairSample {
     /// What stops the cluster until an operator recovers it, if anything.
     pub(crate) fn dead_end(&self) -> Option<String> {
         match self.fork {
-            Some((one, other, index)) => Some(format!("a fork between members {one} and {other} at index {index}")),
-            None => self.is_history_lost.then(|| "that no voter has the entries that it lost".to_owned()),
+            Some((one, other, index)) => {
+                Some(format!("a fork between members {one} and {other} at index {index}"))
+            }
+            None => self
+                .is_history_lost
+                .then(|| "that no voter has the entries that it lost".to_owned()),
         }
     }
 
     /// The listed repairs that `earlier` does not list.
-    pub(crate) fn since<'a>(&'a self, earlier: &'a [ListedRepair]) -> impl Iterator<Item = &'a ListedRepair> {
+    pub(crate) fn since<'a>(
+        &'a self,
+        earlier: &'a [ListedRepair],
+    ) -> impl Iterator<Item = &'a ListedRepair> {
         self.listed.iter().filter(|repair| !earlier.iter().any(|known| known.is_same(repair)))
     }
 }
@@ -64,11 +71,17 @@ impl ListedRepair {
     fn of(repair: &Repair) -> Self {
         let number = repair.number;
         let started_at_ms = repair.started_at_ms;
-        Self { number, started_at_ms, cause: repair.cause.as_str().into(), is_finished: repair.finished_at_ms != 0 }
+        Self {
+            number,
+            started_at_ms,
+            cause: repair.cause.as_str().into(),
+            is_finished: repair.finished_at_ms != 0,
+        }
     }
 
     pub(crate) fn is_same(&self, other: &Self) -> bool {
-        (self.number, self.started_at_ms, &self.cause) == (other.number, other.started_at_ms, &other.cause)
+        (self.number, self.started_at_ms, &self.cause)
+            == (other.number, other.started_at_ms, &other.cause)
     }
 
     /// Any kill can leave a torn write, which costs nothing that the node had reported.

@@ -11,7 +11,12 @@ pub(crate) fn balance(wire: &v1::GetBalanceResponse) -> Option<Report> {
 
 pub(crate) fn stock(wire: &v1::GetStockResponse) -> Option<Report> {
     let one = |&v1::SeriesStock { ref series_code, free, face_value_idr, payment_window_ms }| {
-        Some(StockSeen { series: crate::history::series_code(series_code)?, free, face_value_idr, payment_window_ms })
+        Some(StockSeen {
+            series: crate::history::series_code(series_code)?,
+            free,
+            face_value_idr,
+            payment_window_ms,
+        })
     };
     Some(Report::Stock { series: wire.series.iter().map(one).collect::<Option<_>>()? })
 }
@@ -48,12 +53,17 @@ pub(crate) fn refund_list(wire: &admin::ListRefundsResponse) -> Option<Report> {
 }
 
 pub(crate) fn events(wire: &v1::ListEventsResponse) -> Option<Report> {
-    Some(Report::Events { events: wire.events.iter().map(event).collect::<Option<_>>()?, has_more: wire.has_more })
+    Some(Report::Events {
+        events: wire.events.iter().map(event).collect::<Option<_>>()?,
+        has_more: wire.has_more,
+    })
 }
 
 pub(crate) fn event(wire: &v1::Event) -> Option<EventSeen> {
     let stamping = match &wire.document {
-        Some(it) => Some((digest(&it.document_sha256)?, it.document_ref.as_str().into(), it.number)),
+        Some(it) => {
+            Some((digest(&it.document_sha256)?, it.document_ref.as_str().into(), it.number))
+        }
         None => None,
     };
     Some(EventSeen {

@@ -5,12 +5,17 @@ use crate::history::{Report, SalesSeen, series_code};
 use crate::proto::admin;
 
 pub(crate) fn orders(wire: &admin::ListNewestResponse) -> Option<Report> {
-    let orders = wire.records.iter().map(|record| order(record.order.as_ref()?)).collect::<Option<_>>()?;
+    let orders =
+        wire.records.iter().map(|record| order(record.order.as_ref()?)).collect::<Option<_>>()?;
     Some(Report::Orders { orders, next_page_token: wire.next_page_token.as_str().into() })
 }
 
 pub(crate) fn payments(wire: &admin::ListNewestResponse) -> Option<Report> {
-    let payments = wire.records.iter().map(|record| payment(record.payment.as_ref()?)).collect::<Option<_>>()?;
+    let payments = wire
+        .records
+        .iter()
+        .map(|record| payment(record.payment.as_ref()?))
+        .collect::<Option<_>>()?;
     Some(Report::Payments { payments, next_page_token: wire.next_page_token.as_str().into() })
 }
 
@@ -21,25 +26,45 @@ pub(crate) fn balance(wire: &admin::GetAccountResponse) -> Option<Report> {
 
 #[allow(clippy::unnecessary_wraps, reason = "like the other conversions")]
 pub(crate) fn accounts(wire: &admin::FindResponse) -> Option<Report> {
-    Some(Report::Accounts { accounts: wire.account_ids.iter().map(|id| id.as_str().into()).collect() })
+    Some(Report::Accounts {
+        accounts: wire.account_ids.iter().map(|id| id.as_str().into()).collect(),
+    })
 }
 
 pub(crate) fn history(wire: &admin::SearchResponse) -> Option<Report> {
-    let orders = wire.history.iter().filter_map(|history| history.order.as_ref()).map(order).collect::<Option<_>>()?;
+    let orders = wire
+        .history
+        .iter()
+        .filter_map(|history| history.order.as_ref())
+        .map(order)
+        .collect::<Option<_>>()?;
     Some(Report::Orders { orders, next_page_token: "".into() })
 }
 
 pub(crate) fn money(wire: &admin::GetMoneyResponse) -> Option<Report> {
-    let series = wire.stock.iter().map(|stock| accounts::series(stock.series.as_ref()?)).collect::<Option<_>>()?;
+    let series = wire
+        .stock
+        .iter()
+        .map(|stock| accounts::series(stock.series.as_ref()?))
+        .collect::<Option<_>>()?;
     let mut due = wire.due_by_reason.iter().filter_map(|it| it.due);
     let due_idr = due.try_fold(0_i64, |sum, it| sum.checked_add(it.amount_idr))?;
     let free = wire.stock.iter().map(|stock| stock.free).collect();
-    let oldest_due = wire.oldest_due.iter().chain(&wire.oldest_others).map(refund).collect::<Option<_>>()?;
-    Some(Report::Money { totals: Box::new(totals(wire.totals.as_ref()?)), due_idr, series, free, oldest_due })
+    let oldest_due =
+        wire.oldest_due.iter().chain(&wire.oldest_others).map(refund).collect::<Option<_>>()?;
+    Some(Report::Money {
+        totals: Box::new(totals(wire.totals.as_ref()?)),
+        due_idr,
+        series,
+        free,
+        oldest_due,
+    })
 }
 
 pub(crate) fn sales(wire: &admin::GetSalesResponse) -> Option<Report> {
-    let Some(report) = &wire.report else { return wire.counting.then_some(Report::Sales { all: None }) };
+    let Some(report) = &wire.report else {
+        return wire.counting.then_some(Report::Sales { all: None });
+    };
     let admin::Sales { orders, stamps, value_idr, void_stamps, .. } = report.all?;
     Some(Report::Sales { all: Some(SalesSeen { orders, stamps, value_idr, void_stamps }) })
 }

@@ -10,17 +10,19 @@ use serde::ser::{Serialize, SerializeMap, Serializer};
 
 use crate::history::cluster::repair::{ListedRepair, RepairSample};
 use crate::history::{
-    Appended, CodesSeen, Digest, OpId, OrderId, Outcome, PaymentId, Purpose, Record, RefundStep, Request, SeriesCode, Text,
-    order_text, series_text,
+    Appended, CodesSeen, Digest, OpId, OrderId, Outcome, PaymentId, Purpose, Record, RefundStep,
+    Request, SeriesCode, Text, order_text, series_text,
 };
 use crate::proto::admin::ManualEntry;
 use crate::proto::admin::manual_entry::reversal::Amount as ApprovedAmount;
 use crate::proto::admin::manual_entry::{Entry, Payment, Reversal, Settlement};
 use crate::proto::admin::refund_command::record_payout::Amount as PaidAmount;
-use crate::proto::admin::refund_command::{Accept, Defer, Fail, RecordPayout, Resend, Retry, Start};
+use crate::proto::admin::refund_command::{
+    Accept, Defer, Fail, RecordPayout, Resend, Retry, Start,
+};
 use crate::proto::v1::{
-    OrderState, Position, PresentOrder, PresentPayment, PresentRefund, PresentStamp, PresentState, RefundState, ReversalKind,
-    SerialStatus,
+    OrderState, Position, PresentOrder, PresentPayment, PresentRefund, PresentStamp, PresentState,
+    RefundState, ReversalKind, SerialStatus,
 };
 
 /// A part of a record. Unlike [`Serialize`], it can be implemented for arrays and foreign types.

@@ -10,12 +10,15 @@ mod refunds;
 pub(crate) mod uploads;
 
 pub use payments::*;
-pub(crate) use refunds::{failure_message, refund_command, refund_command_message, transfer_failed, transfer_failed_message};
+pub(crate) use refunds::{
+    failure_message, refund_command, refund_command_message, transfer_failed,
+    transfer_failed_message,
+};
 
 use super::cluster::NodeRole;
 use super::observed::{
-    CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen, RefundReason, RefundSeen,
-    SerialsSeen, SettlementSeen, StampingSeen,
+    CodesSeen, LedgerTotals, OrderSeen, OrderState, PaymentOutcome, PaymentSeen, PolicySeen,
+    RefundReason, RefundSeen, SerialsSeen, SettlementSeen, StampingSeen,
 };
 use super::record::{Digest, OrderId, PaymentName, Place, Receipt, Request};
 use super::{PayoutSeen, order_id, series_code, series_text};
@@ -34,7 +37,10 @@ pub fn receipt(wire: Option<v1::Receipt>) -> Option<Receipt> {
 
 #[must_use]
 pub fn payment_name(wire: &v1::PaymentName) -> PaymentName {
-    PaymentName { gateway: wire.gateway.as_str().into(), payment_id: wire.payment_id.as_str().into() }
+    PaymentName {
+        gateway: wire.gateway.as_str().into(),
+        payment_id: wire.payment_id.as_str().into(),
+    }
 }
 
 #[must_use]
@@ -142,7 +148,11 @@ fn refund_reason(wire: i32) -> Option<RefundReason> {
 pub fn refund(wire: &v1::Refund) -> Option<RefundSeen> {
     let settlement = |settled: &v1::Settlement| {
         let place = place(settled.position?);
-        Some(SettlementSeen { reference: settled.reference.as_str().into(), place, settled_at_ms: settled.settled_at_ms })
+        Some(SettlementSeen {
+            reference: settled.reference.as_str().into(),
+            place,
+            settled_at_ms: settled.settled_at_ms,
+        })
     };
     Some(RefundSeen {
         payment: payment_name(wire.payment.as_ref()?),
@@ -152,7 +162,9 @@ pub fn refund(wire: &v1::Refund) -> Option<RefundSeen> {
         due: place(wire.due?),
         due_at_ms: wire.due_at_ms,
         returned_idr: wire.returned_idr,
-        payout: Some(refunds::payout(wire)?).filter(|payout| *payout != PayoutSeen::default()).map(Box::new),
+        payout: Some(refunds::payout(wire)?)
+            .filter(|payout| *payout != PayoutSeen::default())
+            .map(Box::new),
         settled: match &wire.settled {
             Some(settled) => Some(settlement(settled)?),
             None => None,
@@ -163,15 +175,25 @@ pub fn refund(wire: &v1::Refund) -> Option<RefundSeen> {
 /// Returns the stamping with its key: the order and the document.
 #[must_use]
 pub fn stamping(wire: &admin::Stamping) -> Option<((OrderId, Digest), StampingSeen)> {
-    let key = (order_id(&wire.order_id)?, stamping_key(digest(&wire.document_sha256)?, &wire.document_ref));
+    let key = (
+        order_id(&wire.order_id)?,
+        stamping_key(digest(&wire.document_sha256)?, &wire.document_ref),
+    );
     let series = series_code(&wire.series_code)?;
     let place = place(wire.position?);
-    Some((key, StampingSeen { series, number: wire.number, place, stamped_at_ms: wire.stamped_at_ms }))
+    Some((
+        key,
+        StampingSeen { series, number: wire.number, place, stamped_at_ms: wire.stamped_at_ms },
+    ))
 }
 
 /// Identifies a stamping within its order. Without a reference, it is the document's digest.
 pub(crate) fn stamping_key(document: Digest, reference: &str) -> Digest {
-    if reference.is_empty() { document } else { *blake3::keyed_hash(&document, reference.as_bytes()).as_bytes() }
+    if reference.is_empty() {
+        document
+    } else {
+        *blake3::keyed_hash(&document, reference.as_bytes()).as_bytes()
+    }
 }
 
 /// Returns `None` unless the digest has 32 bytes.
@@ -236,13 +258,31 @@ pub fn node_role(wire: i32) -> NodeRole {
 /// `None` if the code is not that of a series.
 #[must_use]
 pub fn open_series(open: &admin::OpenSeriesRequest) -> Option<Request> {
-    let admin::OpenSeriesRequest { first_number, capacity, face_value_idr, payment_window_ms, floor, .. } = *open;
+    let admin::OpenSeriesRequest {
+        first_number,
+        capacity,
+        face_value_idr,
+        payment_window_ms,
+        floor,
+        ..
+    } = *open;
     let series = series_code(&open.series_code)?;
     Some(match floor {
-        None => Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms },
-        Some(floor) => {
-            Request::OpenSeriesWithFloor { series, first_number, capacity, face_value_idr, payment_window_ms, floor }
-        }
+        None => Request::OpenSeries {
+            series,
+            first_number,
+            capacity,
+            face_value_idr,
+            payment_window_ms,
+        },
+        Some(floor) => Request::OpenSeriesWithFloor {
+            series,
+            first_number,
+            capacity,
+            face_value_idr,
+            payment_window_ms,
+            floor,
+        },
     })
 }
 
@@ -250,11 +290,26 @@ pub fn open_series(open: &admin::OpenSeriesRequest) -> Option<Request> {
 #[must_use]
 pub fn open_series_request(request: &Request) -> Option<admin::OpenSeriesRequest> {
     let (Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms }
-    | Request::OpenSeriesWithFloor { series, first_number, capacity, face_value_idr, payment_window_ms, .. }) = *request
+    | Request::OpenSeriesWithFloor {
+        series,
+        first_number,
+        capacity,
+        face_value_idr,
+        payment_window_ms,
+        ..
+    }) = *request
     else {
         return None;
     };
-    let floor = if let Request::OpenSeriesWithFloor { floor, .. } = *request { Some(floor) } else { None };
+    let floor =
+        if let Request::OpenSeriesWithFloor { floor, .. } = *request { Some(floor) } else { None };
     let series_code = series_text(series);
-    Some(admin::OpenSeriesRequest { series_code, first_number, capacity, face_value_idr, payment_window_ms, floor })
+    Some(admin::OpenSeriesRequest {
+        series_code,
+        first_number,
+        capacity,
+        face_value_idr,
+        payment_window_ms,
+        floor,
+    })
 }

@@ -3,8 +3,8 @@
 
 use super::{payment_name, payment_outcome, place};
 use crate::history::{
-    CorrectionSeen, PaymentDetails, PaymentName, PaymentOutcome, PaymentReversed, Place, Request, ReversalEffect, ReversalKind,
-    ReversalSeen, ReversedAmount, order_id, order_text,
+    CorrectionSeen, PaymentDetails, PaymentName, PaymentOutcome, PaymentReversed, Place, Request,
+    ReversalEffect, ReversalKind, ReversalSeen, ReversedAmount, order_id, order_text,
 };
 use crate::proto::admin::reverse_payment_request::Amount;
 use crate::proto::{admin, v1};
@@ -15,7 +15,10 @@ fn name(gateway: &str, payment_id: &str) -> PaymentName {
 
 #[must_use]
 pub fn name_message(payment: &PaymentName) -> v1::PaymentName {
-    v1::PaymentName { gateway: payment.gateway.to_string(), payment_id: payment.payment_id.to_string() }
+    v1::PaymentName {
+        gateway: payment.gateway.to_string(),
+        payment_id: payment.payment_id.to_string(),
+    }
 }
 
 pub(super) const fn position(place: Place) -> v1::Position {
@@ -53,15 +56,23 @@ pub fn record_payment(wire: &v1::RecordPaymentRequest) -> Option<Request> {
     };
     let payment = name(&wire.gateway, &wire.payment_id);
     let order = order_id(&wire.order_id)?;
-    Some(Request::RecordPayment { payment, order, amount_idr: wire.amount_idr, details: details.stated() })
+    Some(Request::RecordPayment {
+        payment,
+        order,
+        amount_idr: wire.amount_idr,
+        details: details.stated(),
+    })
 }
 
 /// The inverse of [`record_payment`]. `None` for any other request.
 #[must_use]
 pub fn record_payment_request(request: &Request) -> Option<v1::RecordPaymentRequest> {
-    let Request::RecordPayment { payment, order, amount_idr, details } = request else { return None };
+    let Request::RecordPayment { payment, order, amount_idr, details } = request else {
+        return None;
+    };
     let v1::PaymentName { gateway, payment_id } = name_message(payment);
-    let PaymentDetails { fee_idr, other_ids, exclusive_id, method } = details.as_deref().cloned().unwrap_or_default();
+    let PaymentDetails { fee_idr, other_ids, exclusive_id, method } =
+        details.as_deref().cloned().unwrap_or_default();
     Some(v1::RecordPaymentRequest {
         gateway,
         payment_id,
@@ -108,7 +119,11 @@ pub fn reverse_payment_request(request: &Request) -> Option<admin::ReversePaymen
 #[must_use]
 pub fn correct_entry(wire: &admin::CorrectEntryRequest) -> Option<Request> {
     let payment = name(&wire.gateway, &wire.payment_id);
-    Some(Request::CorrectEntry { payment, entry: place(wire.entry?), reason: wire.reason.as_str().into() })
+    Some(Request::CorrectEntry {
+        payment,
+        entry: place(wire.entry?),
+        reason: wire.reason.as_str().into(),
+    })
 }
 
 /// The inverse of [`correct_entry`]. `None` for any other request.
@@ -116,15 +131,34 @@ pub fn correct_entry(wire: &admin::CorrectEntryRequest) -> Option<Request> {
 pub fn correct_entry_request(request: &Request) -> Option<admin::CorrectEntryRequest> {
     let Request::CorrectEntry { payment, entry, reason } = request else { return None };
     let v1::PaymentName { gateway, payment_id } = name_message(payment);
-    Some(admin::CorrectEntryRequest { gateway, payment_id, entry: Some(position(*entry)), reason: reason.to_string() })
+    Some(admin::CorrectEntryRequest {
+        gateway,
+        payment_id,
+        entry: Some(position(*entry)),
+        reason: reason.to_string(),
+    })
 }
 
 #[must_use]
 pub fn reversal(wire: &v1::Reversal) -> Option<ReversalSeen> {
-    let v1::Reversal { amount_idr, refund_part_idr, settles_refund, stamps_voided, voids_order, loss_idr, .. } = *wire;
+    let v1::Reversal {
+        amount_idr,
+        refund_part_idr,
+        settles_refund,
+        stamps_voided,
+        voids_order,
+        loss_idr,
+        ..
+    } = *wire;
     Some(ReversalSeen {
         reference: wire.reference.as_str().into(),
-        effect: ReversalEffect { kind: kind(wire.kind)?, amount_idr, refund_part_idr, stamps_voided, loss_idr },
+        effect: ReversalEffect {
+            kind: kind(wire.kind)?,
+            amount_idr,
+            refund_part_idr,
+            stamps_voided,
+            loss_idr,
+        },
         settles_refund,
         voids_order,
         place: place(wire.position?),
@@ -167,7 +201,9 @@ pub fn payment_reversed_message(seen: &PaymentReversed) -> admin::PaymentReverse
 
 #[must_use]
 pub fn correction(wire: &admin::Correction) -> Option<CorrectionSeen> {
-    let admin::Correction { amount_idr, stamps_voided, voids_order, loss_idr, corrected_at_ms, .. } = *wire;
+    let admin::Correction {
+        amount_idr, stamps_voided, voids_order, loss_idr, corrected_at_ms, ..
+    } = *wire;
     Some(CorrectionSeen {
         payment: payment_name(wire.payment.as_ref()?),
         entry: place(wire.entry?),
@@ -186,7 +222,9 @@ pub fn correction(wire: &admin::Correction) -> Option<CorrectionSeen> {
 /// The inverse of [`correction`].
 #[must_use]
 pub fn correction_message(seen: &CorrectionSeen) -> admin::Correction {
-    let CorrectionSeen { amount_idr, stamps_voided, voids_order, loss_idr, corrected_at_ms, .. } = *seen;
+    let CorrectionSeen {
+        amount_idr, stamps_voided, voids_order, loss_idr, corrected_at_ms, ..
+    } = *seen;
     admin::Correction {
         payment: Some(name_message(&seen.payment)),
         entry: Some(position(seen.entry)),
@@ -209,7 +247,9 @@ impl Request {
     /// Rewrites a call that names a payment by its second id as the call that it repeats. The
     /// shards know a payment only by its first id; the model gets the call as it was sent.
     pub(crate) fn use_first_id(&mut self) {
-        let (Self::RecordPayment { payment, .. } | Self::GetPayment { payment, .. }) = self else { return };
+        let (Self::RecordPayment { payment, .. } | Self::GetPayment { payment, .. }) = self else {
+            return;
+        };
         let Some(first) = payment.payment_id.strip_suffix(SECOND_ID_SUFFIX) else { return };
         let first = first.to_owned().into();
         let second = std::mem::replace(&mut payment.payment_id, first);

@@ -3,7 +3,8 @@
 use super::payments::position;
 use super::{name_message, payment_name, place, reversal, reversal_message};
 use crate::history::{
-    AttemptSeen, FailureSeen, PartSeen, PayoutSeen, RefundStep, Request, TransferFailed, order_id, order_text,
+    AttemptSeen, FailureSeen, PartSeen, PayoutSeen, RefundStep, Request, TransferFailed, order_id,
+    order_text,
 };
 use crate::proto::{admin, v1};
 
@@ -32,7 +33,15 @@ pub(super) fn failure(wire: &v1::FailedTransfer) -> Option<FailureSeen> {
     };
     let reference = wire.reference.as_str().into();
     let place = place(wire.position?);
-    Some(FailureSeen { reference, reversal, amount_idr, made_due_idr, newly_owed_idr, place, failed_at_ms })
+    Some(FailureSeen {
+        reference,
+        reversal,
+        amount_idr,
+        made_due_idr,
+        newly_owed_idr,
+        place,
+        failed_at_ms,
+    })
 }
 
 /// The inverse of [`failure`].
@@ -41,7 +50,15 @@ pub(crate) fn failure_message(seen: &FailureSeen) -> v1::FailedTransfer {
     let reference = seen.reference.to_string();
     let reversal = seen.reversal.as_ref().map(reversal_message);
     let position = Some(position(seen.place));
-    v1::FailedTransfer { reference, reversal, amount_idr, made_due_idr, newly_owed_idr, position, failed_at_ms }
+    v1::FailedTransfer {
+        reference,
+        reversal,
+        amount_idr,
+        made_due_idr,
+        newly_owed_idr,
+        position,
+        failed_at_ms,
+    }
 }
 
 pub(crate) fn transfer_failed(wire: &admin::TransferFailed) -> Option<TransferFailed> {
@@ -61,7 +78,9 @@ pub(crate) fn transfer_failed_message(seen: &TransferFailed) -> admin::TransferF
 /// which the log does not determine.
 pub(super) fn payout(wire: &v1::Refund) -> Option<PayoutSeen> {
     let attempt = |it: &v1::RefundAttempt| {
-        let v1::RefundAttempt { number, link, amount_idr, started_at_ms, sends, sent_at_ms, .. } = *it;
+        let v1::RefundAttempt {
+            number, link, amount_idr, started_at_ms, sends, sent_at_ms, ..
+        } = *it;
         let state = it.state.as_str().into();
         let reference = it.reference.as_str().into();
         AttemptSeen { number, link, amount_idr, state, reference, started_at_ms, sends, sent_at_ms }
@@ -70,7 +89,12 @@ pub(super) fn payout(wire: &v1::Refund) -> Option<PayoutSeen> {
         let settlement = it.settlement.as_ref()?;
         let reference = settlement.reference.as_str().into();
         let place = place(settlement.position?);
-        Some(PartSeen { reference, amount_idr: it.amount_idr, place, settled_at_ms: settlement.settled_at_ms })
+        Some(PartSeen {
+            reference,
+            amount_idr: it.amount_idr,
+            place,
+            settled_at_ms: settlement.settled_at_ms,
+        })
     };
     Some(PayoutSeen {
         state: wire.state.try_into().ok()?,
@@ -78,7 +102,10 @@ pub(super) fn payout(wire: &v1::Refund) -> Option<PayoutSeen> {
         obstacle: wire.obstacle.as_str().into(),
         method: wire.method.as_str().into(),
         attempt: wire.attempt.as_ref().map(attempt),
-        claim: wire.claim.as_ref().map(|claim| (claim.batch.as_str().into(), claim.amount_idr, claim.claimed_at_ms)),
+        claim: wire
+            .claim
+            .as_ref()
+            .map(|claim| (claim.batch.as_str().into(), claim.amount_idr, claim.claimed_at_ms)),
         parts: wire.parts.iter().map(part).collect::<Option<_>>()?,
     })
 }

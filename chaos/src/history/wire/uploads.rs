@@ -135,5 +135,8 @@ pub(crate) struct Listing {
 }
 
 pub(crate) fn sha256(bytes: &[u8]) -> Digest {
-    ring::digest::digest(&ring::digest::SHA256, bytes).as_ref().try_into().expect("a SHA-256 has 32 bytes")
+    ring::digest::digest(&ring::digest::SHA256, bytes)
+        .as_ref()
+        .try_into()
+        .expect("a SHA-256 has 32 bytes")
 }

@@ -55,7 +55,8 @@ impl Dialer {
 
     /// The same dialer, with the certificate of another role if it has one.
     pub(crate) fn in_role(&self, role: Role) -> Self {
-        self.clone().with_identity(self.identity.clone().map(|identity| Identity { role, ..identity }))
+        self.clone()
+            .with_identity(self.identity.clone().map(|identity| Identity { role, ..identity }))
     }
 
     pub(crate) fn has_second_clerk(&self) -> bool {
@@ -64,7 +65,8 @@ impl Dialer {
 
     /// The same dialer, for calls to a drill's ledger.
     pub(crate) fn in_drill(&self, drill_id: u64) -> Self {
-        let external = External { drill_id: Some(drill_id), ..self.external.clone().unwrap_or_default() };
+        let external =
+            External { drill_id: Some(drill_id), ..self.external.clone().unwrap_or_default() };
         Self { external: Some(external), ..self.clone() }
     }
 
@@ -96,7 +98,11 @@ impl Dialer {
             Some(namespace) => namespace.within(open)??,
             None => open()?,
         };
-        let deadline = if self.external.is_some() { limits::EXTERNAL_CONNECT_DEADLINE } else { limits::CONNECT_DEADLINE };
+        let deadline = if self.external.is_some() {
+            limits::EXTERNAL_CONNECT_DEADLINE
+        } else {
+            limits::CONNECT_DEADLINE
+        };
         let stream = timeout(deadline, socket.connect(address)).await??;
         stream.set_nodelay(true)?;
         Ok(stream)
@@ -106,10 +112,13 @@ impl Dialer {
     /// the first address that accepts. IPv4 comes first.
     pub(super) async fn dial(&self, address: &str) -> io::Result<TcpStream> {
         // As after a refusal, nothing was sent.
-        let unresolved = |why: String| io::Error::new(io::ErrorKind::ConnectionRefused, format!("resolving {address}: {why}"));
+        let unresolved = |why: String| {
+            io::Error::new(io::ErrorKind::ConnectionRefused, format!("resolving {address}: {why}"))
+        };
         let resolved = timeout(limits::RESOLVE_DEADLINE, lookup_host(address)).await;
         let resolved = resolved.map_err(|_| unresolved("no response".into()))?;
-        let mut addresses: Vec<SocketAddr> = resolved.map_err(|error| unresolved(error.to_string()))?.collect();
+        let mut addresses: Vec<SocketAddr> =
+            resolved.map_err(|error| unresolved(error.to_string()))?.collect();
         addresses.sort_by_key(SocketAddr::is_ipv6);
         let mut first_error = None;
         for address in addresses {
@@ -123,7 +132,8 @@ impl Dialer {
 }
 
 pub(super) fn authority(uri: &Uri) -> io::Result<&str> {
-    let no_address = || io::Error::new(io::ErrorKind::InvalidInput, format!("{uri} has no address"));
+    let no_address =
+        || io::Error::new(io::ErrorKind::InvalidInput, format!("{uri} has no address"));
     Ok(uri.authority().ok_or_else(no_address)?.as_str())
 }
 

@@ -80,7 +80,10 @@ impl LinkMatrix {
 
     /// Waits until none of these directions is cut.
     pub(super) async fn until_open(&self, directions: &[Direction]) {
-        self.until(|all| !directions.iter().any(|direction| all.get(direction) == Some(&LinkState::Cut))).await;
+        self.until(|all| {
+            !directions.iter().any(|direction| all.get(direction) == Some(&LinkState::Cut))
+        })
+        .await;
     }
 
     /// Waits until this direction resets connections.
@@ -104,7 +107,9 @@ impl LinkControl for LinkMatrix {
         for counts in directions.iter().map(|direction| &self.hits[direction]) {
             counts.iter().for_each(|count| count.store(0, Ordering::Relaxed));
         }
-        self.states.send_modify(|link_states| link_states.extend(directions.iter().map(|direction| (*direction, link_state))));
+        self.states.send_modify(|link_states| {
+            link_states.extend(directions.iter().map(|direction| (*direction, link_state)))
+        });
         Ok(())
     }
 

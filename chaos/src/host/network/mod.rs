@@ -82,7 +82,15 @@ impl Network {
         let namespaces = BTreeMap::new();
         let medium = Box::new(matrix);
         let link_states = Mutex::default();
-        Ok(Self { directions, medium, link_states, dials, namespaces, undo: None, _forwarders: carriers })
+        Ok(Self {
+            directions,
+            medium,
+            link_states,
+            dials,
+            namespaces,
+            undo: None,
+            _forwarders: carriers,
+        })
     }
 
     /// Creates a namespace for each node, with the tool as the switch between them. `seed`
@@ -96,7 +104,9 @@ impl Network {
         let mut ends = BTreeMap::new();
         for &node in nodes {
             let namespace = Namespace::make()?;
-            let end = namespace.within(|| tun::open(&link))?.with_context(|| format!("creating the TUN device {link}"))?;
+            let end = namespace
+                .within(|| tun::open(&link))?
+                .with_context(|| format!("creating the TUN device {link}"))?;
             set_up(&namespace, node, &link)?;
             namespaces.insert(node, namespace);
             ends.insert(node, end);
@@ -107,7 +117,15 @@ impl Network {
         let medium = Box::new(matrix);
         let dials = BTreeMap::new();
         let undo = Some((run.to_owned(), journal, undo));
-        Ok(Self { directions, medium, link_states: Mutex::default(), dials, namespaces, undo, _forwarders: carriers })
+        Ok(Self {
+            directions,
+            medium,
+            link_states: Mutex::default(),
+            dials,
+            namespaces,
+            undo,
+            _forwarders: carriers,
+        })
     }
 
     /// Creates a namespace for each node, all on one bridge and filtered by the kernel.
@@ -128,7 +146,15 @@ impl Network {
         let directions = directions(nodes.iter().copied());
         let dials = BTreeMap::new();
         let undo = Some((run.to_owned(), journal, undo));
-        Ok(Self { directions, medium, link_states: Mutex::default(), dials, namespaces, undo, _forwarders: JoinSet::new() })
+        Ok(Self {
+            directions,
+            medium,
+            link_states: Mutex::default(),
+            dials,
+            namespaces,
+            undo,
+            _forwarders: JoinSet::new(),
+        })
     }
 
     /// Returns the address that the sender dials, if it is not the receiver's own.
@@ -145,7 +171,11 @@ impl Network {
 
     /// # Errors
     /// The system refuses.
-    pub fn set(&self, directions: impl IntoIterator<Item = Direction>, link_state: LinkState) -> anyhow::Result<()> {
+    pub fn set(
+        &self,
+        directions: impl IntoIterator<Item = Direction>,
+        link_state: LinkState,
+    ) -> anyhow::Result<()> {
         let directions: Vec<Direction> = directions.into_iter().collect();
         self.medium.set(&directions, link_state)?;
         let mut link_states = self.link_states.lock();
@@ -157,7 +187,10 @@ impl Network {
     #[must_use]
     pub(crate) fn link_states(&self) -> BTreeMap<Direction, LinkState> {
         let set = self.link_states.lock();
-        self.directions.iter().map(|direction| (*direction, set.get(direction).copied().unwrap_or_default())).collect()
+        self.directions
+            .iter()
+            .map(|direction| (*direction, set.get(direction).copied().unwrap_or_default()))
+            .collect()
     }
 
     /// Makes every link free.
@@ -238,6 +271,9 @@ mod tests {
     fn nodes_get_distinct_addresses_and_all_directions() {
         assert_eq!(host(BackEnd::Switch, 1).to_string(), "10.77.0.1");
         assert_eq!(host(BackEnd::Proxies, 1), host(BackEnd::Proxies, 2));
-        assert_eq!(directions([1, 2, 3].into_iter()), [(1, 2), (1, 3), (2, 1), (2, 3), (3, 1), (3, 2)]);
+        assert_eq!(
+            directions([1, 2, 3].into_iter()),
+            [(1, 2), (1, 3), (2, 1), (2, 3), (3, 1), (3, 2)]
+        );
     }
 }

@@ -49,7 +49,12 @@ impl Namespace {
     ///
     /// # Errors
     /// The program is missing or fails.
-    pub(super) fn command(&self, program: &str, arguments: &[&str], script: &str) -> anyhow::Result<String> {
+    pub(super) fn command(
+        &self,
+        program: &str,
+        arguments: &[&str],
+        script: &str,
+    ) -> anyhow::Result<String> {
         self.within(|| {
             let input = Stdio::piped();
             let output = Stdio::piped();
@@ -59,7 +64,8 @@ impl Namespace {
             let mut child = spawned.with_context(|| format!("starting {program}"))?;
             // If the program exits without reading its input, its error is reported below.
             let _unread = child.stdin.take().expect("stdin is piped").write_all(script.as_bytes());
-            let output = child.wait_with_output().with_context(|| format!("waiting for {program}"))?;
+            let output =
+                child.wait_with_output().with_context(|| format!("waiting for {program}"))?;
             let stderr = String::from_utf8_lossy(&output.stderr);
             ensure!(output.status.success(), "{program}: {} ({})", stderr.trim(), output.status);
             Ok(String::from_utf8_lossy(&output.stdout).into_owned())

@@ -18,16 +18,25 @@ const BRIDGE: &str = "bridge";
 
 pub(super) fn make_hub() -> anyhow::Result<Namespace> {
     let hub = Namespace::make()?;
-    hub.command("ip", &["-batch", "-"], &format!("link add name {BRIDGE} type bridge\nlink set dev {BRIDGE} up\n"))?;
+    hub.command(
+        "ip",
+        &["-batch", "-"],
+        &format!("link add name {BRIDGE} type bridge\nlink set dev {BRIDGE} up\n"),
+    )?;
     Ok(hub)
 }
 
 /// Connects a node to the bridge with a veth pair. The node's end is named `link`.
-pub(super) fn plug_in(hub: &Namespace, namespace: &Namespace, node: u16, link: &str) -> anyhow::Result<()> {
+pub(super) fn plug_in(
+    hub: &Namespace,
+    namespace: &Namespace,
+    node: u16,
+    link: &str,
+) -> anyhow::Result<()> {
     let there = namespace.path();
     let script = format!(
-        "link add name node-{node} type veth peer name {link} netns {there}\n\
-         link set dev node-{node} master {BRIDGE} up\n"
+        "link add name node-{node} type veth peer name {link} netns {there}\nlink set dev \
+         node-{node} master {BRIDGE} up\n"
     );
     hub.command("ip", &["-batch", "-"], &script).map(drop)
 }
@@ -48,7 +57,8 @@ impl LinkControl for Rules {
     /// Applies all changes for one receiver atomically.
     fn set(&self, directions: &[Direction], link_state: LinkState) -> anyhow::Result<()> {
         for (to, namespace) in &self.namespaces {
-            let senders = directions.iter().filter(|(_, receiver)| receiver == to).map(|(from, _)| *from);
+            let senders =
+                directions.iter().filter(|(_, receiver)| receiver == to).map(|(from, _)| *from);
             let mut script = String::new();
             for from in senders {
                 // Declare the table first, so that deleting it cannot fail.
@@ -57,7 +67,9 @@ impl LinkControl for Rules {
                 match link_state {
                     LinkState::Free => {}
                     LinkState::Cut => script.push_str(&cut(from)),
-                    LinkState::Reset | LinkState::Impaired(_) => bail!("the nftables back end can only cut links"),
+                    LinkState::Reset | LinkState::Impaired(_) => {
+                        bail!("the nftables back end can only cut links")
+                    }
                 }
             }
             if !script.is_empty() {
@@ -85,12 +97,8 @@ fn cut(from: u16) -> String {
     let table = table(from);
     let sender = address(from);
     format!(
-        "table inet {table} {{\n\
-         chain input {{\n\
-         type filter hook input priority 0; policy accept;\n\
-         ip saddr {sender} counter drop\n\
-         }}\n\
-         }}\n"
+        "table inet {table} {{\nchain input {{\ntype filter hook input priority 0; policy \
+         accept;\nip saddr {sender} counter drop\n}}\n}}\n"
     )
 }
 
@@ -98,7 +106,10 @@ fn cut(from: u16) -> String {
 /// (libnftables-json(5)).
 fn packets(ruleset: &Value, table: &str) -> u64 {
     let rules = ruleset["nftables"].as_array().into_iter().flatten().map(|object| &object["rule"]);
-    let statements = rules.filter(|rule| rule["table"] == table).filter_map(|rule| rule["expr"].as_array()).flatten();
+    let statements = rules
+        .filter(|rule| rule["table"] == table)
+        .filter_map(|rule| rule["expr"].as_array())
+        .flatten();
     statements.filter_map(|statement| statement["counter"]["packets"].as_u64()).sum()
 }
 

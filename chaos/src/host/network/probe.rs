@@ -28,7 +28,10 @@ pub fn probe(back_end: BackEnd, directory: &Path) -> anyhow::Result<()> {
     runtime.block_on(async {
         let journal = Journal::create(directory).context("creating the undo journal")?;
         let network = match back_end {
-            BackEnd::Proxies => Network::proxies(&[1, 2].map(|node| (node, ([127, 0, 0, 1], PORT).into())).into()).await?,
+            BackEnd::Proxies => {
+                Network::proxies(&[1, 2].map(|node| (node, ([127, 0, 0, 1], PORT).into())).into())
+                    .await?
+            }
             BackEnd::Switch => Network::switch(&[1, 2], 1, directory, journal)?,
             BackEnd::Nftables => Network::nftables(&[1, 2], directory, journal)?,
         };
@@ -64,6 +67,8 @@ async fn pass_and_cut(network: &Network) -> anyhow::Result<()> {
         }
         anyhow::Ok(())
     };
-    timeout(limits::PROBE_DEADLINE, is_cut).await.context("a packet on a cut link was not dropped")??;
+    timeout(limits::PROBE_DEADLINE, is_cut)
+        .await
+        .context("a packet on a cut link was not dropped")??;
     network.heal()
 }

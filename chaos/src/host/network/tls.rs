@@ -56,7 +56,10 @@ pub(crate) type Configs = [Arc<ClientConfig>; Role::ALL.len()];
 
 /// Trusts the CAs in the PEM text `authorities`, and presents `tls.crt` and `tls.key` of `folder`,
 /// if there is one.
-pub(crate) fn client_config(authorities: &str, folder: Option<&Path>) -> anyhow::Result<Arc<ClientConfig>> {
+pub(crate) fn client_config(
+    authorities: &str,
+    folder: Option<&Path>,
+) -> anyhow::Result<Arc<ClientConfig>> {
     let mut roots = RootCertStore::empty();
     // The parser skips a CA that does not start a line, as after `cat` or a byte order mark.
     let authorities = authorities.replace("-----BEGIN", "\n-----BEGIN");
@@ -65,14 +68,18 @@ pub(crate) fn client_config(authorities: &str, folder: Option<&Path>) -> anyhow:
     }
     anyhow::ensure!(!roots.is_empty(), "ca.crt holds no certificate");
     let provider = Arc::new(crypto_provider());
-    let builder =
-        ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions()?.with_root_certificates(roots);
+    let builder = ClientConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()?
+        .with_root_certificates(roots);
     let mut config = match folder {
         Some(folder) => {
-            let chain = CertificateDer::pem_file_iter(folder.join("tls.crt")).and_then(Iterator::collect);
+            let chain =
+                CertificateDer::pem_file_iter(folder.join("tls.crt")).and_then(Iterator::collect);
             let chain = chain.context("reading tls.crt")?;
             let key = PrivateKeyDer::from_pem_file(folder.join("tls.key"));
-            builder.with_client_auth_cert(chain, key.context("reading tls.key")?).context("using tls.crt with tls.key")?
+            builder
+                .with_client_auth_cert(chain, key.context("reading tls.key")?)
+                .context("using tls.crt with tls.key")?
         }
         None => builder.with_no_client_auth(),
     };
@@ -104,8 +111,15 @@ impl Identity {
     }
 
     /// One certificate for every kind of call. It is never renewed.
-    pub(crate) fn fixed(config: &Arc<ClientConfig>, server_name: Option<ServerName<'static>>) -> Self {
-        Self { role: Role::Admin, configs: watch::channel(Role::ALL.map(|_| Arc::clone(config))).1, server_name }
+    pub(crate) fn fixed(
+        config: &Arc<ClientConfig>,
+        server_name: Option<ServerName<'static>>,
+    ) -> Self {
+        Self {
+            role: Role::Admin,
+            configs: watch::channel(Role::ALL.map(|_| Arc::clone(config))).1,
+            server_name,
+        }
     }
 }
 
@@ -154,19 +168,28 @@ impl Connector {
     /// Connects to `host:port`, and verifies the server's certificate.
     pub(crate) async fn open(&self, address: &str) -> io::Result<Box<dyn Socket>> {
         let tcp = self.0.dial(address).await?;
-        let Some(Identity { role, configs, server_name }) = &self.0.identity else { return Ok(Box::new(tcp)) };
-        let host = address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
-        let name = server_name.clone().map_or_else(|| ServerName::try_from(host.to_owned()), Ok).map_err(io::Error::other)?;
+        let Some(Identity { role, configs, server_name }) = &self.0.identity else {
+            return Ok(Box::new(tcp));
+        };
+        let host =
+            address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
+        let name = server_name
+            .clone()
+            .map_or_else(|| ServerName::try_from(host.to_owned()), Ok)
+            .map_err(io::Error::other)?;
         let config = Arc::clone(&configs.borrow()[*role as usize]);
         // A port that speaks both prefers HTTP/2.
-        let protocols = if self.0.speaks_http1 { vec![HTTP1.to_vec()] } else { config.alpn_protocols.clone() };
+        let protocols =
+            if self.0.speaks_http1 { vec![HTTP1.to_vec()] } else { config.alpn_protocols.clone() };
         Ok(Box::new(TlsConnector::from(config).with_alpn(protocols).connect(name, tcp).await?))
     }
 
     /// Whether the server says that it does not trust the CA of the client's certificate. With TLS
     /// 1.3, it does so only after the handshake.
     pub(crate) async fn is_distrusted_by(&self, address: &str) -> bool {
-        let Err(error) = async { self.open(address).await?.read_u8().await }.await else { return false };
+        let Err(error) = async { self.open(address).await?.read_u8().await }.await else {
+            return false;
+        };
         let cause = error.get_ref().and_then(|cause| cause.downcast_ref());
         matches!(cause, Some(rustls::Error::AlertReceived(AlertDescription::UnknownCA)))
     }

@@ -34,17 +34,22 @@ pub(super) fn open(name: &str) -> io::Result<File> {
 
 /// As [`open`], but the kernel removes the interface and its routes when the file is closed.
 pub(super) fn open_temporary(name: &str) -> io::Result<File> {
-    let device = File::options().read(true).write(true).custom_flags(libc::O_NONBLOCK).open(DEVICE)?;
+    let device =
+        File::options().read(true).write(true).custom_flags(libc::O_NONBLOCK).open(DEVICE)?;
     // SAFETY: `ifreq` is plain data, for which all zeros is valid.
     let mut request: ifreq = unsafe { std::mem::zeroed() };
     if name.len() >= request.ifr_name.len() {
-        return Err(io::Error::new(io::ErrorKind::InvalidInput, format!("the interface name {name} is too long")));
+        return Err(io::Error::new(
+            io::ErrorKind::InvalidInput,
+            format!("the interface name {name} is too long"),
+        ));
     }
     for (at, byte) in request.ifr_name.iter_mut().zip(name.bytes()) {
         *at = c_char::from_ne_bytes([byte]);
     }
     // Raw packets, without a packet information prefix.
-    request.ifr_ifru.ifru_flags = i16::try_from(libc::IFF_TUN | libc::IFF_NO_PI).expect("the flags fit in 16 bits");
+    request.ifr_ifru.ifru_flags =
+        i16::try_from(libc::IFF_TUN | libc::IFF_NO_PI).expect("the flags fit in 16 bits");
     // SAFETY: the descriptor is open, and the kernel reads and writes this one structure.
     unsafe { call::set_interface(device.as_raw_fd(), (&raw mut request).cast::<i32>()) }?;
     Ok(device)

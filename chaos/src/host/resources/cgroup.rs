@@ -47,14 +47,20 @@ struct Tree {
 /// Neither the tool's own group nor an ancestor offers both controllers to its children.
 pub(super) fn parents() -> anyhow::Result<Parents> {
     let own = fs::read_to_string("/proc/self/cgroup").context("reading /proc/self/cgroup")?;
-    find(&trees()?, &own, |group| fs::read_to_string(group.join("cgroup.subtree_control")).unwrap_or_default())
+    find(&trees()?, &own, |group| {
+        fs::read_to_string(group.join("cgroup.subtree_control")).unwrap_or_default()
+    })
 }
 
 /// `passed_on` returns the controllers that a version 2 group enables for its children.
 fn find(trees: &[Tree], own: &str, passed_on: impl Fn(&Path) -> String) -> anyhow::Result<Parents> {
     let one = |controller: &str| {
-        let tree = trees.iter().find(|tree| tree.controllers.iter().any(|name| name == controller))?;
-        Some(own_group(tree, own_path(own, |names| names.split(',').any(|name| name == controller))?))
+        let tree =
+            trees.iter().find(|tree| tree.controllers.iter().any(|name| name == controller))?;
+        Some(own_group(
+            tree,
+            own_path(own, |names| names.split(',').any(|name| name == controller))?,
+        ))
     };
     if let Some(cpu) = one(CPU)
         && let Some(memory) = one(MEMORY)
@@ -72,7 +78,10 @@ fn find(trees: &[Tree], own: &str, passed_on: impl Fn(&Path) -> String) -> anyho
     let own = own_group(tree, path);
     let place = own.ancestors().take_while(|group| group.starts_with(&tree.at)).find(lets_through);
     let place = place.with_context(|| {
-        format!("no control group from {} upwards enables both cpu and memory for its children", own.display())
+        format!(
+            "no control group from {} upwards enables both cpu and memory for its children",
+            own.display()
+        )
     })?;
     Ok(Parents { version: Version::Two, cpu: place.to_owned(), memory: place.to_owned() })
 }
@@ -91,7 +100,10 @@ fn own_group(tree: &Tree, path: &Path) -> PathBuf {
 
 /// Both versions may be there at once.
 fn trees() -> io::Result<Vec<Tree>> {
-    Ok(mount_table()?.into_iter().filter_map(|mount| tree(mount.kind, mount.at, mount.root, &mount.options)).collect())
+    Ok(mount_table()?
+        .into_iter()
+        .filter_map(|mount| tree(mount.kind, mount.at, mount.root, &mount.options))
+        .collect())
 }
 
 fn tree(kind: String, at: PathBuf, root: PathBuf, options: &str) -> Option<Tree> {
@@ -100,7 +112,11 @@ fn tree(kind: String, at: PathBuf, root: PathBuf, options: &str) -> Option<Tree>
         "cgroup2" => Version::Two,
         _ => return None,
     };
-    let controllers = if version == Version::One { options.split(',').map(str::to_owned).collect() } else { Vec::new() };
+    let controllers = if version == Version::One {
+        options.split(',').map(str::to_owned).collect()
+    } else {
+        Vec::new()
+    };
     Some(Tree { version, at, root, controllers })
 }
 
@@ -140,7 +156,10 @@ mod tests {
         let place = PathBuf::from("/sys/fs/cgroup/user.slice");
         assert_eq!(places, Parents { version: Version::Two, cpu: place.clone(), memory: place });
         let error = find(&trees, own, |_| "pids\n".into()).unwrap_err();
-        assert!(error.to_string().contains("no control group from /sys/fs/cgroup/user.slice"), "{error}");
+        assert!(
+            error.to_string().contains("no control group from /sys/fs/cgroup/user.slice"),
+            "{error}"
+        );
         assert!(find(&[], own, |_| String::new()).is_err());
     }
 

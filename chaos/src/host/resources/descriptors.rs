@@ -9,8 +9,8 @@ use anyhow::Context;
 use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 
 /// Lets the process open only `spare` more descriptors; open ones are unaffected. Returns the new
-/// limit, for [`are_exhausted`]. The limit bounds descriptor numbers, and the kernel always assigns the
-/// lowest free one.
+/// limit, for [`are_exhausted`]. The limit bounds descriptor numbers, and the kernel always assigns
+/// the lowest free one.
 ///
 /// # Errors
 /// The process does not exist, or belongs to another user.
@@ -45,12 +45,14 @@ fn own() -> Rlimit {
 
 fn set(pid: u32, limit: Rlimit) -> anyhow::Result<()> {
     let process = i32::try_from(pid).ok().and_then(Pid::from_raw).context("invalid process id")?;
-    prlimit(Some(process), Resource::Nofile, limit).with_context(|| format!("limiting the descriptors of process {pid}"))?;
+    prlimit(Some(process), Resource::Nofile, limit)
+        .with_context(|| format!("limiting the descriptors of process {pid}"))?;
     Ok(())
 }
 
 pub(super) fn numbers(pid: u32) -> anyhow::Result<BTreeSet<u64>> {
-    let open = fs::read_dir(format!("/proc/{pid}/fd")).with_context(|| format!("listing the descriptors of process {pid}"))?;
+    let open = fs::read_dir(format!("/proc/{pid}/fd"))
+        .with_context(|| format!("listing the descriptors of process {pid}"))?;
     Ok(open.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect())
 }
 
@@ -64,7 +66,8 @@ mod tests {
     /// Starts a process and waits for its first output, after which its loader opens and closes no
     /// more files.
     fn idle_process() -> Child {
-        let mut child = Command::new("cat").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        let mut child =
+            Command::new("cat").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         child.stdin.as_mut().unwrap().write_all(b"\n").unwrap();
         child.stdout.as_mut().unwrap().read_exact(&mut [0]).unwrap();
         child
@@ -77,10 +80,15 @@ mod tests {
         let taken = numbers(pid).unwrap();
         let limit = limit_to_spare(pid, 2).unwrap();
         assert_eq!((0..limit).filter(|number| !taken.contains(number)).count(), 2);
-        assert!(!are_exhausted(pid, limit).unwrap() && are_exhausted(pid, limit_to_spare(pid, 0).unwrap()).unwrap());
+        assert!(
+            !are_exhausted(pid, limit).unwrap()
+                && are_exhausted(pid, limit_to_spare(pid, 0).unwrap()).unwrap()
+        );
         lift(pid).unwrap();
         let text = fs::read_to_string(format!("/proc/{pid}/limits")).unwrap();
-        let soft = text.lines().find_map(|line| line.strip_prefix("Max open files")?.split_whitespace().next()?.parse().ok());
+        let soft = text.lines().find_map(|line| {
+            line.strip_prefix("Max open files")?.split_whitespace().next()?.parse().ok()
+        });
         assert_eq!(soft, own().current);
         child.kill().unwrap();
         child.wait().unwrap();

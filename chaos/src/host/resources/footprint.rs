@@ -14,7 +14,13 @@ use crate::history::Footprint;
 pub fn of(pid: u32, data: &Path) -> Option<Footprint> {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
     let bytes = |name| {
-        let kib: u64 = status.lines().find_map(|line| line.strip_prefix(name))?.split_whitespace().next()?.parse().ok()?;
+        let kib: u64 = status
+            .lines()
+            .find_map(|line| line.strip_prefix(name))?
+            .split_whitespace()
+            .next()?
+            .parse()
+            .ok()?;
         Some(kib << 10)
     };
     let log_bytes = bytes_below(&data.join("log"));
@@ -39,8 +45,12 @@ pub fn bytes_below(folder: &Path) -> u64 {
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
             match entry.metadata() {
-                Ok(metadata) if metadata.is_dir() && metadata.dev() == device => folders.push(entry.path()),
-                Ok(metadata) if metadata.is_file() => drop(blocks.insert(metadata.ino(), metadata.blocks())),
+                Ok(metadata) if metadata.is_dir() && metadata.dev() == device => {
+                    folders.push(entry.path())
+                }
+                Ok(metadata) if metadata.is_file() => {
+                    drop(blocks.insert(metadata.ino(), metadata.blocks()))
+                }
                 _ => {}
             }
         }

@@ -46,7 +46,12 @@ impl ControlGroup {
     ///
     /// # Errors
     /// The process is not root, or the CPU and memory controllers are unavailable.
-    pub fn make(run: &Path, node: u16, cpu_share: Option<Share>, journal: Journal) -> anyhow::Result<Self> {
+    pub fn make(
+        run: &Path,
+        node: u16,
+        cpu_share: Option<Share>,
+        journal: Journal,
+    ) -> anyhow::Result<Self> {
         let places = cgroup::parents()?;
         let name = format!("{}-{node}", name_of(run));
         let cpu = places.cpu.join(&name);
@@ -54,7 +59,8 @@ impl ControlGroup {
         let group = Self { version: places.version, cpu, memory, cpu_share, journal };
         for at in group.directories() {
             group.journal.will(&undo(at)).context("writing the undo journal")?;
-            fs::create_dir(at).with_context(|| format!("creating the control group {}", at.display()))?;
+            fs::create_dir(at)
+                .with_context(|| format!("creating the control group {}", at.display()))?;
         }
         group.limit_cpu(None)?;
         Ok(group)
@@ -70,7 +76,9 @@ impl ControlGroup {
     /// # Errors
     /// The process has exited.
     pub fn take_in(&self, pid: u32) -> anyhow::Result<()> {
-        self.directories().into_iter().try_for_each(|at| write(&at.join("cgroup.procs"), &pid.to_string()))
+        self.directories()
+            .into_iter()
+            .try_for_each(|at| write(&at.join("cgroup.procs"), &pid.to_string()))
     }
 
     /// Limits the CPU to a share of one core. `None` restores the node's normal share.
@@ -79,8 +87,13 @@ impl ControlGroup {
     /// The system refuses.
     pub fn limit_cpu(&self, share_of_a_core: Option<Share>) -> anyhow::Result<()> {
         let (quota_us, period_us) = match (share_of_a_core, self.cpu_share) {
-            (Some(limit), _) => (Some(PERIOD_US * u64::from(limit.ppm()) / u64::from(Share::WHOLE)), PERIOD_US),
-            (None, Some(slow)) => (Some(SLOW_QUOTA_US), SLOW_QUOTA_US * u64::from(Share::WHOLE) / u64::from(slow.ppm())),
+            (Some(limit), _) => {
+                (Some(PERIOD_US * u64::from(limit.ppm()) / u64::from(Share::WHOLE)), PERIOD_US)
+            }
+            (None, Some(slow)) => (
+                Some(SLOW_QUOTA_US),
+                SLOW_QUOTA_US * u64::from(Share::WHOLE) / u64::from(slow.ppm()),
+            ),
             (None, None) => (None, PERIOD_US),
         };
         match (self.version, quota_us) {
@@ -90,7 +103,9 @@ impl ControlGroup {
                 write(&self.cpu.join("cpu.cfs_quota_us"), &quota_us.to_string())
             }
             (Version::Two, None) => write(&self.cpu.join("cpu.max"), &format!("max {period_us}")),
-            (Version::Two, Some(quota_us)) => write(&self.cpu.join("cpu.max"), &format!("{quota_us} {period_us}")),
+            (Version::Two, Some(quota_us)) => {
+                write(&self.cpu.join("cpu.max"), &format!("{quota_us} {period_us}"))
+            }
         }
     }
 
@@ -117,7 +132,9 @@ impl ControlGroup {
             return write(&at, if self.version == Version::One { "-1" } else { "max" });
         };
         match fs::write(&at, bytes.to_string()) {
-            Err(error) if error.raw_os_error() == Some(Errno::EBUSY as i32) => self.limit_to_current_usage(&at),
+            Err(error) if error.raw_os_error() == Some(Errno::EBUSY as i32) => {
+                self.limit_to_current_usage(&at)
+            }
             written => written.with_context(|| format!("writing {bytes} to {}", at.display())),
         }
     }
@@ -154,7 +171,8 @@ impl ControlGroup {
     /// # Errors
     /// The counter cannot be read.
     pub fn killed_for_memory(&self) -> anyhow::Result<u64> {
-        let file = if self.version == Version::One { "memory.oom_control" } else { "memory.events" };
+        let file =
+            if self.version == Version::One { "memory.oom_control" } else { "memory.events" };
         count(&self.memory.join(file), "oom_kill")
     }
 
@@ -195,7 +213,9 @@ fn read(at: &Path) -> anyhow::Result<String> {
 /// Reads a counter from a file with one name and number per line.
 fn count(at: &Path, name: &str) -> anyhow::Result<u64> {
     let text = read(at)?;
-    let number = text.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.trim().parse().ok());
+    let number = text
+        .lines()
+        .find_map(|line| line.strip_prefix(name)?.strip_prefix(' ')?.trim().parse().ok());
     number.with_context(|| format!("{} has no {name} counter", at.display()))
 }
 
@@ -226,16 +246,23 @@ mod tests {
     #[test]
     fn version_2_writes_cpu_max_and_memory_max() {
         let events = "low 0\nhigh 0\nmax 17\noom 3\noom_kill 2\noom_group_kill 0\n";
-        let (folder, group) = group(Version::Two, &[("memory.events", events), ("cpu.stat", "usage_usec 5\nnr_throttled 4\n")]);
+        let (folder, group) = group(
+            Version::Two,
+            &[("memory.events", events), ("cpu.stat", "usage_usec 5\nnr_throttled 4\n")],
+        );
         let said = |name: &str| fs::read_to_string(folder.path().join(name)).unwrap();
         group.limit_cpu(Some(Share::from_percent(10))).unwrap();
         group.limit_memory(Some(32 << 20)).unwrap();
         group.take_in(7).unwrap();
-        assert_eq!((said("cpu.max"), said("memory.max")), ("10000 100000".into(), "33554432".into()));
+        assert_eq!(
+            (said("cpu.max"), said("memory.max")),
+            ("10000 100000".into(), "33554432".into())
+        );
         assert_eq!(said("cgroup.procs"), "7");
         group.lift().unwrap();
         assert_eq!((said("cpu.max"), said("memory.max")), ("max 100000".into(), "max".into()));
-        let counts = (group.times_throttled(), group.times_short_of_memory(), group.killed_for_memory());
+        let counts =
+            (group.times_throttled(), group.times_short_of_memory(), group.killed_for_memory());
         assert_eq!((counts.0.unwrap(), counts.1.unwrap(), counts.2.unwrap()), (4, 17, 2));
     }
 
@@ -251,15 +278,25 @@ mod tests {
     #[test]
     fn version_1_writes_quota_and_byte_limit() {
         let control = "oom_kill_disable 0\nunder_oom 0\noom_kill 2\n";
-        let (folder, group) = group(Version::One, &[("memory.failcnt", "17\n"), ("memory.oom_control", control)]);
+        let (folder, group) =
+            group(Version::One, &[("memory.failcnt", "17\n"), ("memory.oom_control", control)]);
         let said = |name: &str| fs::read_to_string(folder.path().join(name)).unwrap();
         group.limit_cpu(Some(Share::from_percent(10))).unwrap();
         group.limit_memory(Some(32 << 20)).unwrap();
-        assert_eq!((said("cpu.cfs_period_us"), said("cpu.cfs_quota_us")), ("100000".into(), "10000".into()));
+        assert_eq!(
+            (said("cpu.cfs_period_us"), said("cpu.cfs_quota_us")),
+            ("100000".into(), "10000".into())
+        );
         assert_eq!(said("memory.limit_in_bytes"), "33554432");
         group.lift().unwrap();
-        assert_eq!((said("cpu.cfs_quota_us"), said("memory.limit_in_bytes")), ("-1".into(), "-1".into()));
-        assert_eq!((group.times_short_of_memory().unwrap(), group.killed_for_memory().unwrap()), (17, 2));
+        assert_eq!(
+            (said("cpu.cfs_quota_us"), said("memory.limit_in_bytes")),
+            ("-1".into(), "-1".into())
+        );
+        assert_eq!(
+            (group.times_short_of_memory().unwrap(), group.killed_for_memory().unwrap()),
+            (17, 2)
+        );
         assert!(group.times_throttled().is_err(), "there is no cpu.stat");
     }
 }

@@ -33,19 +33,24 @@ const OPEN_ONE_FILE: &str = "exec 3</dev/null; read gone";
 /// A limit cannot be set or has no effect, or the probe left something behind.
 pub fn groups(runs: &Path, tool: &Path) -> anyhow::Result<()> {
     probe::within(runs, tool, |folder, journal, _| {
-        let group = ControlGroup::make(folder, 1, None, journal.clone()).context("creating a control group")?;
+        let group = ControlGroup::make(folder, 1, None, journal.clone())
+            .context("creating a control group")?;
         let mut busy = WaitingProcess::start(BUSY_LOOP, folder, journal)?;
         group.take_in(busy.pid())?;
         group.limit_cpu(Some(Share::from_percent(10))).context("limiting the CPU")?;
         busy.go()?;
-        wait_for_effect("a process that exceeded its CPU limit was not throttled", || Ok(group.times_throttled()? > 0))?;
+        wait_for_effect("a process that exceeded its CPU limit was not throttled", || {
+            Ok(group.times_throttled()? > 0)
+        })?;
         drop(busy);
         group.lift()?;
         let mut greedy = WaitingProcess::start(MEMORY_HOG, folder, journal)?;
         group.take_in(greedy.pid())?;
         group.limit_memory(Some(MEMORY_BYTES)).context("limiting memory")?;
         greedy.go()?;
-        wait_for_effect("a process that exceeded its memory limit was not killed", || Ok(group.killed_for_memory()? > 0))
+        wait_for_effect("a process that exceeded its memory limit was not killed", || {
+            Ok(group.killed_for_memory()? > 0)
+        })
     })
 }
 
@@ -59,11 +64,16 @@ pub fn descriptors(runs: &Path, tool: &Path) -> anyhow::Result<()> {
         limit_to_spare(curious.pid(), 0)?;
         curious.go()?;
         // The shell exits when a redirection fails.
-        wait_for_effect("a process opened more descriptors than its limit allows", || Ok(curious.0.try_wait()?.is_some()))
+        wait_for_effect("a process opened more descriptors than its limit allows", || {
+            Ok(curious.0.try_wait()?.is_some())
+        })
     })
 }
 
-fn wait_for_effect(else_why: &str, has_effect: impl FnMut() -> anyhow::Result<bool>) -> anyhow::Result<()> {
+fn wait_for_effect(
+    else_why: &str,
+    has_effect: impl FnMut() -> anyhow::Result<bool>,
+) -> anyhow::Result<()> {
     wait_for_effect_within(limits::PROBE_LIMIT_TIMEOUT, else_why, has_effect)
 }
 
@@ -89,10 +99,18 @@ impl WaitingProcess {
         command.args(["-c", &format!("echo; read go; {script}")]).current_dir(folder);
         command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
         let mut gated = Self(command.spawn().context("starting sh")?);
-        journal.will(&Undo::Kill(ProcessIdentity::of(gated.pid())?)).context("writing the undo journal")?;
+        journal
+            .will(&Undo::Kill(ProcessIdentity::of(gated.pid())?))
+            .context("writing the undo journal")?;
         // Wait for its first output. Until then its loader opens and closes files, and a limit that
         // counted those would leave it spare descriptors.
-        gated.0.stdout.as_mut().expect("stdout is piped").read_exact(&mut [0]).context("sh has exited")?;
+        gated
+            .0
+            .stdout
+            .as_mut()
+            .expect("stdout is piped")
+            .read_exact(&mut [0])
+            .context("sh has exited")?;
         Ok(gated)
     }
 
@@ -126,9 +144,12 @@ mod tests {
             Ok(looks.get() == nth)
         };
         assert!(wait_for_effect("never", || nth(3)).is_ok());
-        let error =
-            wait_for_effect_within(Duration::ZERO, "a process that exceeded its CPU limit was not throttled", || Ok(false))
-                .unwrap_err();
+        let error = wait_for_effect_within(
+            Duration::ZERO,
+            "a process that exceeded its CPU limit was not throttled",
+            || Ok(false),
+        )
+        .unwrap_err();
         assert!(error.to_string().contains("was not throttled"), "{error}");
     }
 }

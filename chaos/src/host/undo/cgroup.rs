@@ -90,7 +90,9 @@ fn is_in_a_tree(group: &Path) -> io::Result<bool> {
 
 /// Returns the mount points of all cgroup hierarchies, of either version.
 fn trees() -> io::Result<Vec<PathBuf>> {
-    let trees = mount_table()?.into_iter().filter(|mount| matches!(mount.kind.as_str(), "cgroup" | "cgroup2"));
+    let trees = mount_table()?
+        .into_iter()
+        .filter(|mount| matches!(mount.kind.as_str(), "cgroup" | "cgroup2"));
     Ok(trees.map(|mount| mount.at).collect())
 }
 
@@ -100,7 +102,10 @@ mod tests {
 
     #[test]
     fn other_file_systems_have_no_groups() {
-        assert!(!is_in_a_tree(Path::new("/tmp/drill-1")).unwrap() && !is_in_a_tree(Path::new("/")).unwrap());
+        assert!(
+            !is_in_a_tree(Path::new("/tmp/drill-1")).unwrap()
+                && !is_in_a_tree(Path::new("/")).unwrap()
+        );
         assert_eq!(groups_named("no group is named so").unwrap(), BTreeSet::new());
     }
 
@@ -109,7 +114,10 @@ mod tests {
         let groups = |group: &str| format!("4:memory:/jobs/{group}\n1:cpu:/\n0::/\n");
         assert!(names_a_group(&groups("drill-0123456789-2"), "drill-0123456789-"));
         assert!(names_a_group("0::/user.slice/drill-0123456789-2/below\n", "drill-0123456789-"));
-        assert!(!names_a_group(&groups("drill-9876543210-2"), "drill-0123456789-") && !names_a_group("", "drill-"));
+        assert!(
+            !names_a_group(&groups("drill-9876543210-2"), "drill-0123456789-")
+                && !names_a_group("", "drill-")
+        );
         assert!(!is_in_a_group_of(Path::new("/runs/none"), std::process::id()));
     }
 
@@ -122,7 +130,10 @@ mod tests {
         fs::create_dir(&named_alike).unwrap();
         for at in [&other, &named_alike] {
             assert!(
-                remove_of(folder.path(), at).unwrap_err().to_string().contains("it does not belong to"),
+                remove_of(folder.path(), at)
+                    .unwrap_err()
+                    .to_string()
+                    .contains("it does not belong to"),
                 "{}",
                 at.display()
             );

@@ -64,7 +64,9 @@ impl ConfirmedCommands {
     /// As [`Undo::execute`], with the calls that stand for command lines.
     pub(super) fn execute(&self, undo: &Undo, folder: &Path) -> anyhow::Result<bool> {
         let Undo::Recall(recall) = undo else { return undo.execute(folder) };
-        let Some(Some(Call(call))) = self.0.get(&recall.command) else { return undo.execute(folder) };
+        let Some(Some(Call(call))) = self.0.get(&recall.command) else {
+            return undo.execute(folder);
+        };
         call.0()?;
         journal::record_done(folder, undo).map(|()| true)
     }
@@ -74,7 +76,10 @@ impl ConfirmedCommands {
         let Undo::Recall(UndoCommand { what, command }) = undo else { return None };
         let line = command.join(" ");
         (!self.0.contains_key(command)).then(|| {
-            format!("{what}: `{line}` is run only if `heal --cluster FILE` names the unchanged cluster file that it came from")
+            format!(
+                "{what}: `{line}` is run only if `heal --cluster FILE` names the unchanged \
+                 cluster file that it came from"
+            )
         })
     }
 }
@@ -92,8 +97,14 @@ impl UndoCommand {
         let line = self.command.join(" ");
         let [program, arguments @ ..] = &self.command[..] else { bail!("the command is empty") };
         let mut command = Command::new(program);
-        command.args(arguments).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).process_group(0);
-        let mut child = command.spawn().with_context(|| format!("starting the command `{line}`"))?;
+        command
+            .args(arguments)
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .process_group(0);
+        let mut child =
+            command.spawn().with_context(|| format!("starting the command `{line}`"))?;
         let end = Instant::now() + limits::COMMAND_DEADLINE;
         loop {
             if let Some(status) = child.try_wait()? {
@@ -104,7 +115,10 @@ impl UndoCommand {
                 // It may have ended in this moment.
                 let _ended = child.kill();
                 child.wait()?;
-                bail!("the command `{line}` did not finish within {} s", limits::COMMAND_DEADLINE.as_secs());
+                bail!(
+                    "the command `{line}` did not finish within {} s",
+                    limits::COMMAND_DEADLINE.as_secs()
+                );
             }
             sleep(POLL_INTERVAL);
         }
@@ -122,7 +136,9 @@ mod tests {
         let root = folder.path();
         let journal = Journal::create(root).unwrap();
         let recall = |name: &str| {
-            let command = ["sh", "-c", &format!("echo >> {}", root.join(name).display())].map(str::to_owned).to_vec();
+            let command = ["sh", "-c", &format!("echo >> {}", root.join(name).display())]
+                .map(str::to_owned)
+                .to_vec();
             UndoCommand { what: format!("the pause of node {name}"), command }
         };
         let known = recall("1");
@@ -132,10 +148,17 @@ mod tests {
         let confirmed = ConfirmedCommands::from_iter([known.command.clone()]);
         let healed = heal(root, Duration::ZERO, &confirmed).unwrap();
         assert_eq!(healed.undone, ["the pause of node 1"]);
-        assert!(healed.left.len() == 1 && healed.left[0].contains("only if `heal --cluster FILE` names"), "{healed:?}");
+        assert!(
+            healed.left.len() == 1
+                && healed.left[0].contains("only if `heal --cluster FILE` names"),
+            "{healed:?}"
+        );
         let confirmed = ConfirmedCommands::from_iter([known.command, strange.command]);
         let healed = heal(root, Duration::ZERO, &confirmed).unwrap();
-        assert_eq!((healed.undone, healed.left), (vec!["the pause of node 2".to_owned()], Vec::new()));
+        assert_eq!(
+            (healed.undone, healed.left),
+            (vec!["the pause of node 2".to_owned()], Vec::new())
+        );
         let times = |name: &str| std::fs::read_to_string(root.join(name)).unwrap().lines().count();
         assert_eq!((times("1"), times("2")), (1, 1));
     }

@@ -99,11 +99,16 @@ fn lines(folder: &Path) -> anyhow::Result<Lines> {
         Err(error) => return Err(error).with_context(|| format!("reading {}", path.display())),
     };
     let mut lines = Lines::default();
-    for line in complete_lines(&bytes).split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
+    for line in complete_lines(&bytes).split(|byte| *byte == b'\n').filter(|line| !line.is_empty())
+    {
         match serde_json::from_slice(line) {
             Ok(line) => lines.read.push(line),
             Err(error) => {
-                lines.unreadable.push(format!("{}: {error}: {}", path.display(), String::from_utf8_lossy(line)));
+                lines.unreadable.push(format!(
+                    "{}: {error}: {}",
+                    path.display(),
+                    String::from_utf8_lossy(line)
+                ));
             }
         }
     }
@@ -156,7 +161,11 @@ pub fn unreadable(folder: &Path) -> anyhow::Result<Vec<String>> {
 /// The journal cannot be read, or its readable lines do not name the owner.
 pub fn is_run_active(folder: &Path) -> anyhow::Result<bool> {
     let lines = lines(folder)?;
-    let mut tools = lines.read.iter().filter_map(|line| if let Line::Tool(tool) = line { Some(tool) } else { None }).peekable();
+    let mut tools = lines
+        .read
+        .iter()
+        .filter_map(|line| if let Line::Tool(tool) = line { Some(tool) } else { None })
+        .peekable();
     if tools.peek().is_none() && !lines.unreadable.is_empty() {
         bail!("cannot determine which process owns the run: {}", lines.unreadable.join("; "));
     }
@@ -173,7 +182,12 @@ mod tests {
         let journal = Journal::create(folder.path()).unwrap();
         let undo = Undo::Unmount { at: "/mnt/one".into() };
         journal.will(&undo).unwrap();
-        File::options().append(true).open(folder.path().join(FILE)).unwrap().write_all(b"{\"will\":{\"thaw\":").unwrap();
+        File::options()
+            .append(true)
+            .open(folder.path().join(FILE))
+            .unwrap()
+            .write_all(b"{\"will\":{\"thaw\":")
+            .unwrap();
         assert_eq!(pending(folder.path()).unwrap(), BTreeSet::from([undo]));
         assert!(is_run_active(folder.path()).unwrap(), "this process made it");
     }
@@ -189,8 +203,16 @@ mod tests {
         bytes.extend(b"{\"will\":{\"unm\xff\0\n");
         std::fs::write(&path, bytes).unwrap();
         let more = serde_json::to_string(&Line::Will(undo("/mnt/two"))).unwrap();
-        File::options().append(true).open(&path).unwrap().write_all(format!("{more}\n").as_bytes()).unwrap();
-        assert_eq!(pending(folder.path()).unwrap(), BTreeSet::from([undo("/mnt/one"), undo("/mnt/two")]));
+        File::options()
+            .append(true)
+            .open(&path)
+            .unwrap()
+            .write_all(format!("{more}\n").as_bytes())
+            .unwrap();
+        assert_eq!(
+            pending(folder.path()).unwrap(),
+            BTreeSet::from([undo("/mnt/one"), undo("/mnt/two")])
+        );
         assert_eq!(unreadable(folder.path()).unwrap().len(), 1);
         assert!(is_run_active(folder.path()).unwrap());
         std::fs::write(&path, format!("damaged\n{more}\n")).unwrap();
@@ -202,7 +224,12 @@ mod tests {
     fn failed_write_does_not_corrupt_next_line() {
         let folder = tempfile::tempdir().unwrap();
         let journal = Journal::create(folder.path()).unwrap();
-        File::options().append(true).open(folder.path().join(FILE)).unwrap().write_all(b"{\"will\":{\"thaw\":").unwrap();
+        File::options()
+            .append(true)
+            .open(folder.path().join(FILE))
+            .unwrap()
+            .write_all(b"{\"will\":{\"thaw\":")
+            .unwrap();
         let undo = Undo::Unmount { at: "/mnt/one".into() };
         journal.will(&undo).unwrap();
         assert_eq!(pending(folder.path()).unwrap(), BTreeSet::from([undo]));
@@ -212,6 +239,8 @@ mod tests {
     #[test]
     fn folder_without_journal_has_nothing_to_undo() {
         let folder = tempfile::tempdir().unwrap();
-        assert!(pending(folder.path()).unwrap().is_empty() && !is_run_active(folder.path()).unwrap());
+        assert!(
+            pending(folder.path()).unwrap().is_empty() && !is_run_active(folder.path()).unwrap()
+        );
     }
 }

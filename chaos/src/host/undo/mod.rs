@@ -81,10 +81,14 @@ impl Undo {
             Self::Kill(process) => process::kill(process, folder, limits::KILL_DEADLINE),
             Self::Discard { at } => wiped_disk::discard(folder, at),
             Self::Thaw { at } | Self::Unmount { at } if !is_mounted(at)? => Ok(false),
-            Self::Thaw { at } | Self::Unmount { at } if !at.starts_with(folder) => bail!("it is not in {}", folder.display()),
+            Self::Thaw { at } | Self::Unmount { at } if !at.starts_with(folder) => {
+                bail!("it is not in {}", folder.display())
+            }
             Self::Thaw { at } => Ok(ioctl::thaw(at).map(|()| true)?),
             Self::Unmount { at } => mount::unmount(at),
-            Self::Namespaces { link } => namespace::wait_empty(link, limits::KILL_DEADLINE).map(|()| false),
+            Self::Namespaces { link } => {
+                namespace::wait_empty(link, limits::KILL_DEADLINE).map(|()| false)
+            }
             Self::Group { at } => cgroup::remove_of(folder, at),
             Self::Recall(recall) => {
                 recall.run()?;
@@ -134,7 +138,11 @@ pub struct Healed {
 ///
 /// # Errors
 /// The journal exists but cannot be read, or the machine cannot be scanned.
-pub fn heal(folder: &Path, quiet: Duration, confirmed: &ConfirmedCommands) -> anyhow::Result<Healed> {
+pub fn heal(
+    folder: &Path,
+    quiet: Duration,
+    confirmed: &ConfirmedCommands,
+) -> anyhow::Result<Healed> {
     let folder = match folder.canonicalize() {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Healed::default()),
         found => found?,
@@ -172,7 +180,12 @@ fn heal_once(folder: &Path, confirmed: &ConfirmedCommands) -> anyhow::Result<Hea
     let mut healed = Healed::default();
     let mut undos = pending(folder)?;
     // Include processes that the tool was killed too early to record.
-    undos.extend(scan::processes_of(folder)?.into_iter().filter_map(|pid| ProcessIdentity::of(pid).ok()).map(Undo::Kill));
+    undos.extend(
+        scan::processes_of(folder)?
+            .into_iter()
+            .filter_map(|pid| ProcessIdentity::of(pid).ok())
+            .map(Undo::Kill),
+    );
     // Unconfirmed commands are reported at the end.
     for undo in undos.into_iter().filter(|undo| confirmed.refusal(undo).is_none()) {
         match confirmed.execute(&undo, folder) {
@@ -251,10 +264,15 @@ mod tests {
         let mut in_folder = sleep_in(&root);
         let mut other = sleep_in(elsewhere.path());
         let soon = Duration::from_millis(50);
-        let error = process::kill(&ProcessIdentity::of(other.id()).unwrap(), &root, soon).unwrap_err();
+        let error =
+            process::kill(&ProcessIdentity::of(other.id()).unwrap(), &root, soon).unwrap_err();
         assert!(error.to_string().contains("does not appear to belong to the run"), "{error}");
-        let ambiguous = ProcessIdentity { started: None, ..ProcessIdentity::of(in_folder.id()).unwrap() };
-        assert!(process::kill(&ambiguous, &root, soon).is_ok_and(|was_there| !was_there), "another may have its number by now");
+        let ambiguous =
+            ProcessIdentity { started: None, ..ProcessIdentity::of(in_folder.id()).unwrap() };
+        assert!(
+            process::kill(&ambiguous, &root, soon).is_ok_and(|was_there| !was_there),
+            "another may have its number by now"
+        );
         for undo in [Undo::Thaw { at: "/proc".into() }, Undo::Unmount { at: "/proc".into() }] {
             let error = undo.execute(&root).unwrap_err();
             assert!(error.to_string().contains("it is not in"), "{error}");
@@ -277,13 +295,30 @@ mod tests {
         let root = folder.path().canonicalize().unwrap();
         std::fs::write(root.join("node"), "read line\n").unwrap();
         let waits = |name: &str, arguments: &[&OsStr]| {
-            Command::new("sh").arg0(name).args(arguments).current_dir("/").stdin(Stdio::piped()).spawn().unwrap()
+            Command::new("sh")
+                .arg0(name)
+                .args(arguments)
+                .current_dir("/")
+                .stdin(Stdio::piped())
+                .spawn()
+                .unwrap()
         };
         let node_file = root.join("nodes/node-1/node.toml");
         let mount = waits("mount", &[OsStr::new("-c"), OsStr::new("read line"), root.as_os_str()]);
-        let node = Command::new("sh").arg("node").arg(node_file).current_dir(&root).stdin(Stdio::piped()).spawn().unwrap();
+        let node = Command::new("sh")
+            .arg("node")
+            .arg(node_file)
+            .current_dir(&root)
+            .stdin(Stdio::piped())
+            .spawn()
+            .unwrap();
         std::fs::write(root.join("member"), "read line\n").unwrap();
-        let member = Command::new("sh").arg("member").current_dir(&root).stdin(Stdio::piped()).spawn().unwrap();
+        let member = Command::new("sh")
+            .arg("member")
+            .current_dir(&root)
+            .stdin(Stdio::piped())
+            .spawn()
+            .unwrap();
         let mut children = [mount, node, member];
         // A process has its arguments a moment after it was started.
         while scan::processes_of(&root).unwrap().len() < children.len() {
@@ -305,7 +340,14 @@ mod tests {
         let group = Undo::Group { at: at.clone() };
         let discard = Undo::Discard { at: at.clone() };
         let thaw = Undo::Thaw { at };
-        let mut undos = [group.clone(), namespaces.clone(), unmount.clone(), discard.clone(), kill.clone(), thaw.clone()];
+        let mut undos = [
+            group.clone(),
+            namespaces.clone(),
+            unmount.clone(),
+            discard.clone(),
+            kill.clone(),
+            thaw.clone(),
+        ];
         undos.sort();
         assert_eq!(undos, [thaw, kill, discard, unmount, namespaces, group]);
     }

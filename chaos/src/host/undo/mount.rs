@@ -39,7 +39,10 @@ fn unmount_copies(at: &Path) -> io::Result<()> {
 }
 
 /// Runs a file system tool. If it fails, the error includes its standard error.
-pub(in crate::host) fn command(program: &str, arguments: &[&dyn AsRef<std::ffi::OsStr>]) -> anyhow::Result<()> {
+pub(in crate::host) fn command(
+    program: &str,
+    arguments: &[&dyn AsRef<std::ffi::OsStr>],
+) -> anyhow::Result<()> {
     let output = Command::new(program)
         .args(arguments.iter().map(|argument| (*argument).as_ref()))
         .stdin(Stdio::null())

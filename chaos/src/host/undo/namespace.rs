@@ -25,7 +25,8 @@ pub(super) fn processes_with_interface(link: &str) -> io::Result<Vec<u32>> {
 pub(super) fn has_interface(pid: u32, link: &str) -> bool {
     // proc_pid_net(5): each interface has a line that starts with its name. The file is unreadable
     // once the process has exited.
-    let is_link = |line: &str| line.trim_start().strip_prefix(link).is_some_and(|rest| rest.starts_with(':'));
+    let is_link =
+        |line: &str| line.trim_start().strip_prefix(link).is_some_and(|rest| rest.starts_with(':'));
     fs::read_to_string(format!("/proc/{pid}/net/dev")).is_ok_and(|table| table.lines().any(is_link))
 }
 
@@ -55,7 +56,10 @@ mod tests {
     #[test]
     fn interface_is_matched_by_its_full_name() {
         let me = std::process::id();
-        assert_eq!(processes_with_interface("lo").unwrap().contains(&me), cfg!(target_os = "linux"));
+        assert_eq!(
+            processes_with_interface("lo").unwrap().contains(&me),
+            cfg!(target_os = "linux")
+        );
         assert!(!processes_with_interface("l").unwrap().contains(&me));
         assert!(wait_empty("l", Duration::ZERO).is_ok());
     }

@@ -39,7 +39,8 @@ fn started(pid: u32) -> io::Result<Option<u64>> {
         return Ok(None);
     }
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat"))?;
-    // The second field is the program's name in brackets, and may have brackets and blanks of its own.
+    // The second field is the program's name in brackets, and may have brackets and blanks of its
+    // own.
     let behind_name = stat.rfind(')').map_or("", |end| &stat[end + 1..]);
     Ok(behind_name.split_whitespace().nth(19).and_then(|ticks| ticks.parse().ok()))
 }
@@ -51,7 +52,10 @@ pub fn is_alive(process: &ProcessIdentity) -> bool {
         Ok(None) => pid_of(process).is_ok_and(|pid| signal(pid, None) != Err(Errno::ESRCH)),
         Ok(now) => now == process.started,
         // A process that cannot be inspected is assumed to exist. One that is exiting gives ESRCH.
-        Err(error) => error.kind() != io::ErrorKind::NotFound && error.raw_os_error() != Some(Errno::ESRCH as i32),
+        Err(error) => {
+            error.kind() != io::ErrorKind::NotFound
+                && error.raw_os_error() != Some(Errno::ESRCH as i32)
+        }
     }
 }
 
@@ -93,7 +97,11 @@ impl Ownership {
 /// # Errors
 /// The process is still running after `deadline`, or may not belong to the run and was therefore
 /// not killed.
-pub(super) fn kill(process: &ProcessIdentity, folder: &Path, deadline: Duration) -> anyhow::Result<bool> {
+pub(super) fn kill(
+    process: &ProcessIdentity,
+    folder: &Path,
+    deadline: Duration,
+) -> anyhow::Result<bool> {
     let begun = Instant::now();
     let mut was_there = false;
     while is_running(process) {
@@ -117,7 +125,8 @@ pub(super) fn kill(process: &ProcessIdentity, folder: &Path, deadline: Duration)
 /// open, and their file system is in use.
 fn has_ended(pid: u32) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
-    let is_zombie = stat.rfind(')').is_some_and(|end| stat[end + 1..].trim_start().starts_with('Z'));
+    let is_zombie =
+        stat.rfind(')').is_some_and(|end| stat[end + 1..].trim_start().starts_with('Z'));
     is_zombie && std::fs::read_dir(format!("/proc/{pid}/task")).map_or(0, Iterator::count) <= 1
 }
 
@@ -146,11 +155,19 @@ mod tests {
         let program = folder.path().join("ending");
         // There is a compiler: rustc links with it.
         let mut compiler = Command::new("cc");
-        let mut compiler =
-            compiler.args(["-x", "c", "-pthread", "-", "-o"]).arg(&program).stdin(Stdio::piped()).spawn().unwrap();
+        let mut compiler = compiler
+            .args(["-x", "c", "-pthread", "-", "-o"])
+            .arg(&program)
+            .stdin(Stdio::piped())
+            .spawn()
+            .unwrap();
         compiler.stdin.take().unwrap().write_all(ENDING.as_bytes()).unwrap();
         assert!(compiler.wait().unwrap().success());
-        let mut child = Command::new(&program).current_dir(folder.path()).stdin(Stdio::piped()).spawn().unwrap();
+        let mut child = Command::new(&program)
+            .current_dir(folder.path())
+            .stdin(Stdio::piped())
+            .spawn()
+            .unwrap();
         let process = ProcessIdentity::of(child.id()).unwrap();
         while Ownership::of(&process, folder.path()) == Ownership::Ours {
             std::thread::yield_now();

@@ -21,16 +21,29 @@ pub fn scan(folder: &Path) -> io::Result<Vec<String>> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
         found => found?,
     };
-    let mounts = mounts()?.into_iter().filter(|at| at.starts_with(&folder)).map(|at| format!("the mount {}", at.display()));
+    let mounts = mounts()?
+        .into_iter()
+        .filter(|at| at.starts_with(&folder))
+        .map(|at| format!("the mount {}", at.display()));
     let loops = loop_files()?.into_iter().filter(|file| file.starts_with(&folder));
     let loops = loops.map(|file| format!("the loop device of {}", file.display()));
     let processes = processes_of(&folder)?.into_iter().map(|pid| format!("process {pid}"));
     let namespaces = namespace::processes_with_interface(&name_of(&folder))?;
-    let namespaces = namespaces.into_iter().map(|pid| format!("the network namespace of process {pid}"));
-    let groups = cgroup::groups_of(&folder)?.into_iter().map(|at| format!("the control group {}", at.display()));
-    let emptied =
-        wiped_disk::interrupted_wipes(&folder)?.into_iter().map(|at| format!("the remains of a lost disk, {}", at.display()));
-    Ok(mounts.chain(loops).chain(processes).chain(emptied).chain(namespaces).chain(groups).collect())
+    let namespaces =
+        namespaces.into_iter().map(|pid| format!("the network namespace of process {pid}"));
+    let groups = cgroup::groups_of(&folder)?
+        .into_iter()
+        .map(|at| format!("the control group {}", at.display()));
+    let emptied = wiped_disk::interrupted_wipes(&folder)?
+        .into_iter()
+        .map(|at| format!("the remains of a lost disk, {}", at.display()));
+    Ok(mounts
+        .chain(loops)
+        .chain(processes)
+        .chain(emptied)
+        .chain(namespaces)
+        .chain(groups)
+        .collect())
 }
 
 /// # Errors
@@ -65,7 +78,8 @@ pub(crate) fn mount_table() -> io::Result<Vec<Mount>> {
     Ok(table.split(|byte| *byte == b'\n').filter_map(mount).collect())
 }
 
-/// proc_pid_mountinfo(5): root and mount point are fields 4 and 5, type and options stand behind a hyphen.
+/// proc_pid_mountinfo(5): root and mount point are fields 4 and 5, type and options stand behind a
+/// hyphen.
 fn mount(line: &[u8]) -> Option<Mount> {
     let mut words = line.split(|byte| *byte == b' ').map(unescaped);
     let root = path(words.nth(3)?);
@@ -103,7 +117,11 @@ fn loop_files() -> io::Result<Vec<PathBuf>> {
         devices => devices?,
     };
     let file = |device: fs::DirEntry| fs::read(device.path().join("loop/backing_file")).ok();
-    Ok(devices.flatten().filter_map(file).map(|file| path(file.strip_suffix(b"\n").unwrap_or(&file).to_vec())).collect())
+    Ok(devices
+        .flatten()
+        .filter_map(file)
+        .map(|file| path(file.strip_suffix(b"\n").unwrap_or(&file).to_vec()))
+        .collect())
 }
 
 pub(super) fn pids() -> io::Result<impl Iterator<Item = u32>> {
@@ -111,12 +129,17 @@ pub(super) fn pids() -> io::Result<impl Iterator<Item = u32>> {
         Err(_) if !cfg!(target_os = "linux") => None,
         processes => Some(processes?),
     };
-    Ok(processes.into_iter().flatten().flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()))
+    Ok(processes
+        .into_iter()
+        .flatten()
+        .flatten()
+        .filter_map(|entry| entry.file_name().to_str()?.parse().ok()))
 }
 
 /// Returns the processes that the tool started for the run in `folder`, except the watchdog.
 pub(super) fn processes_of(folder: &Path) -> io::Result<Vec<u32>> {
-    let is_its = |pid: &u32| is_started_for(folder, &command_line(*pid)) || is_a_command_in(folder, *pid);
+    let is_its =
+        |pid: &u32| is_started_for(folder, &command_line(*pid)) || is_a_command_in(folder, *pid);
     Ok(pids()?.filter(is_its).collect())
 }
 
@@ -129,15 +152,20 @@ pub(super) fn command_line(pid: u32) -> Vec<u8> {
 /// may also name the folder.
 fn is_started_for(folder: &Path, command_line: &[u8]) -> bool {
     let mut words = command_line.split(|byte| *byte == 0);
-    let is_ours = matches!((words.next(), words.next()), (Some(b"mount" | b"mkfs.ext4"), _) | (_, Some(b"node")));
+    let is_ours = matches!(
+        (words.next(), words.next()),
+        (Some(b"mount" | b"mkfs.ext4"), _) | (_, Some(b"node"))
+    );
     is_ours && names(folder, command_line)
 }
 
 /// Matches a sealer, its workers, and a `member` command that the tool runs as an operator would.
 /// They name no file of the run, but run in its folder.
 fn is_a_command_in(folder: &Path, pid: u32) -> bool {
-    matches!(command_line(pid).split(|byte| *byte == 0).nth(1), Some(b"member" | b"sealer" | b"sealer-worker"))
-        && works_in(folder, pid)
+    matches!(
+        command_line(pid).split(|byte| *byte == 0).nth(1),
+        Some(b"member" | b"sealer" | b"sealer-worker")
+    ) && works_in(folder, pid)
 }
 
 fn works_in(folder: &Path, pid: u32) -> bool {
@@ -145,7 +173,9 @@ fn works_in(folder: &Path, pid: u32) -> bool {
 }
 
 fn names(folder: &Path, command_line: &[u8]) -> bool {
-    command_line.split(|byte| *byte == 0).any(|word| Path::new(OsStr::from_bytes(word)).starts_with(folder))
+    command_line
+        .split(|byte| *byte == 0)
+        .any(|word| Path::new(OsStr::from_bytes(word)).starts_with(folder))
 }
 
 /// It names the folder, works in it, or is in a network namespace or a control group of the run.
@@ -180,7 +210,10 @@ mod tests {
         assert!(is_started_for(Path::new("/drills/run2"), line));
         assert!(!is_started_for(Path::new("/drills/run"), line));
         assert!(
-            !is_started_for(Path::new("/drills/run2"), b"less\0/drills/run2/nodes/node-1/stderr.log\0"),
+            !is_started_for(
+                Path::new("/drills/run2"),
+                b"less\0/drills/run2/nodes/node-1/stderr.log\0"
+            ),
             "a pager is not a process of the run"
         );
     }

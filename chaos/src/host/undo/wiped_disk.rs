@@ -24,7 +24,9 @@ pub(crate) fn wipe(data: &Path, journal: &Journal) -> anyhow::Result<()> {
     match fs::rename(data, &at) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => {}
         renamed => {
-            renamed.and_then(|()| fs::remove_dir_all(&at)).with_context(|| format!("wiping {}", data.display()))?;
+            renamed
+                .and_then(|()| fs::remove_dir_all(&at))
+                .with_context(|| format!("wiping {}", data.display()))?;
         }
     }
     journal.done(&undo).context("writing the undo journal")
@@ -40,7 +42,8 @@ pub(super) fn discard(folder: &Path, at: &Path) -> anyhow::Result<bool> {
         found => found?,
     };
     // A symbolic link could point outside the run.
-    let is_its = found == at && at.starts_with(folder) && at.file_name().is_some_and(|name| name == NAME);
+    let is_its =
+        found == at && at.starts_with(folder) && at.file_name().is_some_and(|name| name == NAME);
     ensure!(is_its, "it is not a lost disk in {}", folder.display());
     fs::remove_dir_all(at)?;
     Ok(true)
@@ -58,7 +61,9 @@ pub(super) fn interrupted_wipes(folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut half_gone = Vec::new();
     for node in nodes {
         let node = node?.path();
-        half_gone.extend([node.join(NAME), node.join("disk").join(NAME)].into_iter().filter(|at| at.is_dir()));
+        half_gone.extend(
+            [node.join(NAME), node.join("disk").join(NAME)].into_iter().filter(|at| at.is_dir()),
+        );
     }
     Ok(half_gone)
 }
@@ -85,7 +90,9 @@ mod tests {
         let (_folder, root, data) = run();
         let journal = Journal::create(&root).unwrap();
         wipe(&data, &journal).unwrap();
-        assert!(!data.exists() && pending(&root).unwrap().is_empty() && scan(&root).unwrap().is_empty());
+        assert!(
+            !data.exists() && pending(&root).unwrap().is_empty() && scan(&root).unwrap().is_empty()
+        );
         wipe(&data, &journal).unwrap();
         assert!(pending(&root).unwrap().is_empty(), "what is lost can be lost again");
     }

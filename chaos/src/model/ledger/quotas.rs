@@ -10,7 +10,9 @@ use crate::history::{OrderState, Place, Text};
 use crate::model::ledger::Ledger;
 use crate::model::reply::{Answer, Reply, executed, refused, replay};
 use crate::proto::admin::quota_limit::Limit;
-use crate::proto::admin::{ListQuotasResponse, PortalQuota, QuotaLimit, QuotaTerms, SetQuotaRequest};
+use crate::proto::admin::{
+    ListQuotasResponse, PortalQuota, QuotaLimit, QuotaTerms, SetQuotaRequest,
+};
 use crate::util::hash::Map;
 
 pub(crate) const ACCOUNT_QUOTA_EXCEEDED: &str = "ACCOUNT_QUOTA_EXCEEDED";
@@ -25,7 +27,8 @@ const NAME_CHARS_MAX: usize = 32;
 /// portal always have the name with which its account ids start.
 pub(crate) fn portal_of(account: &str) -> &str {
     let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
-    let is_name = |name: &&str| (1..=NAME_CHARS_MAX).contains(&name.len()) && name.bytes().all(is_allowed);
+    let is_name =
+        |name: &&str| (1..=NAME_CHARS_MAX).contains(&name.len()) && name.bytes().all(is_allowed);
     account.split_once('.').map(|(prefix, _)| prefix).filter(is_name).unwrap_or(UNNAMED)
 }
 
@@ -58,12 +61,14 @@ impl Quotas {
     pub(in crate::model) fn refusal(&self, account: &str, quantity: u32) -> Option<&'static str> {
         let portal = Some(account).filter(|_| !self.terms.is_empty()).map(portal_of)?;
         let exceeds = |unpaid: &Map<Text, u64>, holder: &str, limit: Option<u64>| {
-            limit.is_some_and(|limit| unpaid.get(holder).unwrap_or(&0) + u64::from(quantity) > limit)
+            limit
+                .is_some_and(|limit| unpaid.get(holder).unwrap_or(&0) + u64::from(quantity) > limit)
         };
         if exceeds(&self.of_accounts, account, self.limit(portal, |terms| terms.account_limit)) {
             return Some(ACCOUNT_QUOTA_EXCEEDED);
         }
-        exceeds(&self.of_portals, portal, self.limit(portal, |terms| terms.portal_limit)).then_some(PORTAL_QUOTA_EXCEEDED)
+        exceeds(&self.of_portals, portal, self.limit(portal, |terms| terms.portal_limit))
+            .then_some(PORTAL_QUOTA_EXCEEDED)
     }
 
     /// Adds to the unpaid stamps of an account and its portal. `stamps` may be negative.
@@ -71,8 +76,15 @@ impl Quotas {
         if self.terms.is_empty() {
             return;
         }
-        for (counts, holder) in [(&mut self.of_portals, portal_of(account)), (&mut self.of_accounts, account)] {
-            match counts.get(holder).unwrap_or(&0).checked_add_signed(stamps).expect("an order is counted before it ends") {
+        for (counts, holder) in
+            [(&mut self.of_portals, portal_of(account)), (&mut self.of_accounts, account)]
+        {
+            match counts
+                .get(holder)
+                .unwrap_or(&0)
+                .checked_add_signed(stamps)
+                .expect("an order is counted before it ends")
+            {
                 0 => counts.remove(holder),
                 unpaid => counts.insert(holder.into(), unpaid),
             };
@@ -94,7 +106,8 @@ impl Ledger {
         let is_first = quotas.terms.is_empty();
         quotas.terms.insert(portal.into(), (terms, place));
         if is_first {
-            let open = self.orders.values().filter(|order| order.state == OrderState::AwaitingPayment);
+            let open =
+                self.orders.values().filter(|order| order.state == OrderState::AwaitingPayment);
             open.for_each(|order| quotas.count(&order.account, order.quantity.into()));
         }
         executed(place, Answer::PolicySet)
@@ -112,7 +125,12 @@ impl Ledger {
             unpaid_stamps: quotas.of_portals.get(name).copied().unwrap_or(0),
         };
         let portals = names.into_iter().filter(|name| **name != DEFAULT).map(listed).collect();
-        ListQuotasResponse { mark: None, default_terms: Some(quotas.terms_of(DEFAULT)), portals, incomplete: false }
+        ListQuotasResponse {
+            mark: None,
+            default_terms: Some(quotas.terms_of(DEFAULT)),
+            portals,
+            incomplete: false,
+        }
     }
 }
 
@@ -124,17 +142,25 @@ mod tests {
     use crate::model::ledger::tests::{SERIES, cancel, expire, outcomes, pay, replayed};
 
     fn set(portal: &str, version: u32, limits: [Option<Limit>; 2]) -> LoggedCommand {
-        let [portal_limit, account_limit] = limits.map(|limit| limit.map(|limit| QuotaLimit { limit: Some(limit) }));
+        let [portal_limit, account_limit] =
+            limits.map(|limit| limit.map(|limit| QuotaLimit { limit: Some(limit) }));
         let terms = Some(QuotaTerms { version, portal_limit, account_limit });
         LoggedCommand::SetQuota(Box::new(SetQuotaRequest { portal: portal.into(), terms }))
     }
 
     fn place(order: u8, account: &str, quantity: u32) -> LoggedCommand {
-        LoggedCommand::Client(Request::PlaceOrder { order: [order; 16], account: account.into(), series: SERIES, quantity })
+        LoggedCommand::Client(Request::PlaceOrder {
+            order: [order; 16],
+            account: account.into(),
+            series: SERIES,
+            quantity,
+        })
     }
 
     fn check(rows: &[(i64, LoggedCommand, &str)]) -> Ledger {
-        let (ledger, replies) = replayed(&rows.iter().map(|(at_ms, command, _)| (*at_ms, command.clone())).collect::<Vec<_>>());
+        let (ledger, replies) = replayed(
+            &rows.iter().map(|(at_ms, command, _)| (*at_ms, command.clone())).collect::<Vec<_>>(),
+        );
         assert_eq!(outcomes(&replies), rows.iter().map(|row| row.2).collect::<Vec<_>>());
         ledger
     }
@@ -157,7 +183,12 @@ mod tests {
             (1_000, expire(9), "Expired"),
             (1_000, pay("late", 4, 10_000), "Applied"),
         ]);
-        let listed: Vec<_> = ledger.listed_quotas().portals.into_iter().map(|it| (it.portal, it.unpaid_stamps)).collect();
+        let listed: Vec<_> = ledger
+            .listed_quotas()
+            .portals
+            .into_iter()
+            .map(|it| (it.portal, it.unpaid_stamps))
+            .collect();
         assert_eq!(listed, [("a".to_owned(), 1)]);
     }
 
@@ -181,6 +212,9 @@ mod tests {
 
     #[test]
     fn portal_is_the_valid_name_before_the_first_dot() {
-        assert_eq!(["shop-1.a.b", "shop", ".a", "Shop.a"].map(portal_of), ["shop-1", UNNAMED, UNNAMED, UNNAMED]);
+        assert_eq!(
+            ["shop-1.a.b", "shop", ".a", "Shop.a"].map(portal_of),
+            ["shop-1", UNNAMED, UNNAMED, UNNAMED]
+        );
     }
 }

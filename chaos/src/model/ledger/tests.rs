@@ -17,17 +17,30 @@ pub(in super::super) fn replayed(rows: &[(i64, LoggedCommand)]) -> (Ledger, Vec<
     let mut ledger = Ledger::default();
     ledger.apply(Place { log_index: 1, offset: 0 }, 0, &LoggedCommand::Client(open));
     let places = (2..).map(|log_index| Place { log_index, offset: 0 });
-    let replies = places.zip(rows).map(|(place, (at_ms, command))| ledger.apply(place, *at_ms, command)).collect();
+    let replies = places
+        .zip(rows)
+        .map(|(place, (at_ms, command))| ledger.apply(place, *at_ms, command))
+        .collect();
     (ledger, replies)
 }
 
 pub(in super::super) fn place(order: u8, quantity: u32) -> LoggedCommand {
-    LoggedCommand::Client(Request::PlaceOrder { order: [order; 16], account: "buyer".into(), series: SERIES, quantity })
+    LoggedCommand::Client(Request::PlaceOrder {
+        order: [order; 16],
+        account: "buyer".into(),
+        series: SERIES,
+        quantity,
+    })
 }
 
 pub(in super::super) fn pay(name: &str, order: u8, amount_idr: i64) -> LoggedCommand {
     let payment = PaymentName { gateway: "g".into(), payment_id: name.into() };
-    LoggedCommand::Client(Request::RecordPayment { payment, order: [order; 16], amount_idr, details: None })
+    LoggedCommand::Client(Request::RecordPayment {
+        payment,
+        order: [order; 16],
+        amount_idr,
+        details: None,
+    })
 }
 
 pub(in super::super) fn cancel(order: u8) -> LoggedCommand {
@@ -99,10 +112,22 @@ fn orders_expire_oldest_first_and_late_payment_issues_while_in_stock() {
         (1_003, pay("fits", 2, 20_000)),
         (1_003, cancel(1)),
     ]);
-    let expected =
-        ["Placed", "Placed", "STOCK_EXHAUSTED", "Expired", "Placed", "Expired", "NoStock", "Applied", "ORDER_EXPIRED"];
+    let expected = [
+        "Placed",
+        "Placed",
+        "STOCK_EXHAUSTED",
+        "Expired",
+        "Placed",
+        "Expired",
+        "NoStock",
+        "Applied",
+        "ORDER_EXPIRED",
+    ];
     assert_eq!(outcomes(&replies), expected);
-    assert_eq!(ledger.orders[&[2; 16]].issued.as_ref().map(|issued| issued.first_number), Some(100));
+    assert_eq!(
+        ledger.orders[&[2; 16]].issued.as_ref().map(|issued| issued.first_number),
+        Some(100)
+    );
 }
 
 #[test]

@@ -15,8 +15,8 @@ pub(crate) use stampings::{Serial, Stamping};
 use super::ledger::{Ledger, Order, Series, Settled};
 use super::reply::{Answer, Reply, executed, refused, replay};
 use crate::history::{
-    Digest, OrderId, OrderState, PaymentName, Place, RefundReason, RefundStep, Request, ReversalKind, ReversedAmount, Text,
-    order_id, series_code, wire,
+    Digest, OrderId, OrderState, PaymentName, Place, RefundReason, RefundStep, Request,
+    ReversalKind, ReversedAmount, Text, order_id, series_code, wire,
 };
 use crate::proto::admin::recovery_command::Command;
 use crate::proto::admin::{LeaseChange, RecordLostPayoutRequest, RecoveryTerms};
@@ -76,40 +76,62 @@ pub(crate) fn receipt_of(command: &Command) -> Option<Request> {
         Command::RestoreSale(sale) => (&sale.payment.as_ref()?.order_id, None),
         Command::RestoreStamping(lost) => (
             &lost.order_id,
-            Some(Box::new((wire::digest(&lost.document_sha256)?, series_code(&lost.series_code)?, lost.number))),
+            Some(Box::new((
+                wire::digest(&lost.document_sha256)?,
+                series_code(&lost.series_code)?,
+                lost.number,
+            ))),
         ),
         _ => return None,
     };
-    Some(Request::RedeemReceipt { order: order_id(order)?, stamping, account: Text::new(), receipt: Text::new() })
+    Some(Request::RedeemReceipt {
+        order: order_id(order)?,
+        stamping,
+        account: Text::new(),
+        receipt: Text::new(),
+    })
 }
 
 impl Ledger {
     pub(super) fn recover(&mut self, place: Place, command: &Command) -> Reply {
         let is_traffic = match command {
             Command::ReapplyPayment(_) => Some(true),
-            Command::RestoreSale(_) | Command::RestoreStamping(_) | Command::RestoreSeal(_) | Command::RecordLostPayout(_) => {
-                Some(false)
+            Command::RestoreSale(_)
+            | Command::RestoreStamping(_)
+            | Command::RestoreSeal(_)
+            | Command::RecordLostPayout(_) => Some(false),
+            Command::Begin(_) | Command::Resume(_) | Command::Finish(_) | Command::SetLeases(_) => {
+                None
             }
-            Command::Begin(_) | Command::Resume(_) | Command::Finish(_) | Command::SetLeases(_) => None,
         };
         if let Some(reason) = is_traffic.and_then(|is_traffic| self.hold(is_traffic)) {
             return refused(place, reason, vec![]);
         }
         match command {
             Command::Begin(terms) => self.begin(place, *terms),
-            Command::Resume(_) | Command::Finish(_) | Command::RecordLostPayout(_) if !self.has_begun_recovery() => {
+            Command::Resume(_) | Command::Finish(_) | Command::RecordLostPayout(_)
+                if !self.has_begun_recovery() =>
+            {
                 refused(place, "NOT_RESTORED", vec![])
             }
-            Command::Resume(_) if std::mem::take(&mut self.recovery.terms.holds_traffic) => executed(place, done(vec![])),
-            Command::Resume(_) => replay(place, done(vec![])),
-            Command::Finish(_) if self.recovery.terms.holds_traffic => refused(place, "TRAFFIC_HELD", vec![]),
-            Command::Finish(_) => self.finish(place),
-            Command::RestoreSale(sale) => self.restore_sale(place, sale).unwrap_or_else(|| malformed(place)),
-            Command::RestoreStamping(lost) => self.restore_stamping(place, lost).unwrap_or_else(|| malformed(place)),
-            // No drill combines seals with a disaster, so the ledger has every seal already.
-            Command::RestoreSeal(seal) => {
-                self.recorded_seal(seal).map_or_else(|| malformed(place), |at| replay(at, done(vec![])))
+            Command::Resume(_) if std::mem::take(&mut self.recovery.terms.holds_traffic) => {
+                executed(place, done(vec![]))
             }
+            Command::Resume(_) => replay(place, done(vec![])),
+            Command::Finish(_) if self.recovery.terms.holds_traffic => {
+                refused(place, "TRAFFIC_HELD", vec![])
+            }
+            Command::Finish(_) => self.finish(place),
+            Command::RestoreSale(sale) => {
+                self.restore_sale(place, sale).unwrap_or_else(|| malformed(place))
+            }
+            Command::RestoreStamping(lost) => {
+                self.restore_stamping(place, lost).unwrap_or_else(|| malformed(place))
+            }
+            // No drill combines seals with a disaster, so the ledger has every seal already.
+            Command::RestoreSeal(seal) => self
+                .recorded_seal(seal)
+                .map_or_else(|| malformed(place), |at| replay(at, done(vec![]))),
             Command::ReapplyPayment(name) => self.reapply_payment(place, &wire::payment_name(name)),
             Command::RecordLostPayout(payout) => self.record_lost_payout(place, payout),
             Command::SetLeases(change) => self.set_leases(place, change),
@@ -124,16 +146,17 @@ impl Ledger {
             | Request::SetPolicy { .. }
             | Request::SetRefundPolicy(_)
             | Request::CorrectEntry { .. } => None,
-            Request::Refund { step, .. } => {
-                self.hold(matches!(**step, RefundStep::OpenDispute(_) | RefundStep::FailTransfer(_)))
-            }
+            Request::Refund { step, .. } => self
+                .hold(matches!(**step, RefundStep::OpenDispute(_) | RefundStep::FailTransfer(_))),
             _ => self.hold(!matches!(request, Request::SettleRefund { .. })),
         }
     }
 
     fn hold(&self, is_traffic: bool) -> Option<&'static str> {
         let RecoveryTerms { is_rehearsal, holds_traffic, .. } = self.recovery.terms;
-        is_rehearsal.then_some("REHEARSAL").or((is_traffic && holds_traffic).then_some("TRAFFIC_HELD"))
+        is_rehearsal
+            .then_some("REHEARSAL")
+            .or((is_traffic && holds_traffic).then_some("TRAFFIC_HELD"))
     }
 
     const fn has_begun_recovery(&self) -> bool {
@@ -146,7 +169,8 @@ impl Ledger {
 
     /// Whether a step was taken during the latest recovery.
     pub(super) const fn is_in_recovery(&self, step: Settled) -> bool {
-        let is_after_start = self.has_begun_recovery() && step.place.log_index > self.recovery.began_at_index;
+        let is_after_start =
+            self.has_begun_recovery() && step.place.log_index > self.recovery.began_at_index;
         is_after_start && (self.is_recovery_open() || step.at_ms <= self.recovery.finished_at_ms)
     }
 
@@ -157,18 +181,24 @@ impl Ledger {
 
     /// No drill rotates the serial key, so only the restore itself can then open a series.
     pub(super) fn needs_new_key(&self) -> bool {
-        self.recovery.terms.needs_new_key && self.restored_at_index < self.recovery.began_at_index && !self.series.is_empty()
+        self.recovery.terms.needs_new_key
+            && self.restored_at_index < self.recovery.began_at_index
+            && !self.series.is_empty()
     }
 
     /// Whether a lost history may have put the order's unused serials on documents.
     pub(crate) fn is_unconfirmed(&self, order: &Order) -> bool {
-        let Some(issued) = order.issued.as_ref().filter(|_| self.has_begun_recovery()) else { return false };
-        issued.place.log_index < self.recovery.began_at_index || self.series[&order.series].is_in_gap(issued.first_number)
+        let Some(issued) = order.issued.as_ref().filter(|_| self.has_begun_recovery()) else {
+            return false;
+        };
+        issued.place.log_index < self.recovery.began_at_index
+            || self.series[&order.series].is_in_gap(issued.first_number)
     }
 
     /// The time during which voids were refused does not count against an order's void window.
     pub(super) fn void_window_start_ms(&self, issued_at_ms: i64) -> i64 {
-        issued_at_ms + (self.recovery.finished_at_ms - issued_at_ms).clamp(0, self.recovery.void_delay_ms)
+        issued_at_ms
+            + (self.recovery.finished_at_ms - issued_at_ms).clamp(0, self.recovery.void_delay_ms)
     }
 
     pub(super) const fn has_leases(&self) -> bool {
@@ -184,14 +214,22 @@ impl Ledger {
         let recovery = &mut self.recovery;
         recovery.began_at_index = place.log_index;
         let is_rehearsal = terms.is_rehearsal || recovery.terms.is_rehearsal;
-        recovery.terms =
-            RecoveryTerms { is_rehearsal, needs_new_key: terms.needs_new_key || recovery.terms.needs_new_key, ..terms };
+        recovery.terms = RecoveryTerms {
+            is_rehearsal,
+            needs_new_key: terms.needs_new_key || recovery.terms.needs_new_key,
+            ..terms
+        };
         recovery.open.get_or_insert((place.log_index, self.now_ms));
-        self.set_leases(place, &LeaseChange { revision: self.recovery.lease_revision, ..LeaseChange::default() })
+        self.set_leases(
+            place,
+            &LeaseChange { revision: self.recovery.lease_revision, ..LeaseChange::default() },
+        )
     }
 
     fn finish(&mut self, place: Place) -> Reply {
-        let Some((_, since_ms)) = self.recovery.open.take() else { return replay(place, done(vec![])) };
+        let Some((_, since_ms)) = self.recovery.open.take() else {
+            return replay(place, done(vec![]));
+        };
         self.recovery.void_delay_ms += self.now_ms - since_ms;
         self.recovery.finished_at_ms = self.now_ms;
         executed(place, done(vec![]))
@@ -207,7 +245,9 @@ impl Ledger {
             self.series.values_mut().for_each(|series| series.recovery.ceiling = 0);
         }
         for lease in change.ceilings.iter().filter(|_| !change.target.is_empty()) {
-            if let Some(series) = series_code(&lease.series_code).and_then(|code| self.series.get_mut(&code)) {
+            if let Some(series) =
+                series_code(&lease.series_code).and_then(|code| self.series.get_mut(&code))
+            {
                 series.recovery.ceiling = lease.ceiling.min(series.end_number());
             }
         }
@@ -216,10 +256,15 @@ impl Ledger {
 
     /// The transfer settles the refund, or voids the order again, or else is a reversal.
     fn record_lost_payout(&mut self, place: Place, payout: &RecordLostPayoutRequest) -> Reply {
-        let id = PaymentName { gateway: payout.gateway.as_str().into(), payment_id: payout.payment_id.as_str().into() };
+        let id = PaymentName {
+            gateway: payout.gateway.as_str().into(),
+            payment_id: payout.payment_id.as_str().into(),
+        };
         let amount_idr = payout.amount_idr;
         let reference = Text::from(payout.reference.as_str());
-        let Some((name, payment)) = self.find_payment(&id) else { return refused(place, "PAYMENT_UNKNOWN", vec![]) };
+        let Some((name, payment)) = self.find_payment(&id) else {
+            return refused(place, "PAYMENT_UNKNOWN", vec![]);
+        };
         let name = name.clone();
         let order = payment.order;
         if self.failure(&name, &reference).is_some() {
@@ -227,19 +272,25 @@ impl Ledger {
         }
         let is_new = !self.has_reversal(&name, &reference);
         let refund = self.refunds.get(&name);
-        let is_refund = refund.is_some_and(|refund| refund.settled.is_some() || refund.amount_idr == amount_idr)
+        let is_refund = refund
+            .is_some_and(|refund| refund.settled.is_some() || refund.amount_idr == amount_idr)
             || self.progress(&name).parts.iter().any(|part| part.reference == reference);
         // With a refund of another amount, more would be due after the void than the transfer paid.
         let void = self.lost_void(&name, amount_idr).filter(|_| is_new && refund.is_none());
-        let is_released = !self.is_recovery_open() && refund.is_some_and(|refund| refund.settled.is_none());
-        let is_repeat = !is_new || self.repeated_settlement(place, &name, amount_idr, &reference).is_some();
+        let is_released =
+            !self.is_recovery_open() && refund.is_some_and(|refund| refund.settled.is_none());
+        let is_repeat =
+            !is_new || self.repeated_settlement(place, &name, amount_idr, &reference).is_some();
         if is_released && !is_repeat && self.progress(&name).open_attempt().is_some() {
             return refused(place, "ATTEMPT_OPEN", vec![]);
         }
         let mut steps = Vec::new();
         if let Some(reason) = void {
-            let request =
-                if reason == RefundReason::Void { Request::VoidOrder { order } } else { Request::VoidForSellerFault { order } };
+            let request = if reason == RefundReason::Void {
+                Request::VoidOrder { order }
+            } else {
+                Request::VoidForSellerFault { order }
+            };
             steps.push((request, self.void(place, order, reason)));
         }
         let (reply, request) = if is_new && (is_refund || void.is_some()) {
@@ -261,8 +312,11 @@ impl Ledger {
     /// The kind of void that owes exactly `amount_idr`, if the payment's stamps are all unused.
     fn lost_void(&self, name: &PaymentName, amount_idr: i64) -> Option<RefundReason> {
         let (_, order) = self.issued_by(name)?;
-        let is_unused = order.state == OrderState::Issued && order.issued.as_ref()?.documents.is_empty();
+        let is_unused =
+            order.state == OrderState::Issued && order.issued.as_ref()?.documents.is_empty();
         let reasons = [RefundReason::Void, RefundReason::SellerFault];
-        reasons.into_iter().find(|reason| is_unused && self.void_refund_idr(order, *reason) == amount_idr)
+        reasons
+            .into_iter()
+            .find(|reason| is_unused && self.void_refund_idr(order, *reason) == amount_idr)
     }
 }

@@ -2,8 +2,8 @@
 
 use super::{Serial, conflict, done};
 use crate::history::{
-    OrderId, OrderState, PaymentDetails, PaymentName, PaymentOutcome, Place, Request, SeriesCode, Text, series_code,
-    undone_reversals, wire,
+    OrderId, OrderState, PaymentDetails, PaymentName, PaymentOutcome, Place, Request, SeriesCode,
+    Text, series_code, undone_reversals, wire,
 };
 use crate::model::ledger::{Ledger, Payment};
 use crate::model::reply::{Answer, Reply, executed, refused, replay};
@@ -16,69 +16,108 @@ impl Ledger {
     /// Returns `None` if the command is malformed.
     pub(super) fn restore_sale(&mut self, place: Place, sale: &LostSale) -> Option<Reply> {
         let report = wire::record_payment(sale.payment.as_ref()?)?;
-        let Request::RecordPayment { payment: name, order: id, amount_idr, details } = &report else { return None };
+        let Request::RecordPayment { payment: name, order: id, amount_idr, details } = &report
+        else {
+            return None;
+        };
         let id = *id;
         let details = details.as_deref().cloned().unwrap_or_default();
         let range = sale.serials.as_ref()?;
         let code = series_code(&range.series_code)?;
         let first = range.first_number;
         let quantity = range.quantity;
-        let Some(series) = self.series.get(&code) else { return Some(refused(place, "SERIES_UNKNOWN", vec![])) };
+        let Some(series) = self.series.get(&code) else {
+            return Some(refused(place, "SERIES_UNKNOWN", vec![]));
+        };
         let known = self.orders.get(&id);
         let account = sale.account_id.as_str();
         match known {
             None if account.is_empty() => return Some(refused(place, "ORDER_UNKNOWN", vec![])),
-            Some(order) if !account.is_empty() && *order.account != *account => return Some(conflict(place)),
+            Some(order) if !account.is_empty() && *order.account != *account => {
+                return Some(conflict(place));
+            }
             _ => {}
         }
         let recorded = self.repeated(name, id, &details);
         if let Some(issued) = known.and_then(|order| order.issued.as_ref())
-            && (recorded.is_some() || issued.paid_by == *name || self.serials(id) == (code, first, quantity))
+            && (recorded.is_some()
+                || issued.paid_by == *name
+                || self.serials(id) == (code, first, quantity))
         {
             return Some(replay(issued.place, done(vec![])));
         }
         let price_idr = series.face_value_idr * i64::from(quantity);
-        let holders: Option<Vec<_>> =
-            (first..first.checked_add(quantity.into())?).map(|it| self.lost_holder((code, it))).collect();
-        let holders = holders.filter(|holders| holders.iter().flatten().all(|holder| *holder == id));
-        let fits = amount_idr - details.fee_idr == price_idr && recorded.is_none_or(|(_, payment)| payment.order == id);
-        let Some(holders) = holders.filter(|_| fits && self.has_begun_recovery()) else { return Some(conflict(place)) };
+        let holders: Option<Vec<_>> = (first..first.checked_add(quantity.into())?)
+            .map(|it| self.lost_holder((code, it)))
+            .collect();
+        let holders =
+            holders.filter(|holders| holders.iter().flatten().all(|holder| *holder == id));
+        let fits = amount_idr - details.fee_idr == price_idr
+            && recorded.is_none_or(|(_, payment)| payment.order == id);
+        let Some(holders) = holders.filter(|_| fits && self.has_begun_recovery()) else {
+            return Some(conflict(place));
+        };
 
-        let is_payable = known.is_none_or(|order| matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired));
-        let has_its_terms = known.is_none_or(|order| (order.series, order.quantity) == (code, quantity));
-        let lost_first = (is_payable && has_its_terms && holders.iter().all(Option::is_none)).then_some(first);
+        let is_payable = known.is_none_or(|order| {
+            matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired)
+        });
+        let has_its_terms =
+            known.is_none_or(|order| (order.series, order.quantity) == (code, quantity));
+        let lost_first =
+            (is_payable && has_its_terms && holders.iter().all(Option::is_none)).then_some(first);
         // A statement may have given the amount without its fee, or without naming the fee.
-        let pays = |it: &Payment| it.amount_idr == *amount_idr || [0, it.fee_idr].contains(&(it.amount_idr - price_idr));
-        let waiting = recorded.filter(|(name, payment)| is_payable && pays(payment) && self.is_waiting(name));
-        if lost_first.is_none() && (recorded.is_none() || waiting.is_some()) && self.awaits_lease(id, price_idr) {
+        let pays = |it: &Payment| {
+            it.amount_idr == *amount_idr || [0, it.fee_idr].contains(&(it.amount_idr - price_idr))
+        };
+        let waiting =
+            recorded.filter(|(name, payment)| is_payable && pays(payment) && self.is_waiting(name));
+        if lost_first.is_none()
+            && (recorded.is_none() || waiting.is_some())
+            && self.awaits_lease(id, price_idr)
+        {
             return Some(refused(place, "LEASE_EXHAUSTED", vec![]));
         }
-        let issues = waiting.is_some() && self.payment_outcome(id, price_idr, lost_first.is_some()) == PaymentOutcome::Applied;
+        let issues = waiting.is_some()
+            && self.payment_outcome(id, price_idr, lost_first.is_some()) == PaymentOutcome::Applied;
         // Its money has gone back, or stays owed.
         if let Some((_, payment)) = recorded.filter(|_| known.is_some() && !issues) {
             return Some(replay(payment.recorded, done(vec![])));
         }
         let is_new = recorded.is_none();
         let waiting = waiting.map(|(name, payment)| (name.clone(), payment.amount_idr - price_idr));
-        let mut steps =
-            Vec::from_iter(known.is_none().then(|| self.place_as_expired(place, id, account.into(), code, quantity)));
+        let mut steps = Vec::from_iter(
+            known
+                .is_none()
+                .then(|| self.place_as_expired(place, id, account.into(), code, quantity)),
+        );
         if let Some((name, fee_idr)) = waiting {
             steps.extend(self.record_again(place, &name, fee_idr, lost_first));
         } else if is_new {
-            steps.push((report.clone(), self.record_new(place, name, id, *amount_idr, &details, lost_first)));
+            steps.push((
+                report.clone(),
+                self.record_new(place, name, id, *amount_idr, &details, lost_first),
+            ));
         }
         Some(executed(place, done(steps)))
     }
 
     /// Refused unless it issues the order.
     pub(super) fn reapply_payment(&mut self, place: Place, id: &PaymentName) -> Reply {
-        let Some((name, payment)) = self.find_payment(id) else { return refused(place, "PAYMENT_UNKNOWN", vec![]) };
-        let is_early = self.recovery.open.is_some_and(|(since_index, _)| payment.recorded.log_index > since_index);
+        let Some((name, payment)) = self.find_payment(id) else {
+            return refused(place, "PAYMENT_UNKNOWN", vec![]);
+        };
+        let is_early = self
+            .recovery
+            .open
+            .is_some_and(|(since_index, _)| payment.recorded.log_index > since_index);
         if !is_early || payment.outcome != PaymentOutcome::OrderUnknown || !self.is_waiting(name) {
             return refused(place, "REFUND_UNKNOWN", vec![]);
         }
         // A notification may list a fee that the seller bears. Only the order shows that.
-        let is_price = self.orders.get(&payment.order).is_some_and(|order| order.amount_idr == payment.amount_idr);
+        let is_price = self
+            .orders
+            .get(&payment.order)
+            .is_some_and(|order| order.amount_idr == payment.amount_idr);
         let fee_idr = if is_price { 0 } else { payment.fee_idr };
         let price_idr = payment.amount_idr - fee_idr;
         if self.awaits_lease(payment.order, price_idr) {
@@ -95,7 +134,8 @@ impl Ledger {
     /// never issued the serial.
     pub(super) fn lost_holder(&self, serial @ (code, number): Serial) -> Option<Option<OrderId>> {
         let series = &self.series[&code];
-        let is_unissued = series.is_in_gap(number) || (series.next_number()..series.end_number()).contains(&number);
+        let is_unissued = series.is_in_gap(number)
+            || (series.next_number()..series.end_number()).contains(&number);
         let on_document = self.recovery.documents.get(&serial).map(|(order, _)| order);
         is_unissued.then(|| self.recovery.restored.get(&serial).or(on_document).copied())
     }
@@ -135,18 +175,37 @@ impl Ledger {
         let payment = &self.payments[name];
         let Payment { order, amount_idr, recorded: entry, .. } = *payment;
         let method = self.method(payment.method).cloned();
-        let details = PaymentDetails { fee_idr, other_ids: payment.aliases.clone(), exclusive_id: None, method };
+        let details = PaymentDetails {
+            fee_idr,
+            other_ids: payment.aliases.clone(),
+            exclusive_id: None,
+            method,
+        };
         let reason = Text::from(REASON);
         let corrected = self.correct_entry(place, name, entry, &reason).answer;
         let recorded = self.record_new(place, name, order, amount_idr, &details, lost_first);
         [
             (Request::CorrectEntry { payment: name.clone(), entry, reason }, corrected),
-            (Request::RecordPayment { payment: name.clone(), order, amount_idr, details: details.stated() }, recorded),
+            (
+                Request::RecordPayment {
+                    payment: name.clone(),
+                    order,
+                    amount_idr,
+                    details: details.stated(),
+                },
+                recorded,
+            ),
         ]
     }
 
     /// Gives back to an order the serials that a lost history issued to it.
-    pub(in crate::model) fn restore_serials(&mut self, id: OrderId, code: SeriesCode, first: u64, quantity: u32) {
+    pub(in crate::model) fn restore_serials(
+        &mut self,
+        id: OrderId,
+        code: SeriesCode,
+        first: u64,
+        quantity: u32,
+    ) {
         let numbers = first..first + u64::from(quantity);
         let series = self.series.get_mut(&code).expect("looked up by the caller");
         series.seal_if_reached(numbers.end - 1);

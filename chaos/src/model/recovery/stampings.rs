@@ -33,12 +33,19 @@ impl Ledger {
             let documents = &order.issued.as_ref()?.documents;
             let at = documents.iter().position(|(there, _)| there == document)?;
             let origin = StampingOrigin::Unspecified;
-            Some(Stamping { serial: own_serial(order, at)?, stamped: documents[at].1, origin, others: Vec::new() })
+            Some(Stamping {
+                serial: own_serial(order, at)?,
+                stamped: documents[at].1,
+                origin,
+                others: Vec::new(),
+            })
         })
     }
 
     /// The stampings that have an origin or other serials.
-    pub(crate) fn unusual_stampings(&self) -> impl Iterator<Item = (&(OrderId, Digest), &Stamping)> {
+    pub(crate) fn unusual_stampings(
+        &self,
+    ) -> impl Iterator<Item = (&(OrderId, Digest), &Stamping)> {
         self.recovery.stampings.iter()
     }
 
@@ -50,16 +57,29 @@ impl Ledger {
     /// Whether a serial on no document verifies as in a gap.
     pub(crate) fn is_lost_or_replaced(&self, serial @ (code, number): Serial) -> bool {
         // The lost history may have opened a series that a restored ledger does not know.
-        let is_in_gap = self.series.get(&code).map_or(self.restored_at_index > 0, |series| series.is_in_gap(number));
-        (is_in_gap && !self.recovery.restored.contains_key(&serial)) || self.recovery.replaced.contains(&serial)
+        let is_in_gap = self
+            .series
+            .get(&code)
+            .map_or(self.restored_at_index > 0, |series| series.is_in_gap(number));
+        (is_in_gap && !self.recovery.restored.contains_key(&serial))
+            || self.recovery.replaced.contains(&serial)
     }
 
     /// Puts a new serial on a document in place of the order's next one.
-    pub(in crate::model) fn stamp_with_replacement(&mut self, place: Place, id: OrderId, document: Digest) -> Reply {
+    pub(in crate::model) fn stamp_with_replacement(
+        &mut self,
+        place: Place,
+        id: OrderId,
+        document: Digest,
+    ) -> Reply {
         let own = self.orders[&id].series;
         let face_value_idr = self.series[&own].face_value_idr;
-        let in_stock = self.series.iter().filter(|(_, series)| series.face_value_idr == face_value_idr && series.free() > 0);
-        let Some(code) = in_stock.map(|(code, _)| *code).min_by_key(|code| (*code != own, *code)) else {
+        let in_stock = self
+            .series
+            .iter()
+            .filter(|(_, series)| series.face_value_idr == face_value_idr && series.free() > 0);
+        let Some(code) = in_stock.map(|(code, _)| *code).min_by_key(|code| (*code != own, *code))
+        else {
             return refused(place, "NO_REPLACEMENT", vec![]);
         };
         if !self.lease_covers(&self.series[&code], self.series[&code].reserved + 1) {
@@ -81,12 +101,18 @@ impl Ledger {
         if !self.series.contains_key(&code) {
             return Some(refused(place, "SERIES_UNKNOWN", vec![]));
         }
-        let Some(order) = self.orders.get(&id) else { return Some(refused(place, "ORDER_UNKNOWN", vec![])) };
+        let Some(order) = self.orders.get(&id) else {
+            return Some(refused(place, "ORDER_UNKNOWN", vec![]));
+        };
         let earlier = self.stamping(id, &document);
-        if let Some(earlier) = earlier.as_ref().filter(|earlier| earlier.serial == serial || earlier.others.contains(&serial)) {
+        if let Some(earlier) = earlier
+            .as_ref()
+            .filter(|earlier| earlier.serial == serial || earlier.others.contains(&serial))
+        {
             return Some(replay(earlier.stamped.place, done(vec![])));
         }
-        let is_full = earlier.as_ref().is_some_and(|earlier| earlier.others.len() == OTHER_SERIALS_MAX);
+        let is_full =
+            earlier.as_ref().is_some_and(|earlier| earlier.others.len() == OTHER_SERIALS_MAX);
         if !self.has_begun_recovery() || !self.is_free_for(order, serial) || is_full {
             return Some(conflict(place));
         }
@@ -94,21 +120,29 @@ impl Ledger {
         let is_surplus = earlier.is_none() && used >= order.valid_stamps() as usize;
         if let Some(mut earlier) = earlier {
             earlier.others.push(serial);
-            self.recovery.documents.extend([earlier.serial, serial].map(|serial| (serial, (id, document))));
+            self.recovery
+                .documents
+                .extend([earlier.serial, serial].map(|serial| (serial, (id, document))));
             self.recovery.stampings.insert((id, document), earlier);
         } else {
             let stamped = Settled { place, at_ms: lost.stamped_at_ms.min(self.now_ms) };
-            let origin = if is_surplus { StampingOrigin::Surplus } else { StampingOrigin::Restored };
+            let origin =
+                if is_surplus { StampingOrigin::Surplus } else { StampingOrigin::Restored };
             self.add_stamping(id, document, serial, stamped, origin);
         }
         self.series.get_mut(&code).expect("found above").seal_if_reached(number);
-        let steps = vec![(Request::StampDocument { order: id, document }, Answer::Stamped { series: code, number })];
+        let steps = vec![(
+            Request::StampDocument { order: id, document },
+            Answer::Stamped { series: code, number },
+        )];
         Some(executed(place, Answer::Recovered { steps, is_surplus }))
     }
 
     /// Whether the ledger has not put the serial on a document, and never will.
     fn is_free_for(&self, order: &Order, serial: Serial) -> bool {
-        let Some(at) = (0..order.quantity as usize).find(|at| own_serial(order, *at) == Some(serial)) else {
+        let Some(at) =
+            (0..order.quantity as usize).find(|at| own_serial(order, *at) == Some(serial))
+        else {
             return self.lost_holder(serial) == Some(None);
         };
         let is_used = order.issued.as_ref().is_some_and(|issued| at < issued.documents.len());
@@ -117,13 +151,24 @@ impl Ledger {
             && (!is_used || self.recovery.replaced.contains(&serial))
     }
 
-    fn add_stamping(&mut self, id: OrderId, document: Digest, serial: Serial, stamped: Settled, origin: StampingOrigin) {
+    fn add_stamping(
+        &mut self,
+        id: OrderId,
+        document: Digest,
+        serial: Serial,
+        stamped: Settled,
+        origin: StampingOrigin,
+    ) {
         let order = &mut self.orders[&id];
         if let Some(issued) = order.issued.as_mut().filter(|_| origin != StampingOrigin::Surplus) {
-            self.recovery.replaced.insert((order.series, issued.first_number + issued.documents.len() as u64));
+            self.recovery
+                .replaced
+                .insert((order.series, issued.first_number + issued.documents.len() as u64));
             issued.documents.push((document, stamped));
         }
-        self.recovery.stampings.insert((id, document), Stamping { serial, stamped, origin, others: Vec::new() });
+        self.recovery
+            .stampings
+            .insert((id, document), Stamping { serial, stamped, origin, others: Vec::new() });
         self.recovery.documents.insert(serial, (id, document));
         self.totals.stampings += 1;
     }

@@ -4,7 +4,9 @@ use super::*;
 use crate::history::{order_text, series_text};
 use crate::model::ledger::tests::{SERIES, outcomes, pay, place, replayed};
 use crate::model::{LoggedCommand, describe};
-use crate::proto::admin::{FinishRecoveryRequest, LostSale, LostStamping, ResumeTrafficRequest, SeriesCeiling};
+use crate::proto::admin::{
+    FinishRecoveryRequest, LostSale, LostStamping, ResumeTrafficRequest, SeriesCeiling,
+};
 use crate::proto::v1;
 
 fn recovery(command: Command) -> LoggedCommand {
@@ -39,9 +41,18 @@ fn settle(payment_id: &str, amount_idr: i64) -> LoggedCommand {
 /// One stamp, paid with "p".
 fn sale(order: u8, first_number: u64) -> LoggedCommand {
     let LoggedCommand::Client(payment) = pay("p", order, 10_000) else { unreachable!() };
-    let serials = v1::SerialRange { series_code: series_text(SERIES), first_number, quantity: 1, codes: Vec::new() };
+    let serials = v1::SerialRange {
+        series_code: series_text(SERIES),
+        first_number,
+        quantity: 1,
+        codes: Vec::new(),
+    };
     let payment = wire::record_payment_request(&payment);
-    recovery(Command::RestoreSale(LostSale { payment, account_id: "buyer".into(), serials: Some(serials) }))
+    recovery(Command::RestoreSale(LostSale {
+        payment,
+        account_id: "buyer".into(),
+        serials: Some(serials),
+    }))
 }
 
 fn stamping(order: u8, document: u8, number: u64) -> LoggedCommand {
@@ -58,27 +69,42 @@ fn stamping(order: u8, document: u8, number: u64) -> LoggedCommand {
 }
 
 fn reapply(payment_id: &str) -> LoggedCommand {
-    recovery(Command::ReapplyPayment(v1::PaymentName { gateway: "g".into(), payment_id: payment_id.into() }))
+    recovery(Command::ReapplyPayment(v1::PaymentName {
+        gateway: "g".into(),
+        payment_id: payment_id.into(),
+    }))
 }
 
 fn payout(payment_id: &str, amount_idr: i64) -> LoggedCommand {
     let gateway = "g".into();
     let payment_id = payment_id.into();
     let reference = "back".into();
-    recovery(Command::RecordLostPayout(RecordLostPayoutRequest { gateway, payment_id, amount_idr, reference }))
+    recovery(Command::RecordLostPayout(RecordLostPayoutRequest {
+        gateway,
+        payment_id,
+        amount_idr,
+        reference,
+    }))
 }
 
 fn lease(revision: u64, ceiling: u64) -> LoggedCommand {
     let ceilings = vec![SeriesCeiling { series_code: series_text(SERIES), ceiling }];
-    recovery(Command::SetLeases(LeaseChange { revision, target: "target".into(), record: 1, ceilings }))
+    recovery(Command::SetLeases(LeaseChange {
+        revision,
+        target: "target".into(),
+        record: 1,
+        ceilings,
+    }))
 }
 
 /// Runs the rows, and asserts that the description of each result contains the row's words.
 #[track_caller]
 fn check(rows: &[(LoggedCommand, &str)]) -> Ledger {
-    let (ledger, replies) = replayed(&rows.iter().map(|(command, _)| (0, command.clone())).collect::<Vec<_>>());
+    let (ledger, replies) =
+        replayed(&rows.iter().map(|(command, _)| (0, command.clone())).collect::<Vec<_>>());
     for ((command, words), reply) in rows.iter().zip(&replies) {
-        let text = describe::model_answer(&reply.answer) + if reply.replayed { " again" } else { "" };
+        let text =
+            describe::model_answer(&reply.answer) + if reply.replayed { " again" } else { "" };
         assert!(text.contains(words), "{command:?}: {text}, in {:?}", outcomes(&replies));
     }
     assert_eq!(ledger.totals.unaccounted_idr(), 0);
@@ -109,20 +135,31 @@ fn receipt_of_a_sale_turns_its_refund_into_the_lost_serials() {
         (skip_to(103), "skipped"),
         (begin(), "done"),
         (pay("p", 1, 10_000), "OrderUnknown"),
-        (sale(1, 101), "corrected: 0 stamps voided, 0 IDR lost; payment Applied, 1 serials of A24 from 101"),
+        (
+            sale(1, 101),
+            "corrected: 0 stamps voided, 0 IDR lost; payment Applied, 1 serials of A24 from 101",
+        ),
         (sale(1, 101), "again"),
         (sale(2, 101), "RECEIPT_CONFLICT"),
         (pay("p", 1, 10_000), "from 101 again"),
         (stamp(1, 1), "A24-103"),
         (stamping(1, 2, 101), "A24-101"),
     ]);
-    assert_eq!(ledger.stamping([1; 16], &[2; 32]).unwrap().origin, crate::proto::admin::StampingOrigin::Surplus);
+    assert_eq!(
+        ledger.stamping([1; 16], &[2; 32]).unwrap().origin,
+        crate::proto::admin::StampingOrigin::Surplus
+    );
     assert_eq!([100, 101].map(|number| ledger.is_lost_or_replaced((SERIES, number))), [true, true]);
 }
 
 #[test]
 fn receipt_above_the_gap_seals_the_series() {
-    check(&[(skip_to(101), "skipped"), (begin(), "done"), (sale(1, 102), "from 102"), (place(2, 1), "STOCK_EXHAUSTED")]);
+    check(&[
+        (skip_to(101), "skipped"),
+        (begin(), "done"),
+        (sale(1, 102), "from 102"),
+        (place(2, 1), "STOCK_EXHAUSTED"),
+    ]);
 }
 
 #[test]
@@ -169,12 +206,24 @@ fn open_recovery_holds_money_until_the_lost_payouts_are_recorded() {
 fn hold_refuses_traffic_but_not_receipts() {
     check(&[
         (skip_to(101), "skipped"),
-        (recovery(Command::Begin(RecoveryTerms { holds_traffic: true, ..RecoveryTerms::default() })), "done"),
+        (
+            recovery(Command::Begin(RecoveryTerms {
+                holds_traffic: true,
+                ..RecoveryTerms::default()
+            })),
+            "done",
+        ),
         (place(2, 1), "TRAFFIC_HELD"),
         (sale(1, 100), "Applied"),
         (recovery(Command::Resume(ResumeTrafficRequest {})), "done"),
         (place(2, 1), "placed"),
-        (recovery(Command::Begin(RecoveryTerms { is_rehearsal: true, ..RecoveryTerms::default() })), "done"),
+        (
+            recovery(Command::Begin(RecoveryTerms {
+                is_rehearsal: true,
+                ..RecoveryTerms::default()
+            })),
+            "done",
+        ),
         (begin(), "done"),
         (sale(1, 100), "REHEARSAL"),
     ]);

@@ -14,13 +14,23 @@ const VALID_MS: i64 = 7 * 24 * 60 * 60 * 1_000;
 /// The approval that a request needs if it is large enough, with the id that it must be given for.
 pub(crate) fn manual_entry(request: &Request) -> Option<(&PaymentName, ManualEntry)> {
     let (payment, entry) = match request {
-        Request::RecordPayment { payment, order, amount_idr, .. } => {
-            (payment, Entry::Payment(manual_entry::Payment { order_id: order_text(*order), amount_idr: *amount_idr }))
+        Request::RecordPayment { payment, order, amount_idr, .. } => (
+            payment,
+            Entry::Payment(manual_entry::Payment {
+                order_id: order_text(*order),
+                amount_idr: *amount_idr,
+            }),
+        ),
+        Request::SettleRefund { payment, amount_idr, reference } => (
+            payment,
+            Entry::Settlement(manual_entry::Settlement {
+                amount_idr: *amount_idr,
+                reference: reference.to_string(),
+            }),
+        ),
+        Request::CorrectEntry { payment, .. } => {
+            (payment, Entry::Correction(wire::correct_entry_request(request)?.entry?))
         }
-        Request::SettleRefund { payment, amount_idr, reference } => {
-            (payment, Entry::Settlement(manual_entry::Settlement { amount_idr: *amount_idr, reference: reference.to_string() }))
-        }
-        Request::CorrectEntry { payment, .. } => (payment, Entry::Correction(wire::correct_entry_request(request)?.entry?)),
         Request::ReversePayment { payment, reference, amount, .. } => {
             let amount = match *amount {
                 ReversedAmount::Part(idr) => Some(reversal::Amount::AmountIdr(idr)),
@@ -28,10 +38,19 @@ pub(crate) fn manual_entry(request: &Request) -> Option<(&PaymentName, ManualEnt
                 ReversedAmount::Rest => None,
             };
             let kind = wire::reverse_payment_request(request)?.kind;
-            (payment, Entry::Reversal(manual_entry::Reversal { reference: reference.to_string(), kind, amount }))
+            (
+                payment,
+                Entry::Reversal(manual_entry::Reversal {
+                    reference: reference.to_string(),
+                    kind,
+                    amount,
+                }),
+            )
         }
         Request::Refund { payment, step } => match &**step {
-            RefundStep::FailTransfer(reference) => (payment, Entry::FailedTransfer(reference.clone())),
+            RefundStep::FailTransfer(reference) => {
+                (payment, Entry::FailedTransfer(reference.clone()))
+            }
             RefundStep::Abandon(number) => (payment, Entry::AbandonedAttempt(*number)),
             _ => return None,
         },
@@ -42,7 +61,9 @@ pub(crate) fn manual_entry(request: &Request) -> Option<(&PaymentName, ManualEnt
 
 impl Ledger {
     /// The latest approval for each id.
-    pub(crate) fn approvals(&self) -> impl Iterator<Item = (&PaymentName, &(ManualEntry, Settled))> {
+    pub(crate) fn approvals(
+        &self,
+    ) -> impl Iterator<Item = (&PaymentName, &(ManualEntry, Settled))> {
         self.payouts.approvals.iter()
     }
 
@@ -67,7 +88,9 @@ impl Ledger {
         request: &Request,
         execute: impl Fn(&mut Self) -> Reply,
     ) -> Reply {
-        let Some(threshold_idr) = self.payouts.policy.second_clerk_above_idr else { return execute(self) };
+        let Some(threshold_idr) = self.payouts.policy.second_clerk_above_idr else {
+            return execute(self);
+        };
         let (recorded, stated_idr) = match request {
             Request::RecordPayment { payment, amount_idr, .. } => (payment, *amount_idr),
             Request::SettleRefund { payment, .. }
@@ -77,13 +100,17 @@ impl Ledger {
             _ => return execute(self),
         };
         let found = self.find_payment(recorded);
-        let (whole_idr, reversals) = found.map_or((stated_idr, &[][..]), |(_, it)| (it.amount_idr, &it.reversals));
+        let (whole_idr, reversals) =
+            found.map_or((stated_idr, &[][..]), |(_, it)| (it.amount_idr, &it.reversals));
         // Sums count, so that a large entry cannot be made in parts.
         let reversed_idr: i64 = reversals.iter().map(|it| it.effect.amount_idr).sum();
-        let failed_idr: i64 = found.iter().flat_map(|(name, _)| self.failures(name)).map(|it| it.amount_idr).sum();
+        let failed_idr: i64 =
+            found.iter().flat_map(|(name, _)| self.failures(name)).map(|it| it.amount_idr).sum();
         let may_be_large = whole_idr + reversed_idr.max(failed_idr) > threshold_idr;
         let unapproved = may_be_large.then(|| manual_entry(request)).flatten();
-        let Some((_, entry)) = unapproved.filter(|(id, entry)| self.approved_at(id, entry).is_none()) else {
+        let Some((_, entry)) =
+            unapproved.filter(|(id, entry)| self.approved_at(id, entry).is_none())
+        else {
             return execute(self);
         };
 
@@ -100,10 +127,18 @@ impl Ledger {
             ) => amount_idr,
             (Answer::Corrected(correction), _) => correction.amount_idr,
             (Answer::Reversed(reversed), _) => reversed_idr + reversed.reversal.effect.amount_idr,
-            (Answer::TransferFailed(failed), _) if failed.failure.amount_idr > 0 => failed_idr + failed.failure.amount_idr,
+            (Answer::TransferFailed(failed), _) if failed.failure.amount_idr > 0 => {
+                failed_idr + failed.failure.amount_idr
+            }
             (Answer::TransferFailed(_), _) => whole_idr,
-            _ => found.and_then(|(name, _)| self.refunds.get(name)).map_or(0, |refund| refund.amount_idr),
+            _ => found
+                .and_then(|(name, _)| self.refunds.get(name))
+                .map_or(0, |refund| refund.amount_idr),
         };
-        if amount_idr > threshold_idr { refused(place, "APPROVAL_REQUIRED", vec![]) } else { execute(self) }
+        if amount_idr > threshold_idr {
+            refused(place, "APPROVAL_REQUIRED", vec![])
+        } else {
+            execute(self)
+        }
     }
 }

@@ -40,8 +40,11 @@ impl Progress {
 
     /// Whether an attempt may have made this refund at the gateway.
     pub(in crate::model) fn may_have_made(&self, reference: &str) -> bool {
-        self.latest()
-            .is_some_and(|it| it.reference == reference || it.state == "abandoned" || reference.starts_with(KEY_PREFIX))
+        self.latest().is_some_and(|it| {
+            it.reference == reference
+                || it.state == "abandoned"
+                || reference.starts_with(KEY_PREFIX)
+        })
     }
 
     fn change_attempt(&mut self, change: impl FnOnce(&mut AttemptSeen)) {
@@ -73,10 +76,13 @@ impl Progress {
 
     fn end_as_failed(&mut self, obstacle: &str) {
         self.end_attempt("failed");
-        let (is_link, was_accepted) = self.latest().map_or((false, false), |it| (it.link > 0, !it.reference.is_empty()));
+        let (is_link, was_accepted) =
+            self.latest().map_or((false, false), |it| (it.link > 0, !it.reference.is_empty()));
         self.failures += u32::from(was_accepted);
         self.obstacle = match (PASSING.contains(&obstacle), is_link) {
-            (_, true) if self.failures >= 2 * FAILURES_MAX && !FOR_A_CLERK.contains(&obstacle) => "payout_bounced".into(),
+            (_, true) if self.failures >= 2 * FAILURES_MAX && !FOR_A_CLERK.contains(&obstacle) => {
+                "payout_bounced".into()
+            }
             (true, true) if !was_accepted && !self.obstacle.is_empty() => return,
             (true, true) => "link_failed".into(),
             (true, false) if self.failures >= FAILURES_MAX => "too_many_failures".into(),
@@ -107,15 +113,25 @@ impl Ledger {
         is_waiting.then(|| progress.latest().map_or(0, |attempt| attempt.number))
     }
 
-    fn step(&mut self, place: Place, name: &PaymentName, change: impl FnOnce(&mut Progress)) -> Reply {
+    fn step(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        change: impl FnOnce(&mut Progress),
+    ) -> Reply {
         self.change_progress(name, change);
         executed(place, Answer::StepTaken)
     }
 
     fn open_attempt(&mut self, place: Place, name: &PaymentName, attempt: AttemptSeen) -> Reply {
         self.spend(attempt.amount_idr);
-        let attempt =
-            AttemptSeen { state: "open".into(), started_at_ms: self.now_ms, sends: 1, sent_at_ms: self.now_ms, ..attempt };
+        let attempt = AttemptSeen {
+            state: "open".into(),
+            started_at_ms: self.now_ms,
+            sends: 1,
+            sent_at_ms: self.now_ms,
+            ..attempt
+        };
         self.step(place, name, |it| it.attempt = Some((attempt, place)))
     }
 
@@ -126,36 +142,54 @@ impl Ledger {
             return Ok(replay(place, Answer::StepTaken));
         }
         // A refund moves only away from the leader, until a clerk asks for a retry.
-        let goes_back = FOR_A_CLERK.contains(&stored) || (FOR_A_LINK.contains(&stored) && PASSING.contains(&obstacle));
+        let goes_back = FOR_A_CLERK.contains(&stored)
+            || (FOR_A_LINK.contains(&stored) && PASSING.contains(&obstacle));
         if goes_back || !is_stored(obstacle) || self.ended_attempts(name) != Some(defer.attempts) {
             return Err(STALE);
         }
         Ok(self.step(place, name, |it| it.obstacle = obstacle.into()))
     }
 
-    pub(super) fn start(&mut self, place: Place, name: &PaymentName, &Start { number, link, amount_idr }: &Start) -> Decided {
+    pub(super) fn start(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        &Start { number, link, amount_idr }: &Start,
+    ) -> Decided {
         let progress = self.progress(name);
         if let Some((known, started)) = &progress.attempt
             && (known.number, known.link, known.amount_idr) == (number, link, amount_idr)
         {
             return Ok(replay(*started, Answer::StepTaken));
         }
-        let is_next = self.ended_attempts(name).is_some_and(|last| number > last) && [0, progress.links + 1].contains(&link);
+        let is_next = self.ended_attempts(name).is_some_and(|last| number > last)
+            && [0, progress.links + 1].contains(&link);
         if !is_next || amount_idr != self.refunds[name].amount_idr {
             return Err(STALE);
         }
         progress.refusal_while_in_flight().map_or(Ok(()), Err)?;
         self.check_hold(name)?;
-        if self.next_payer(name).0 != if link == 0 { RefundPayer::Automatic } else { RefundPayer::Portal } {
+        if self.next_payer(name).0
+            != if link == 0 { RefundPayer::Automatic } else { RefundPayer::Portal }
+        {
             return Err("REFUND_NOT_AUTOMATIC");
         }
         if self.exceeds_cap(amount_idr) {
             return Err("DAILY_CAP_REACHED");
         }
-        Ok(self.open_attempt(place, name, AttemptSeen { number, link, amount_idr, ..AttemptSeen::default() }))
+        Ok(self.open_attempt(
+            place,
+            name,
+            AttemptSeen { number, link, amount_idr, ..AttemptSeen::default() },
+        ))
     }
 
-    pub(super) fn resend(&mut self, place: Place, name: &PaymentName, Resend { number, sends }: Resend) -> Decided {
+    pub(super) fn resend(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        Resend { number, sends }: Resend,
+    ) -> Decided {
         let attempt = self.progress(name).attempt_in("open", number).ok_or(STALE)?;
         let refund = &self.refunds[name];
         let is_still_due = refund.settled.is_none() && refund.amount_idr == attempt.amount_idr;
@@ -164,7 +198,8 @@ impl Ledger {
         }
         self.check_hold(name)?;
         let policy = &self.payouts.policy;
-        if !self.is_automatic(name) || policy.dry_run || (attempt.link > 0 && !policy.payout_links) {
+        if !self.is_automatic(name) || policy.dry_run || (attempt.link > 0 && !policy.payout_links)
+        {
             return Err("REFUND_NOT_AUTOMATIC");
         }
         // A request counts against the cap of its own day.
@@ -175,7 +210,9 @@ impl Ledger {
             self.spend(attempt.amount_idr);
         }
         let sent = (sends + 1, self.now_ms);
-        Ok(self.step(place, name, |it| it.change_attempt(|attempt| (attempt.sends, attempt.sent_at_ms) = sent)))
+        Ok(self.step(place, name, |it| {
+            it.change_attempt(|attempt| (attempt.sends, attempt.sent_at_ms) = sent)
+        }))
     }
 
     pub(super) fn accept(&mut self, place: Place, name: &PaymentName, accept: &Accept) -> Decided {
@@ -194,20 +231,31 @@ impl Ledger {
             ));
         }
         let attempt = self.progress(name).attempt_in("open", number).ok_or(STALE)?;
-        if attempt.reference != reference && !(attempt.reference.is_empty() && attempt.link == link) {
+        if attempt.reference != reference && !(attempt.reference.is_empty() && attempt.link == link)
+        {
             return Err(STALE);
         }
-        Ok(self.step_unless_repeated(place, name, |it| it.change_attempt(|attempt| attempt.reference = reference)))
+        Ok(self.step_unless_repeated(place, name, |it| {
+            it.change_attempt(|attempt| attempt.reference = reference)
+        }))
     }
 
-    pub(super) fn fail_attempt(&mut self, place: Place, name: &PaymentName, fail: &Fail) -> Decided {
+    pub(super) fn fail_attempt(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        fail: &Fail,
+    ) -> Decided {
         let progress = self.progress(name);
         let reference = fail.reference.as_str();
         if progress.attempt_in("failed", fail.number).is_some() {
             return Ok(replay(place, Answer::StepTaken));
         }
         let attempt = progress.attempt_in("open", fail.number).ok_or(STALE)?.clone();
-        if attempt.sends != fail.sends || !["", reference].contains(&attempt.reference.as_str()) || !is_stored(&fail.obstacle) {
+        if attempt.sends != fail.sends
+            || !["", reference].contains(&attempt.reference.as_str())
+            || !is_stored(&fail.obstacle)
+        {
             return Err(STALE);
         }
         let (day, spent_idr) = &mut self.payouts.spent;
@@ -228,7 +276,9 @@ impl Ledger {
         if progress.attempt_in("abandoned", number).is_some() {
             return Ok(replay(place, Answer::StepTaken));
         }
-        if self.now_ms - progress.attempt_in("open", number).ok_or(STALE)?.sent_at_ms < ABANDON_AFTER_MS {
+        if self.now_ms - progress.attempt_in("open", number).ok_or(STALE)?.sent_at_ms
+            < ABANDON_AFTER_MS
+        {
             return Err("ATTEMPT_OPEN");
         }
         Ok(self.step(place, name, |it| {
@@ -238,11 +288,19 @@ impl Ledger {
     }
 
     /// A repeat that still ends its attempt is no replay.
-    pub(super) fn record_payout(&mut self, place: Place, name: &PaymentName, paid: &RecordPayout) -> Reply {
+    pub(super) fn record_payout(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        paid: &RecordPayout,
+    ) -> Reply {
         let reference = Text::from(paid.reference.as_str());
-        let mut reverse = |stated| self.reverse(place, name, (&reference, ReversalKind::Refund, true), stated);
+        let mut reverse =
+            |stated| self.reverse(place, name, (&reference, ReversalKind::Refund, true), stated);
         let reply = match paid.amount {
-            Some(Amount::AmountIdr(idr)) if paid.link > 0 => self.pay_by_link(place, name, &reference, idr),
+            Some(Amount::AmountIdr(idr)) if paid.link > 0 => {
+                self.pay_by_link(place, name, &reference, idr)
+            }
             Some(Amount::AmountIdr(idr)) => reverse(ReversedAmount::Part(idr)),
             Some(Amount::TotalIdr(idr)) => reverse(ReversedAmount::Total(idr)),
             None => reverse(ReversedAmount::Rest),
@@ -265,7 +323,13 @@ impl Ledger {
     }
 
     /// The link pays what was due when it was made. Unless that is still due, it is a reversal.
-    fn pay_by_link(&mut self, place: Place, name: &PaymentName, reference: &Text, amount_idr: i64) -> Reply {
+    fn pay_by_link(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        reference: &Text,
+        amount_idr: i64,
+    ) -> Reply {
         if let Some(reply) = self.repeated_settlement(place, name, amount_idr, reference) {
             return reply;
         }
@@ -282,7 +346,12 @@ impl Ledger {
             }
             return executed(place, Answer::RefundSettled);
         }
-        let reply = self.reverse(place, name, (reference, ReversalKind::Refund, true), ReversedAmount::Part(amount_idr));
+        let reply = self.reverse(
+            place,
+            name,
+            (reference, ReversalKind::Refund, true),
+            ReversedAmount::Part(amount_idr),
+        );
         if reply.replayed || !reply.answer.has_effect() {
             self.payouts.paid_links.entry(name.clone()).or_default().truncate(known_links);
         }

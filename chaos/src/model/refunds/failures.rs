@@ -2,7 +2,8 @@
 
 use super::Decided;
 use crate::history::{
-    FailureSeen, OrderState, PartSeen, PaymentName, Place, RefundReason, ReversalSeen, Text, TransferFailed, withdrawn_idr,
+    FailureSeen, OrderState, PartSeen, PaymentName, Place, RefundReason, ReversalSeen, Text,
+    TransferFailed, withdrawn_idr,
 };
 use crate::model::after_issue::refund_amount;
 use crate::model::ledger::{FIRST_POLICY, Ledger, Settled};
@@ -19,7 +20,11 @@ impl Ledger {
         self.payouts.failures.get(name).map_or(&[], Vec::as_slice)
     }
 
-    pub(in crate::model) fn failure(&self, name: &PaymentName, reference: &str) -> Option<&FailureSeen> {
+    pub(in crate::model) fn failure(
+        &self,
+        name: &PaymentName,
+        reference: &str,
+    ) -> Option<&FailureSeen> {
         self.failures(name).iter().find(|failure| failure.reference == reference)
     }
 
@@ -33,10 +38,20 @@ impl Ledger {
     }
 
     pub(crate) fn open_disputes(&self, name: &PaymentName) -> impl Iterator<Item = &Text> {
-        self.payouts.disputes.get(name).into_iter().flatten().filter(move |dispute| !self.has_ended(name, dispute))
+        self.payouts
+            .disputes
+            .get(name)
+            .into_iter()
+            .flatten()
+            .filter(move |dispute| !self.has_ended(name, dispute))
     }
 
-    pub(super) fn open_dispute(&mut self, place: Place, name: &PaymentName, reference: &str) -> Decided {
+    pub(super) fn open_dispute(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        reference: &str,
+    ) -> Decided {
         let has_ended = self.has_ended(name, reference);
         let disputes = self.payouts.disputes.entry(name.clone()).or_default();
         if has_ended || disputes.iter().any(|known| known == reference) {
@@ -51,7 +66,12 @@ impl Ledger {
 
     /// A failure that moves no money.
     fn bare_failure(&self, place: Place, reference: &str) -> FailureSeen {
-        FailureSeen { reference: reference.into(), place, failed_at_ms: self.now_ms, ..FailureSeen::default() }
+        FailureSeen {
+            reference: reference.into(),
+            place,
+            failed_at_ms: self.now_ms,
+            ..FailureSeen::default()
+        }
     }
 
     fn add_failure(&mut self, name: &PaymentName, failure: FailureSeen) {
@@ -65,9 +85,20 @@ impl Ledger {
         }
     }
 
-    pub(super) fn fail_transfer(&mut self, place: Place, name: &PaymentName, reference: &str) -> Decided {
+    pub(super) fn fail_transfer(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        reference: &str,
+    ) -> Decided {
         let order = self.payments[name].order;
-        let answer = |failure| Answer::TransferFailed(Box::new(TransferFailed { payment: name.clone(), order, failure }));
+        let answer = |failure| {
+            Answer::TransferFailed(Box::new(TransferFailed {
+                payment: name.clone(),
+                order,
+                failure,
+            }))
+        };
         if let Some(known) = self.failure(name, reference) {
             return Ok(replay(known.place, answer(known.clone())));
         }
@@ -80,7 +111,8 @@ impl Ledger {
         let before = self.balance(name);
         let withdrawn_before_idr = withdrawn_idr(&self.payments[name].reversals);
         let failure = self.undo_transfer(place, name, reference);
-        self.totals.reversed_idr += withdrawn_idr(&self.payments[name].reversals) - withdrawn_before_idr;
+        self.totals.reversed_idr +=
+            withdrawn_idr(&self.payments[name].reversals) - withdrawn_before_idr;
         self.rebalance(name, before);
         self.add_failure(name, failure.clone());
         Ok(executed(place, answer(failure)))
@@ -89,38 +121,48 @@ impl Ledger {
     /// The settlements of the payment's refund that are not reversals, oldest first.
     pub(in crate::model) fn settlements(&self, name: &PaymentName) -> Vec<PartSeen> {
         let Some(refund) = self.refunds.get(name) else { return Vec::new() };
-        let is_reversal = |place| self.payments[name].reversals.iter().any(|reversal| reversal.place == place);
-        let last = refund.settled.clone().filter(|(_, at)| !is_reversal(at.place)).map(|(reference, at)| PartSeen {
-            reference,
-            amount_idr: refund.amount_idr,
-            place: at.place,
-            settled_at_ms: at.at_ms,
-        });
+        let is_reversal =
+            |place| self.payments[name].reversals.iter().any(|reversal| reversal.place == place);
+        let last = refund.settled.clone().filter(|(_, at)| !is_reversal(at.place)).map(
+            |(reference, at)| PartSeen {
+                reference,
+                amount_idr: refund.amount_idr,
+                place: at.place,
+                settled_at_ms: at.at_ms,
+            },
+        );
         self.progress(name).parts.iter().cloned().chain(last).collect()
     }
 
     /// Takes the transfer out of the books, and owes the buyer what is then missing.
     fn undo_transfer(&mut self, place: Place, name: &PaymentName, reference: &str) -> FailureSeen {
         let mut settlements = self.settlements(name);
-        let settled_idr =
-            settlements.extract_if(.., |part| part.reference == reference).next().map_or(0, |part| part.amount_idr);
+        let settled_idr = settlements
+            .extract_if(.., |part| part.reference == reference)
+            .next()
+            .map_or(0, |part| part.amount_idr);
         let reversals = &mut self.payments[name].reversals;
         let reversal = reversals.extract_if(.., |reversal| reversal.reference == reference).next();
-        let (reversed_idr, refund_part_idr) =
-            reversal.as_ref().map_or((0, 0), |it| (it.effect.amount_idr, it.effect.refund_part_idr));
-        let by_reversals_idr: i64 = reversals.iter().map(|reversal| reversal.effect.refund_part_idr).sum();
+        let (reversed_idr, refund_part_idr) = reversal
+            .as_ref()
+            .map_or((0, 0), |it| (it.effect.amount_idr, it.effect.refund_part_idr));
+        let by_reversals_idr: i64 =
+            reversals.iter().map(|reversal| reversal.effect.refund_part_idr).sum();
         let amount_idr = reversed_idr.max(settled_idr);
         if amount_idr == 0 {
             return self.bare_failure(place, reference);
         }
-        let (total_idr, due_before_idr) = self.refunds.get(name).map_or((0, 0), |it| (it.total_idr(), it.due_idr()));
+        let (total_idr, due_before_idr) =
+            self.refunds.get(name).map_or((0, 0), |it| (it.total_idr(), it.due_idr()));
         // A settlement and a reversal that followed it are one payout.
         let unpaid_again_idr = refund_part_idr.max(settled_idr);
         let by_hand_idr: i64 = settlements.iter().map(|part| part.amount_idr).sum();
-        let paid_idr = (total_idr - due_before_idr - unpaid_again_idr).clamp(by_reversals_idr, by_reversals_idr + by_hand_idr);
+        let paid_idr = (total_idr - due_before_idr - unpaid_again_idr)
+            .clamp(by_reversals_idr, by_reversals_idr + by_hand_idr);
         // Only a clerk can tell whether the buyer still has a settlement that no longer counts.
-        let needs_clerk =
-            (settled_idr > 0 && self.paid_links(name).iter().all(|link| link != reference)) || by_hand_idr > paid_idr;
+        let needs_clerk = (settled_idr > 0
+            && self.paid_links(name).iter().all(|link| link != reference))
+            || by_hand_idr > paid_idr;
         let mut room_idr = paid_idr;
         for part in &mut settlements {
             part.amount_idr = part.amount_idr.min(room_idr);
@@ -133,10 +175,14 @@ impl Ledger {
         }
 
         // What the buyer lacks of the entitlement. It is negative if other reversals took more.
-        let short_idr = self.entitlement_idr(name) - total_idr - withdrawn_idr(&self.payments[name].reversals);
+        let short_idr =
+            self.entitlement_idr(name) - total_idr - withdrawn_idr(&self.payments[name].reversals);
         let newly_owed_idr = short_idr.clamp(0, reversed_idr - refund_part_idr);
         let unpaid_idr = total_idr + newly_owed_idr - paid_idr;
-        let covered_idr = count_as_refund(&mut self.payments[name].reversals, (-short_idr).min(unpaid_idr).max(0));
+        let covered_idr = count_as_refund(
+            &mut self.payments[name].reversals,
+            (-short_idr).min(unpaid_idr).max(0),
+        );
         let due_idr = unpaid_idr - covered_idr;
         if due_idr > due_before_idr || (unpaid_again_idr > 0 && due_idr > 0) {
             self.owe_again(place, name, due_idr, paid_idr + covered_idr, settlements);
@@ -147,15 +193,24 @@ impl Ledger {
                     it.leave_to_clerk();
                 }
             });
-        } else if let Some(last) =
-            self.payments[name].reversals.iter().rfind(|it| it.effect.refund_part_idr > 0 && unpaid_again_idr > 0)
+        } else if let Some(last) = self.payments[name]
+            .reversals
+            .iter()
+            .rfind(|it| it.effect.refund_part_idr > 0 && unpaid_again_idr > 0)
         {
-            let settled = (last.reference.clone(), Settled { place: last.place, at_ms: last.reversed_at_ms });
+            let settled =
+                (last.reference.clone(), Settled { place: last.place, at_ms: last.reversed_at_ms });
             self.refunds.get_mut(name).expect("the transfer paid it").settled = Some(settled);
             self.change_progress(name, |it| it.parts = settlements);
         }
         let made_due_idr = (due_idr - due_before_idr).max(0);
-        FailureSeen { reversal, amount_idr, made_due_idr, newly_owed_idr, ..self.bare_failure(place, reference) }
+        FailureSeen {
+            reversal,
+            amount_idr,
+            made_due_idr,
+            newly_owed_idr,
+            ..self.bare_failure(place, reference)
+        }
     }
 
     /// Makes `due_idr` due, of which `parts` and reversals have paid `paid_idr` before. A refund
@@ -190,12 +245,20 @@ impl Ledger {
         let whole_idr = self.payments[name].amount_idr;
         let Some((_, order)) = self.issued_by(name) else { return whole_idr };
         let revoked_idr = order.value_of(order.issued.as_ref().map_or(0, |issued| issued.revoked));
-        let Some(voided) = order.settled.filter(|_| order.state == OrderState::Voided) else { return revoked_idr };
-        if revoked_idr == order.amount_idr || self.refunds.get(name).is_some_and(|it| it.reason == RefundReason::SellerFault) {
+        let Some(voided) = order.settled.filter(|_| order.state == OrderState::Voided) else {
+            return revoked_idr;
+        };
+        if revoked_idr == order.amount_idr
+            || self.refunds.get(name).is_some_and(|it| it.reason == RefundReason::SellerFault)
+        {
             return whole_idr;
         }
-        let in_force = self.policies.iter().rfind(|policy| policy.set.is_some_and(|set| set.place < voided.place));
-        refund_amount(order.amount_idr, in_force.unwrap_or(&FIRST_POLICY).void_refund_percent).max(revoked_idr)
+        let in_force = self
+            .policies
+            .iter()
+            .rfind(|policy| policy.set.is_some_and(|set| set.place < voided.place));
+        refund_amount(order.amount_idr, in_force.unwrap_or(&FIRST_POLICY).void_refund_percent)
+            .max(revoked_idr)
     }
 }
 

@@ -21,10 +21,17 @@ use crate::proto::admin::RefundPolicy;
 use crate::proto::v1::{RefundPayer, RefundState};
 
 /// The leader tries again after these obstacles.
-const PASSING: [&str; 5] = ["low_balance", "not_settled", "not_received", "transfer_failed", "dry_run"];
+const PASSING: [&str; 5] =
+    ["low_balance", "not_settled", "not_received", "transfer_failed", "dry_run"];
 /// After these, the refund needs a payout link.
-const FOR_A_LINK: [&str; 6] =
-    ["method_not_refundable", "partial_not_supported", "window_closed", "gateway_rejected", "too_many_failures", "link_failed"];
+const FOR_A_LINK: [&str; 6] = [
+    "method_not_refundable",
+    "partial_not_supported",
+    "window_closed",
+    "gateway_rejected",
+    "too_many_failures",
+    "link_failed",
+];
 /// After these, it needs a clerk.
 const FOR_A_CLERK: [&str; 4] = ["not_confirmed", "books_differ", "payout_bounced", "abandoned"];
 
@@ -36,7 +43,11 @@ impl Ledger {
         self.payouts.progress.get(name).unwrap_or(&UNTRIED)
     }
 
-    pub(super) fn change_progress(&mut self, name: &PaymentName, change: impl FnOnce(&mut Progress)) {
+    pub(super) fn change_progress(
+        &mut self,
+        name: &PaymentName,
+        change: impl FnOnce(&mut Progress),
+    ) {
         let mut progress = self.payouts.progress.remove(name).unwrap_or_default();
         change(&mut progress);
         if progress != UNTRIED {
@@ -69,8 +80,14 @@ impl Ledger {
         executed(place, Answer::StepTaken)
     }
 
-    pub(super) fn take_refund_step(&mut self, place: Place, id: &PaymentName, step: &RefundStep) -> Reply {
-        self.decide_refund_step(place, id, step).unwrap_or_else(|reason| refused(place, reason, vec![]))
+    pub(super) fn take_refund_step(
+        &mut self,
+        place: Place,
+        id: &PaymentName,
+        step: &RefundStep,
+    ) -> Reply {
+        self.decide_refund_step(place, id, step)
+            .unwrap_or_else(|reason| refused(place, reason, vec![]))
     }
 
     fn decide_refund_step(&mut self, place: Place, id: &PaymentName, step: &RefundStep) -> Decided {
@@ -83,9 +100,9 @@ impl Ledger {
             RefundStep::FailTransfer(reference) => self.fail_transfer(place, name, reference),
             _ if !self.refunds.contains_key(name) => Err("REFUND_UNKNOWN"),
             RefundStep::Claim(batch) => self.claim(place, name, batch),
-            RefundStep::Unclaim(batch) => {
-                Ok(self.step_unless_repeated(place, name, |it| drop(it.claim.take_if(|claim| claim.batch == **batch))))
-            }
+            RefundStep::Unclaim(batch) => Ok(self.step_unless_repeated(place, name, |it| {
+                drop(it.claim.take_if(|claim| claim.batch == **batch))
+            })),
             RefundStep::Retry(_) => self.retry(place, name),
             RefundStep::Abandon(number) => self.abandon(place, name, *number),
             RefundStep::Defer(defer) => self.defer(place, name, defer),
@@ -99,7 +116,12 @@ impl Ledger {
     }
 
     /// A step that changes nothing is a replay, and names its own position.
-    fn step_unless_repeated(&mut self, place: Place, name: &PaymentName, change: impl FnOnce(&mut Progress)) -> Reply {
+    fn step_unless_repeated(
+        &mut self,
+        place: Place,
+        name: &PaymentName,
+        change: impl FnOnce(&mut Progress),
+    ) -> Reply {
         let before = self.progress(name).clone();
         self.change_progress(name, change);
         Reply { place, replayed: *self.progress(name) == before, answer: Answer::StepTaken }
@@ -109,8 +131,11 @@ impl Ledger {
         self.check_due(name)?;
         let progress = self.progress(name);
         let amount_idr = self.refunds[name].amount_idr;
-        let is_own =
-            |claim: &&Claim| claim.batch == batch && claim.amount_idr == amount_idr && progress.open_attempt().is_none();
+        let is_own = |claim: &&Claim| {
+            claim.batch == batch
+                && claim.amount_idr == amount_idr
+                && progress.open_attempt().is_none()
+        };
         let own = progress.claim.as_ref().filter(is_own);
         if let Some(reason) = progress.refusal_while_in_flight().filter(|_| own.is_none()) {
             return Err(reason);
@@ -128,7 +153,9 @@ impl Ledger {
     fn retry(&mut self, place: Place, name: &PaymentName) -> Decided {
         self.check_due(name)?;
         self.progress(name).refusal_while_in_flight().map_or(Ok(()), Err)?;
-        Ok(self.step_unless_repeated(place, name, |it| (it.obstacle, it.failures, it.is_released) = (Text::new(), 0, true)))
+        Ok(self.step_unless_repeated(place, name, |it| {
+            (it.obstacle, it.failures, it.is_released) = (Text::new(), 0, true)
+        }))
     }
 
     fn check_due(&self, name: &PaymentName) -> Result<(), &'static str> {
@@ -162,7 +189,8 @@ impl Ledger {
         let policy = &self.payouts.policy;
         let stored = progress.obstacle.as_str();
         let has_order = refund.reason != RefundReason::OrderUnknown;
-        let link_payer = if policy.payout_links && has_order { RefundPayer::Portal } else { RefundPayer::Clerk };
+        let link_payer =
+            if policy.payout_links && has_order { RefundPayer::Portal } else { RefundPayer::Clerk };
         let rules = [
             (FOR_A_CLERK.contains(&stored), RefundPayer::Clerk, stored),
             (!self.is_automatic(name), RefundPayer::Clerk, "automatic_off"),
@@ -171,15 +199,22 @@ impl Ledger {
             (FOR_A_LINK.contains(&stored), link_payer, stored),
             (self.exceeds_cap(refund.amount_idr), RefundPayer::Automatic, "daily_cap_reached"),
         ];
-        let (_, payer, obstacle) = rules.into_iter().find(|rule| rule.0).unwrap_or((true, RefundPayer::Automatic, stored));
-        if policy.dry_run { (RefundPayer::Clerk, obstacle) } else { (payer, if obstacle == "dry_run" { "" } else { obstacle }) }
+        let (_, payer, obstacle) =
+            rules.into_iter().find(|rule| rule.0).unwrap_or((true, RefundPayer::Automatic, stored));
+        if policy.dry_run {
+            (RefundPayer::Clerk, obstacle)
+        } else {
+            (payer, if obstacle == "dry_run" { "" } else { obstacle })
+        }
     }
 
     /// Whether the list of refunds to pay by hand offers this one, which is due.
     pub(crate) fn is_payable_by_hand(&self, name: &PaymentName) -> bool {
         let (payer, obstacle) = self.next_payer(name);
         let is_doubtful = ["not_confirmed", "books_differ", "abandoned"].contains(&obstacle);
-        self.progress(name).refusal_while_in_flight().is_none() && payer == RefundPayer::Clerk && !is_doubtful
+        self.progress(name).refusal_while_in_flight().is_none()
+            && payer == RefundPayer::Clerk
+            && !is_doubtful
     }
 
     /// What a node must show of the payout of this payment's refund, which exists.
@@ -189,13 +224,19 @@ impl Ledger {
             (RefundState::Paid, (RefundPayer::Nobody, ""))
         } else if let Some(attempt) = progress.open_attempt() {
             let awaits_portal = attempt.link > 0 && attempt.reference.is_empty();
-            (RefundState::InFlight, (if awaits_portal { RefundPayer::Portal } else { RefundPayer::Automatic }, ""))
+            (
+                RefundState::InFlight,
+                (if awaits_portal { RefundPayer::Portal } else { RefundPayer::Automatic }, ""),
+            )
         } else if progress.claim.is_some() {
             (RefundState::InFlight, (RefundPayer::Clerk, "claimed"))
         } else {
             match self.next_payer(name) {
                 next @ (RefundPayer::Portal, _) => (RefundState::NeedsDestination, next),
-                next => (if progress.has_bounced { RefundState::Bounced } else { RefundState::Due }, next),
+                next => (
+                    if progress.has_bounced { RefundState::Bounced } else { RefundState::Due },
+                    next,
+                ),
             }
         };
         PayoutSeen {
@@ -204,7 +245,10 @@ impl Ledger {
             obstacle: obstacle.into(),
             method: self.method(self.payments[name].method).cloned().unwrap_or_default(),
             attempt: progress.attempt.as_ref().map(|(attempt, _)| attempt.clone()),
-            claim: progress.claim.as_ref().map(|claim| (claim.batch.clone(), claim.amount_idr, claim.at.at_ms)),
+            claim: progress
+                .claim
+                .as_ref()
+                .map(|claim| (claim.batch.clone(), claim.amount_idr, claim.at.at_ms)),
             parts: progress.parts.clone(),
         }
     }

@@ -5,7 +5,9 @@ use crate::history::{LedgerTotals, Request, ReversalKind, ReversedAmount};
 use crate::model::LoggedCommand;
 use crate::model::ledger::tests::{place, replayed};
 use crate::proto::admin::refund_command::record_payout::Amount;
-use crate::proto::admin::refund_command::{Accept, Defer, Fail, RecordPayout, Resend, Retry, Start};
+use crate::proto::admin::refund_command::{
+    Accept, Defer, Fail, RecordPayout, Resend, Retry, Start,
+};
 
 const PRICE_IDR: i64 = 30_000;
 const MINUTE_MS: i64 = 60_000;
@@ -46,7 +48,11 @@ impl Story {
                 _ if reply.replayed => "again",
                 _ => "done",
             };
-            assert_eq!((result, self.ledger.totals.unaccounted_idr()), (*expected, 0), "{request:?}");
+            assert_eq!(
+                (result, self.ledger.totals.unaccounted_idr()),
+                (*expected, 0),
+                "{request:?}"
+            );
         }
     }
 
@@ -61,7 +67,8 @@ impl Story {
 
     /// Due, refunded, reversed and lost.
     const fn money(&self) -> [i64; 4] {
-        let LedgerTotals { refund_due_idr, refunded_idr, reversed_idr, lost_idr, .. } = self.ledger.totals;
+        let LedgerTotals { refund_due_idr, refunded_idr, reversed_idr, lost_idr, .. } =
+            self.ledger.totals;
         [refund_due_idr, refunded_idr, reversed_idr, lost_idr]
     }
 }
@@ -75,7 +82,13 @@ const fn seller_fault() -> Request {
 }
 
 fn policy(version: u32, change: impl FnOnce(&mut RefundPolicy)) -> Request {
-    let mut policy = RefundPolicy { version, xendit: true, payout_links: true, daily_cap_idr: PRICE_IDR, ..Default::default() };
+    let mut policy = RefundPolicy {
+        version,
+        xendit: true,
+        payout_links: true,
+        daily_cap_idr: PRICE_IDR,
+        ..Default::default()
+    };
     change(&mut policy);
     Request::SetRefundPolicy(policy)
 }
@@ -89,7 +102,12 @@ fn settle(amount_idr: i64, reference: &str) -> Request {
 }
 
 fn reverse(kind: ReversalKind, amount_idr: i64, reference: &str) -> Request {
-    Request::ReversePayment { payment: name(), reference: reference.into(), kind, amount: ReversedAmount::Part(amount_idr) }
+    Request::ReversePayment {
+        payment: name(),
+        reference: reference.into(),
+        kind,
+        amount: ReversedAmount::Part(amount_idr),
+    }
 }
 
 fn claim(batch: &str) -> Request {
@@ -113,16 +131,31 @@ fn resend(number: u32, sends: u32) -> Request {
 }
 
 fn accept(number: u32, link: u32, reference: &str) -> Request {
-    step(RefundStep::Accept(Accept { number, link, amount_idr: PRICE_IDR, reference: reference.into() }))
+    step(RefundStep::Accept(Accept {
+        number,
+        link,
+        amount_idr: PRICE_IDR,
+        reference: reference.into(),
+    }))
 }
 
 fn fail(number: u32, sends: u32, obstacle: &str, reference: &str) -> Request {
-    step(RefundStep::Fail(Fail { number, sends, obstacle: obstacle.into(), reference: reference.into() }))
+    step(RefundStep::Fail(Fail {
+        number,
+        sends,
+        obstacle: obstacle.into(),
+        reference: reference.into(),
+    }))
 }
 
 fn payout(number: u32, link: u32, amount_idr: i64, reference: &str) -> Request {
     let amount = Some(Amount::AmountIdr(amount_idr));
-    step(RefundStep::RecordPayout(RecordPayout { number, link, reference: reference.into(), amount }))
+    step(RefundStep::RecordPayout(RecordPayout {
+        number,
+        link,
+        reference: reference.into(),
+        amount,
+    }))
 }
 
 #[test]
@@ -145,9 +178,15 @@ fn policy_decides_who_pays() {
         (step(RefundStep::OpenDispute("d".into())), "Due Nobody disputed", false),
     ] {
         story.runs(&[(request.clone(), "done"), (request, "again")]);
-        assert_eq!((story.status().as_str(), story.ledger.is_payable_by_hand(&name())), (status, is_by_hand));
+        assert_eq!(
+            (story.status().as_str(), story.ledger.is_payable_by_hand(&name())),
+            (status, is_by_hand)
+        );
     }
-    story.runs(&[(policy(3, |_| {}), "POLICY_VERSION_REUSED"), (defer(0, "low_balance"), "ATTEMPT_STALE")]);
+    story.runs(&[
+        (policy(3, |_| {}), "POLICY_VERSION_REUSED"),
+        (defer(0, "low_balance"), "ATTEMPT_STALE"),
+    ]);
 }
 
 #[test]
@@ -168,7 +207,10 @@ fn open_attempt_excludes_every_other_payer() {
         (fail(1, 2, "low_balance", ""), "ATTEMPT_STALE"),
     ]);
     assert_eq!(story.status(), "InFlight Automatic");
-    story.runs(&[(payout(1, 0, PRICE_IDR, "r"), "done"), (reverse(ReversalKind::Refund, PRICE_IDR, "r"), "again")]);
+    story.runs(&[
+        (payout(1, 0, PRICE_IDR, "r"), "done"),
+        (reverse(ReversalKind::Refund, PRICE_IDR, "r"), "again"),
+    ]);
     assert_eq!((story.status().as_str(), story.money()), ("Paid Nobody", [0, PRICE_IDR, 0, 0]));
 }
 
@@ -196,7 +238,10 @@ fn failed_attempt_frees_the_cap_but_a_bounce_does_not() {
         (fail_transfer("r2"), "done"),
         (start(3, 0), "DAILY_CAP_REACHED"),
     ]);
-    assert_eq!((story.status().as_str(), story.money()), ("Bounced Automatic daily_cap_reached", [PRICE_IDR, 0, 0, 0]));
+    assert_eq!(
+        (story.status().as_str(), story.money()),
+        ("Bounced Automatic daily_cap_reached", [PRICE_IDR, 0, 0, 0])
+    );
     story.ledger.take_time(NEXT_DAY_MS - 1);
     story.runs(&[(start(3, 0), "DAILY_CAP_REACHED")]);
     story.ledger.take_time(NEXT_DAY_MS);
@@ -207,7 +252,10 @@ fn failed_attempt_frees_the_cap_but_a_bounce_does_not() {
 fn five_failed_transfers_lead_to_a_link_which_is_a_settlement() {
     let mut story = Story::due();
     for number in 1..=5 {
-        story.runs(&[(start(number, 0), "done"), (fail(number, 1, "transfer_failed", &format!("r{number}")), "done")]);
+        story.runs(&[
+            (start(number, 0), "done"),
+            (fail(number, 1, "transfer_failed", &format!("r{number}")), "done"),
+        ]);
     }
     assert_eq!(story.status(), "NeedsDestination Portal too_many_failures");
     story.runs(&[
@@ -256,18 +304,31 @@ fn claim_has_one_batch_and_a_bounce_stays_with_the_clerk() {
         (fail_transfer("t"), "done"),
     ]);
     assert_eq!(story.ledger.refunds_due.keys().collect::<Vec<_>>(), [&story.place()]);
-    assert_eq!((story.status().as_str(), story.ledger.reopened_refunds()), ("Bounced Clerk payout_bounced", 1));
-    story.runs(&[(fail_transfer("t"), "again"), (settle(PRICE_IDR, "t"), "TRANSFER_FAILED"), (retry(), "done")]);
+    assert_eq!(
+        (story.status().as_str(), story.ledger.reopened_refunds()),
+        ("Bounced Clerk payout_bounced", 1)
+    );
+    story.runs(&[
+        (fail_transfer("t"), "again"),
+        (settle(PRICE_IDR, "t"), "TRANSFER_FAILED"),
+        (retry(), "done"),
+    ]);
     assert_eq!(story.status(), "Bounced Automatic");
 }
 
 #[test]
 fn failed_reversal_takes_the_settlement_that_stood_for_it() {
     let mut story = Story::due();
-    story.runs(&[(settle(PRICE_IDR, "t"), "done"), (reverse(ReversalKind::Refund, PRICE_IDR, "r"), "done")]);
+    story.runs(&[
+        (settle(PRICE_IDR, "t"), "done"),
+        (reverse(ReversalKind::Refund, PRICE_IDR, "r"), "done"),
+    ]);
     assert_eq!(story.money(), [0, PRICE_IDR, 0, 0]);
     story.runs(&[(fail_transfer("r"), "done"), (settle(PRICE_IDR, "t"), "TRANSFER_FAILED")]);
-    assert_eq!((story.status().as_str(), story.money()), ("Bounced Clerk payout_bounced", [PRICE_IDR, 0, 0, 0]));
+    assert_eq!(
+        (story.status().as_str(), story.money()),
+        ("Bounced Clerk payout_bounced", [PRICE_IDR, 0, 0, 0])
+    );
 }
 
 #[test]
@@ -295,9 +356,20 @@ fn undone_reversal_owes_its_void_stamps_and_a_void_adds_the_rest() {
     story.runs(&[(reverse(ReversalKind::Chargeback, 15_000, "c"), "done")]);
     assert_eq!(story.money(), [0, 0, 15_000, 5_000]);
     story.runs(&[(fail_transfer("c"), "done"), (claim("a"), "done")]);
-    assert_eq!((story.money(), story.ledger.refunds[&name()].reason), ([10_000, 0, 0, 0], RefundReason::ReversalUndone));
-    let correct = Request::CorrectEntry { payment: name(), entry: Place { log_index: 3, offset: 0 }, reason: "x".into() };
-    story.runs(&[(correct, "PAYMENT_REVERSED"), (seller_fault(), "done"), (claim("a"), "REFUND_CLAIMED")]);
+    assert_eq!(
+        (story.money(), story.ledger.refunds[&name()].reason),
+        ([10_000, 0, 0, 0], RefundReason::ReversalUndone)
+    );
+    let correct = Request::CorrectEntry {
+        payment: name(),
+        entry: Place { log_index: 3, offset: 0 },
+        reason: "x".into(),
+    };
+    story.runs(&[
+        (correct, "PAYMENT_REVERSED"),
+        (seller_fault(), "done"),
+        (claim("a"), "REFUND_CLAIMED"),
+    ]);
     // The clerk has paid what it claimed.
     story.runs(&[(settle(10_000, "t"), "done"), (settle(10_000, "t"), "again")]);
     assert_eq!(story.money(), [20_000, 10_000, 0, 0]);
@@ -323,7 +395,10 @@ fn entry_above_the_threshold_needs_its_own_approval() {
         (approve(&settle(20_000, "t")), "again"),
     ]);
     story.ledger.take_time(7 * 24 * 60 * MINUTE_MS + 1);
-    story.runs(&[(settle(20_000, "t"), "APPROVAL_REQUIRED"), (approve(&settle(20_000, "t")), "done")]);
+    story.runs(&[
+        (settle(20_000, "t"), "APPROVAL_REQUIRED"),
+        (approve(&settle(20_000, "t")), "done"),
+    ]);
     story.runs(&[(settle(20_000, "t"), "done"), (fail_transfer("t"), "APPROVAL_REQUIRED")]);
     assert_eq!(story.money(), [0, 20_000, 10_000, 0]);
 }

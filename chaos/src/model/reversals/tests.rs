@@ -18,7 +18,12 @@ fn name(id: &str) -> PaymentName {
 }
 
 fn pay_as(id: &str, amount_idr: i64, details: PaymentDetails) -> Request {
-    Request::RecordPayment { payment: name(id), order: ORDER, amount_idr, details: details.stated() }
+    Request::RecordPayment {
+        payment: name(id),
+        order: ORDER,
+        amount_idr,
+        details: details.stated(),
+    }
 }
 
 fn pay(amount_idr: i64, fee_idr: i64) -> Request {
@@ -38,18 +43,32 @@ fn settle(amount_idr: i64) -> Request {
 }
 
 fn correct(log_index: u64) -> Request {
-    Request::CorrectEntry { payment: name("p"), entry: Place { log_index, offset: 0 }, reason: "mistyped".into() }
+    Request::CorrectEntry {
+        payment: name("p"),
+        entry: Place { log_index, offset: 0 },
+        reason: "mistyped".into(),
+    }
 }
 
 /// Returns the totals, and how the last request ended. The money must add up after every request.
 fn run(requests: &[Request]) -> (LedgerTotals, String) {
     let series = *b"A24";
-    let open = Request::OpenSeries { series, first_number: 1, capacity: 9, face_value_idr: 10_000, payment_window_ms: 1 };
+    let open = Request::OpenSeries {
+        series,
+        first_number: 1,
+        capacity: 9,
+        face_value_idr: 10_000,
+        payment_window_ms: 1,
+    };
     let place = Request::PlaceOrder { order: ORDER, account: "a".into(), series, quantity: 3 };
     let mut ledger = Ledger::default();
     let mut last = String::new();
     for (log_index, request) in (1..).zip([open, place].iter().chain(requests)) {
-        let reply = ledger.apply(Place { log_index, offset: 0 }, 0, &LoggedCommand::Client(request.clone()));
+        let reply = ledger.apply(
+            Place { log_index, offset: 0 },
+            0,
+            &LoggedCommand::Client(request.clone()),
+        );
         assert_eq!(ledger.totals.unaccounted_idr(), 0, "{request:?}");
         last = match reply.answer {
             Answer::Refused { reason, .. } => reason.into(),
@@ -67,13 +86,22 @@ fn money_goes_to_the_refund_then_stamps_then_held_money_then_the_fee() {
     let rows: [(&[Request], [i64; 7]); 17] = [
         (&[paid()], [30, 4, 0, 0, 0, 0, 0]),
         (&[pay(30_000, 4_000)], [0, 0, 0, 30, 0, 0, 0]),
-        (&[paid(), back("a", Refund, Rest), back("b", Chargeback, Part(34_000))], [0, 0, 0, 0, 0, 68, 34]),
+        (
+            &[paid(), back("a", Refund, Rest), back("b", Chargeback, Part(34_000))],
+            [0, 0, 0, 0, 0, 68, 34],
+        ),
         (&[paid(), back("a", Chargeback, Rest)], [0, 0, 0, 0, 0, 34, 0]),
         (&[paid(), back("a", Refund, Part(13_000))], [20, 1, 0, 0, 0, 13, 0]),
         (&[paid(), back("a", Refund, Part(6_000))], [30, 0, 0, 0, 0, 6, 2]),
-        (&[paid(), back("a", Refund, Part(6_000)), back("b", Refund, Total(10_000))], [20, 4, 0, 0, 0, 10, 0]),
+        (
+            &[paid(), back("a", Refund, Part(6_000)), back("b", Refund, Total(10_000))],
+            [20, 4, 0, 0, 0, 10, 0],
+        ),
         (&[paid(), stamp(1), back("a", Chargeback, Rest)], [10, 0, 0, 0, 0, 34, 10]),
-        (&[paid(), VOID, back("a", Refund, Part(2_500)), back("b", Refund, Total(25_000))], [0, 4, 5, 0, 22, 2, 0]),
+        (
+            &[paid(), VOID, back("a", Refund, Part(2_500)), back("b", Refund, Total(25_000))],
+            [0, 4, 5, 0, 22, 2, 0],
+        ),
         (&[pay(9_000, 0), back("a", Chargeback, Part(4_000))], [0, 0, 0, 5, 4, 0, 0]),
         (&[pay(9_000, 0), settle(9_000), back("a", Refund, Rest)], [0, 0, 0, 0, 9, 0, 0]),
         (&[pay(9_000, 0), settle(9_000), back("a", Chargeback, Rest)], [0, 0, 0, 0, 9, 9, 9]),
@@ -84,9 +112,25 @@ fn money_goes_to_the_refund_then_stamps_then_held_money_then_the_fee() {
         (&[pay(9_000, 0), settle(9_000), correct(FIRST + 1)], [0, 0, 0, 9, 0, 0, 0]),
     ];
     for (requests, expected) in rows {
-        let LedgerTotals { issued_value_idr, fees_idr, held_idr, refund_due_idr, refunded_idr, reversed_idr, lost_idr, .. } =
-            run(requests).0;
-        let sums = [issued_value_idr, fees_idr, held_idr, refund_due_idr, refunded_idr, reversed_idr, lost_idr];
+        let LedgerTotals {
+            issued_value_idr,
+            fees_idr,
+            held_idr,
+            refund_due_idr,
+            refunded_idr,
+            reversed_idr,
+            lost_idr,
+            ..
+        } = run(requests).0;
+        let sums = [
+            issued_value_idr,
+            fees_idr,
+            held_idr,
+            refund_due_idr,
+            refunded_idr,
+            reversed_idr,
+            lost_idr,
+        ];
         assert_eq!(sums.map(|idr| idr / 1_000), expected, "{requests:?}");
     }
 }
@@ -95,8 +139,13 @@ fn money_goes_to_the_refund_then_stamps_then_held_money_then_the_fee() {
 fn repeats_and_refusals_follow_the_protocol() {
     let paid = || pay(34_000, 4_000);
     let part = || back("a", Refund, Part(10_000));
-    let linked =
-        |id, other: &str| pay_as(id, 30_000, PaymentDetails { other_ids: vec![other.into()], ..PaymentDetails::default() });
+    let linked = |id, other: &str| {
+        pay_as(
+            id,
+            30_000,
+            PaymentDetails { other_ids: vec![other.into()], ..PaymentDetails::default() },
+        )
+    };
     let uuid = "0195a3c2-7b1e-7c3d-9f00-5a6b7c8d9e0f";
     let rows: [(&[Request], &str); 21] = [
         (&[paid(), pay(30_000, 0)], "repeats 0"),
@@ -129,6 +178,11 @@ fn repeats_and_refusals_follow_the_protocol() {
 #[test]
 fn only_the_rest_follows_sixteen_reversals() {
     let parts = (0..PARTIAL_REVERSALS_MAX).map(|nth| back(&nth.to_string(), Refund, Part(1)));
-    let ending = |last| run(&[pay(30_000, 0)].into_iter().chain(parts.clone()).chain([last]).collect::<Vec<_>>()).1;
-    assert_eq!([ending(back("z", Refund, Part(1))), ending(back("z", Refund, Rest))], ["REVERSALS_FULL", "done"]);
+    let ending = |last| {
+        run(&[pay(30_000, 0)].into_iter().chain(parts.clone()).chain([last]).collect::<Vec<_>>()).1
+    };
+    assert_eq!(
+        [ending(back("z", Refund, Part(1))), ending(back("z", Refund, Rest))],
+        ["REVERSALS_FULL", "done"]
+    );
 }

@@ -30,11 +30,17 @@ impl Rehearsal<'_> {
     }
 
     /// The target is cut off by now, so only its members can show that the old cluster is alive.
-    pub(super) async fn complicate_during_lag(&self, source: &RestoreSource, notes: &mut Notes) -> anyhow::Result<()> {
+    pub(super) async fn complicate_during_lag(
+        &self,
+        source: &RestoreSource,
+        notes: &mut Notes,
+    ) -> anyhow::Result<()> {
         if self.disaster.complication != Some(Complication::OldClusterAlive) {
             return Ok(());
         }
-        let RestoreSource::Backup(target) = source else { bail!("a complication needs a backup target") };
+        let RestoreSource::Backup(target) = source else {
+            bail!("a complication needs a backup target")
+        };
         let node = self.cluster.spare()?.of(self.first_node());
         node.use_new_storage(Storage::Spare)?;
         let restored = node.restore_unless_refused(target).await?;
@@ -51,9 +57,15 @@ impl Rehearsal<'_> {
         }
     }
 
-    pub(super) async fn complicate_before_restore(&self, source: &mut RestoreSource, notes: &mut Notes) -> anyhow::Result<()> {
+    pub(super) async fn complicate_before_restore(
+        &self,
+        source: &mut RestoreSource,
+        notes: &mut Notes,
+    ) -> anyhow::Result<()> {
         match self.disaster.complication {
-            Some(Complication::EarlierRestore) => self.restore_and_lose(source, notes).await.context("the earlier restore"),
+            Some(Complication::EarlierRestore) => {
+                self.restore_and_lose(source, notes).await.context("the earlier restore")
+            }
             Some(Complication::RevertedDisks) => {
                 *source = RestoreSource::Backup(self.first_node().reconnect_backups()?);
                 self.start_on_copies(notes).await.context("the cluster on reverted disks")
@@ -65,7 +77,9 @@ impl Rehearsal<'_> {
     /// The old cluster returns while its target is still cut off, so it cannot know of the restore
     /// and may sell. It must halt once it reaches the target.
     pub(super) async fn complicate_after_restore(&self, notes: &mut Notes) -> anyhow::Result<()> {
-        let Some(complication @ Complication::OldClusterAlive) = self.disaster.complication else { return Ok(()) };
+        let Some(complication @ Complication::OldClusterAlive) = self.disaster.complication else {
+            return Ok(());
+        };
         let nodes = self.cluster.spare()?.nodes();
         start_all(nodes).await?;
         let mut seller = Seller::new(nodes, self.scenario, complication, &notes.open_orders);
@@ -76,14 +90,19 @@ impl Rehearsal<'_> {
         kill_all(nodes).await
     }
 
-    async fn restore_and_lose(&self, source: &RestoreSource, notes: &mut Notes) -> anyhow::Result<()> {
+    async fn restore_and_lose(
+        &self,
+        source: &RestoreSource,
+        notes: &mut Notes,
+    ) -> anyhow::Result<()> {
         let spare = self.cluster.spare()?;
         let nodes = spare.nodes();
         let first = spare.of(self.first_node());
         nodes.iter().try_for_each(|node| node.use_new_storage(Storage::Spare))?;
         self.cluster.restore(first, source, &RestoreTerms::default()).await?;
         form_restored(nodes, first).await?;
-        let mut seller = Seller::new(nodes, self.scenario, Complication::EarlierRestore, &notes.open_orders);
+        let mut seller =
+            Seller::new(nodes, self.scenario, Complication::EarlierRestore, &notes.open_orders);
         seller.sell_some(limits::SPARE_DEADLINE).await;
         notes.facts.spare = Some(seller.into_facts());
         self.note_ceilings(first, &mut notes.facts).await?;
@@ -93,7 +112,8 @@ impl Rehearsal<'_> {
     async fn start_on_copies(&self, notes: &mut Notes) -> anyhow::Result<()> {
         let nodes = self.cluster.spare()?.nodes();
         start_all(nodes).await?;
-        let mut seller = Seller::new(nodes, self.scenario, Complication::RevertedDisks, &notes.open_orders);
+        let mut seller =
+            Seller::new(nodes, self.scenario, Complication::RevertedDisks, &notes.open_orders);
         seller.sell_some(limits::SPARE_DEADLINE).await;
         notes.facts.spare = Some(seller.into_facts());
         kill_all(nodes).await
@@ -103,7 +123,9 @@ impl Rehearsal<'_> {
 async fn kill_all(nodes: &[Node]) -> anyhow::Result<()> {
     let kills = nodes.iter().map(|node| async {
         node.kill().await?;
-        node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("spare node {} survived SIGKILL", node.id()))
+        node.wait_down(limits::KILL_DEADLINE)
+            .await
+            .with_context(|| format!("spare node {} survived SIGKILL", node.id()))
     });
     try_join_all(kills).await.map(drop)
 }

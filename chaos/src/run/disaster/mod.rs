@@ -27,9 +27,13 @@ use tonic_types::StatusExt;
 use super::RunProblems;
 use super::collectors::Collectors;
 use crate::cluster::collect::{LogTail, audit};
-use crate::cluster::{AdminApi, Cluster, Node, RestoreSource, RestoreTerms, Restored, Storage, archived_through};
+use crate::cluster::{
+    AdminApi, Cluster, Node, RestoreSource, RestoreTerms, Restored, Storage, archived_through,
+};
 use crate::history::restore::RecoveryFacts;
-use crate::history::{CursorRefusal, FaultEvent, FaultStage, NodeRole, Record, Recorder, RestoreFacts, RunFolder};
+use crate::history::{
+    CursorRefusal, FaultEvent, FaultStage, NodeRole, Record, Recorder, RestoreFacts, RunFolder,
+};
 use crate::limits;
 use crate::proto::admin::{ListSeriesRequest, ListSeriesResponse, WatchLedgerRequest};
 use crate::proto::v1::Order;
@@ -79,19 +83,29 @@ impl Rehearsal<'_> {
     ///
     /// # Errors
     /// A step failed, so there is no new cluster to check.
-    pub(super) async fn run(&self, collectors: &mut Collectors, aftermath: &mut RunProblems) -> anyhow::Result<()> {
+    pub(super) async fn run(
+        &self,
+        collectors: &mut Collectors,
+        aftermath: &mut RunProblems,
+    ) -> anyhow::Result<()> {
         let mut notes = Notes::default();
         let (mut remains, exported) = self.lose_old_cluster(collectors, &mut notes).await?;
-        let (restored, ()) = tokio::join!(self.restore(&mut remains.source, &mut notes), self.wait_out_old_responses());
+        let (restored, ()) = tokio::join!(
+            self.restore(&mut remains.source, &mut notes),
+            self.wait_out_old_responses()
+        );
         let (Restored { announced, bases }, floors) = restored?;
         let first = self.first_node();
         let kept_through = announced.kept_through;
         let restored_ns = self.recorder().now_ns();
         form_restored(self.cluster.nodes(), first).await?;
-        let (head, entries) =
-            patiently(|| audit::restore_entries(first, kept_through)).await.context("reading the restore's audit records")?;
-        let log = LogTail::after_restore(self.folder, kept_through, &entries).context("starting the new cluster's log.bin")?;
-        *collectors = Collectors::following(log, self.scenario, self.cluster, self.recorder(), self.folder)?;
+        let (head, entries) = patiently(|| audit::restore_entries(first, kept_through))
+            .await
+            .context("reading the restore's audit records")?;
+        let log = LogTail::after_restore(self.folder, kept_through, &entries)
+            .context("starting the new cluster's log.bin")?;
+        *collectors =
+            Collectors::following(log, self.scenario, self.cluster, self.recorder(), self.folder)?;
         self.cluster.nodes().iter().try_for_each(|node| self.record(FaultStage::Healed, node))?;
 
         let is_cursor_lost = exported.cursor.from_index > kept_through + 1;
@@ -103,27 +117,53 @@ impl Rehearsal<'_> {
             restored_ns,
             old_audit_head: exported.audit_hashes.get(&kept_through).cloned(),
             new_audit_head: Some(head),
-            lost_cursor: if is_cursor_lost { resume_watch(first, exported.cursor).await } else { None },
+            lost_cursor: if is_cursor_lost {
+                resume_watch(first, exported.cursor).await
+            } else {
+                None
+            },
         };
         notes.facts.bases = bases;
         // A guard may end the run during the steps, and the files are already the new cluster's.
         notes.facts.write_with(&facts, self.folder).context("writing restore.json")?;
-        aftermath.note(self.take_steps(kept_through, &mut notes.facts.steps).await.context("after the restore"));
-        aftermath.note(self.complicate_after_restore(&mut notes).await.context("bringing the old cluster back"));
+        aftermath.note(
+            self.take_steps(kept_through, &mut notes.facts.steps)
+                .await
+                .context("after the restore"),
+        );
+        aftermath.note(
+            self.complicate_after_restore(&mut notes)
+                .await
+                .context("bringing the old cluster back"),
+        );
         notes.facts.write_with(&facts, self.folder).context("writing restore.json")
     }
 
-    async fn lose_old_cluster(&self, collectors: &mut Collectors, notes: &mut Notes) -> anyhow::Result<(Remains, LastExport)> {
+    async fn lose_old_cluster(
+        &self,
+        collectors: &mut Collectors,
+        notes: &mut Notes,
+    ) -> anyhow::Result<(Remains, LastExport)> {
         let remains = match self.disaster.kind {
             DisasterKind::LoseAll => self.back_up_and_cut_off(notes).await?,
             DisasterKind::LoseMajority => self.stop_minority(&self.nodes_in_turn()).await?,
         };
-        let (tried, ()) = tokio::join!(self.complicate_during_lag(&remains.source, notes), sleep(self.disaster.lag.get()));
+        let (tried, ()) = tokio::join!(
+            self.complicate_during_lag(&remains.source, notes),
+            sleep(self.disaster.lag.get())
+        );
         tried?;
-        let node = self.cluster.nodes().iter().find(|node| node.is_running()).context("no node is running")?;
+        let node = self
+            .cluster
+            .nodes()
+            .iter()
+            .find(|node| node.is_running())
+            .context("no node is running")?;
         self.note_ceilings(node, &mut notes.facts).await?;
-        let exported =
-            self.export_old_cluster(node, collectors, remains.index).await.context("exporting from the old cluster")?;
+        let exported = self
+            .export_old_cluster(node, collectors, remains.index)
+            .await
+            .context("exporting from the old cluster")?;
         self.destroy().await?;
         Ok((remains, exported))
     }
@@ -138,8 +178,11 @@ impl Rehearsal<'_> {
         if self.disaster.kind == DisasterKind::LoseAll {
             self.cluster.nodes().iter().try_for_each(|node| node.use_new_storage(Storage::New))?;
         }
-        let terms =
-            RestoreTerms { floors: self.floors(), hold: self.disaster.hold, unused_restore: notes.unused_restore.take() };
+        let terms = RestoreTerms {
+            floors: self.floors(),
+            hold: self.disaster.hold,
+            unused_restore: notes.unused_restore.take(),
+        };
         Ok((self.cluster.restore(self.first_node(), source, &terms).await?, terms.floors))
     }
 
@@ -162,7 +205,15 @@ impl Rehearsal<'_> {
     fn record(&self, stage: FaultStage, node: &Node) -> anyhow::Result<()> {
         let at_ns = self.recorder().now_ns();
         let kind = self.disaster.kind.name().into();
-        let event = FaultEvent { at_ns, fault: self.fault, stage, kind, node: node.id(), role: NodeRole::Unknown, term: 0 };
+        let event = FaultEvent {
+            at_ns,
+            fault: self.fault,
+            stage,
+            kind,
+            node: node.id(),
+            role: NodeRole::Unknown,
+            term: 0,
+        };
         Ok(self.recorder().record(Record::Fault(event))?)
     }
 
@@ -182,7 +233,8 @@ impl Rehearsal<'_> {
     /// A restore has no ceiling to go by until the leader has recorded the first.
     async fn wait_for_leases(&self, node: &Node) -> anyhow::Result<()> {
         let leased = async {
-            while self.scenario.cluster.has_serial_leases() && list_series(node).await?.series.iter().any(|it| it.ceiling == 0)
+            while self.scenario.cluster.has_serial_leases()
+                && list_series(node).await?.series.iter().any(|it| it.ceiling == 0)
             {
                 sleep(limits::STATUS_INTERVAL).await;
             }
@@ -209,7 +261,11 @@ impl Rehearsal<'_> {
             ensure!(node.stop()?, "node {} has exited", node.id());
             self.record(FaultStage::Injected, node)?;
             let exit = node.wait_down(limits::STOP_DEADLINE).await;
-            ensure!(exit.is_some_and(|exit| exit.is_success()), "node {} did not stop cleanly on SIGTERM", node.id());
+            ensure!(
+                exit.is_some_and(|exit| exit.is_success()),
+                "node {} did not stop cleanly on SIGTERM",
+                node.id()
+            );
             self.record(FaultStage::Effective, node)?;
             directories.push(node.move_data_aside()?);
         }
@@ -223,7 +279,9 @@ impl Rehearsal<'_> {
         collectors: &mut Collectors,
         audit_from: u64,
     ) -> anyhow::Result<LastExport> {
-        let audit_hashes = patiently(|| audit::hashes(node, audit_from)).await.context("reading the audit records")?;
+        let audit_hashes = patiently(|| audit::hashes(node, audit_from))
+            .await
+            .context("reading the audit records")?;
         let at_ns = self.recorder().now_ns();
         let index = read_index(node).await?;
         let (log, events) = collectors.stop().await?;
@@ -231,19 +289,23 @@ impl Rehearsal<'_> {
         let last_index = log.finish_early(node, index).await?;
         events.finish(self.cluster, last_index).await?;
         std::fs::rename(self.folder.log(), self.folder.old_log()).context("renaming log.bin")?;
-        std::fs::rename(self.folder.events(), self.folder.old_events()).context("renaming events.bin")?;
+        std::fs::rename(self.folder.events(), self.folder.old_events())
+            .context("renaming events.bin")?;
         Ok(LastExport { at_ns, audit_hashes, cursor })
     }
 
     /// Kills the running nodes at once, and takes their disks away.
     async fn destroy(&self) -> anyhow::Result<()> {
-        let running: Vec<&Node> = self.cluster.nodes().iter().filter(|node| node.is_running()).collect();
+        let running: Vec<&Node> =
+            self.cluster.nodes().iter().filter(|node| node.is_running()).collect();
         for node in &running {
             node.kill().await?;
             self.record(FaultStage::Injected, node)?;
         }
         for node in running {
-            node.wait_down(limits::KILL_DEADLINE).await.with_context(|| format!("node {} survived SIGKILL", node.id()))?;
+            node.wait_down(limits::KILL_DEADLINE)
+                .await
+                .with_context(|| format!("node {} survived SIGKILL", node.id()))?;
             self.take_disk(node)?;
             self.record(FaultStage::Effective, node)?;
         }
@@ -251,8 +313,17 @@ impl Rehearsal<'_> {
     }
 
     fn floors(&self) -> BTreeMap<String, u64> {
-        let series = self.scenario.traffic.series.iter().filter(|series| self.disaster.floors.contains(&series.code));
-        series.filter_map(|series| Some((series.code.clone(), self.market.records.as_ref()?.proven_floor(series)))).collect()
+        let series = self
+            .scenario
+            .traffic
+            .series
+            .iter()
+            .filter(|series| self.disaster.floors.contains(&series.code));
+        series
+            .filter_map(|series| {
+                Some((series.code.clone(), self.market.records.as_ref()?.proven_floor(series)))
+            })
+            .collect()
     }
 
     /// Also lets a call that was admitted just before the mark fail, while no node listens.
@@ -308,7 +379,8 @@ where
 
 /// The read is linearizable.
 async fn list_series(node: &Node) -> anyhow::Result<ListSeriesResponse> {
-    read_patiently(node, |mut admin| async move { admin.list_series(ListSeriesRequest {}).await }).await
+    read_patiently(node, |mut admin| async move { admin.list_series(ListSeriesRequest {}).await })
+        .await
 }
 
 /// Makes a linearizable read. The node has then applied the returned index, which is at least that
@@ -319,9 +391,13 @@ async fn read_index(node: &Node) -> anyhow::Result<u64> {
 
 /// Returns `None` if the node gives no definite response.
 async fn resume_watch(node: &Node, cursor: WatchLedgerRequest) -> Option<CursorRefusal> {
-    let first_message = async { node.admin_api().watch_ledger(cursor).await?.into_inner().message().await };
-    let Err(status) = timeout(limits::ADMIN_DEADLINE, first_message).await.ok()? else { return Some(CursorRefusal::default()) };
+    let first_message =
+        async { node.admin_api().watch_ledger(cursor).await?.into_inner().message().await };
+    let Err(status) = timeout(limits::ADMIN_DEADLINE, first_message).await.ok()? else {
+        return Some(CursorRefusal::default());
+    };
     let info = status.get_details_error_info()?;
-    let restored_at_index = info.metadata.get("restored_at_index").and_then(|index| index.parse().ok());
+    let restored_at_index =
+        info.metadata.get("restored_at_index").and_then(|index| index.parse().ok());
     Some(CursorRefusal { reason: info.reason, restored_at_index })
 }

@@ -19,7 +19,9 @@ use crate::history::restore::{Complication, SpareFacts, SpareSale};
 use crate::host::network::Role;
 use crate::limits;
 use crate::proto::admin::ListOrdersRequest;
-use crate::proto::v1::{Order, OrderState, PlaceOrderRequest, RecordPaymentRequest, RecordPaymentResponse};
+use crate::proto::v1::{
+    Order, OrderState, PlaceOrderRequest, RecordPaymentRequest, RecordPaymentResponse,
+};
 use crate::scenario::{Scenario, Series};
 
 /// Some of the orders that await their payment.
@@ -27,7 +29,9 @@ pub(super) async fn open_orders(node: &Node) -> anyhow::Result<Vec<Order>> {
     let listed = read_patiently(node, |mut admin| async move {
         let page_size = limits::SPARE_OPEN_ORDERS_MAX;
         let states = vec![OrderState::AwaitingPayment.into()];
-        admin.list_orders(ListOrdersRequest { page_size, states, ..ListOrdersRequest::default() }).await
+        admin
+            .list_orders(ListOrdersRequest { page_size, states, ..ListOrdersRequest::default() })
+            .await
     });
     Ok(listed.await.context("listing the open orders")?.orders)
 }
@@ -43,10 +47,21 @@ pub(super) struct Seller<'a> {
 }
 
 impl<'a> Seller<'a> {
-    pub(super) fn new(nodes: &'a [Node], scenario: &'a Scenario, complication: Complication, open_orders: &'a [Order]) -> Self {
-        let series = scenario.traffic.series.iter().max_by_key(|series| series.share.ppm()).expect("a scenario has a series");
+    pub(super) fn new(
+        nodes: &'a [Node],
+        scenario: &'a Scenario,
+        complication: Complication,
+        open_orders: &'a [Order],
+    ) -> Self {
+        let series = scenario
+            .traffic
+            .series
+            .iter()
+            .max_by_key(|series| series.share.ppm())
+            .expect("a scenario has a series");
         let account = format!("{}spare", scenario.cluster.account_prefix());
-        let facts = SpareFacts { complication, sales: Vec::new(), halted: false, last_refusal: None };
+        let facts =
+            SpareFacts { complication, sales: Vec::new(), halted: false, last_refusal: None };
         Self { nodes, series, account, open_orders, turns: 0, facts }
     }
 
@@ -80,7 +95,8 @@ impl<'a> Seller<'a> {
     /// Nodes halt one by one, and a majority of the others may go on meanwhile.
     async fn has_halted(&self) -> bool {
         let statuses = join_all(self.nodes.iter().map(Node::status_patiently)).await;
-        statuses.iter().flatten().filter(|status| status.fork.is_some()).count() * 2 >= self.nodes.len()
+        statuses.iter().flatten().filter(|status| status.fork.is_some()).count() * 2
+            >= self.nodes.len()
     }
 
     /// Pays an old order, and places and pays a new one.
@@ -97,7 +113,8 @@ impl<'a> Seller<'a> {
         let order_id = order_text((u128::MAX - turn as u128).to_be_bytes());
         let account_id = self.account.clone();
         let series_code = self.series.code.clone();
-        let request = PlaceOrderRequest { order_id: order_id.clone(), account_id, series_code, quantity: 1 };
+        let request =
+            PlaceOrderRequest { order_id: order_id.clone(), account_id, series_code, quantity: 1 };
         let address = node.address();
         let mut portal = issuance_client(&address.client, &address.door.in_role(Role::Portal));
         if let Some(placed) = self.call(portal.place_order(request)).await {
@@ -109,11 +126,19 @@ impl<'a> Seller<'a> {
         let gateway = "midtrans".to_owned();
         let payment_id = format!("spare-{order}");
         let order_id = order.to_owned();
-        let request = RecordPaymentRequest { gateway, payment_id, order_id, amount_idr, ..RecordPaymentRequest::default() };
+        let request = RecordPaymentRequest {
+            gateway,
+            payment_id,
+            order_id,
+            amount_idr,
+            ..RecordPaymentRequest::default()
+        };
         let address = node.address();
         let mut gateway = issuance_client(&address.client, &address.door.in_role(Role::Clerk));
         let paid = self.call(gateway.record_payment(request)).await;
-        let Some(RecordPaymentResponse { receipt, serials: Some(serials), .. }) = paid else { return };
+        let Some(RecordPaymentResponse { receipt, serials: Some(serials), .. }) = paid else {
+            return;
+        };
         let is_after_halt = self.facts.halted && receipt.is_some_and(|receipt| !receipt.replayed);
         // A repeated payment shows the same serials.
         if self.facts.sales.iter().all(|sale| sale.order != order) {
@@ -121,14 +146,25 @@ impl<'a> Seller<'a> {
             let end_number = serials.first_number + u64::from(serials.quantity);
             let order = order.to_owned();
             let series = serials.series_code;
-            self.facts.sales.push(SpareSale { order, series, first_number, end_number, is_after_halt });
+            self.facts.sales.push(SpareSale {
+                order,
+                series,
+                first_number,
+                end_number,
+                is_after_halt,
+            });
         }
     }
 
-    async fn call<T>(&mut self, call: impl Future<Output = Result<Response<T>, Status>>) -> Option<T> {
+    async fn call<T>(
+        &mut self,
+        call: impl Future<Output = Result<Response<T>, Status>>,
+    ) -> Option<T> {
         let reason = match timeout(limits::ADMIN_DEADLINE, call).await {
             Ok(Ok(response)) => return Some(response.into_inner()),
-            Ok(Err(status)) => status.get_details_error_info().map_or_else(|| status.message().to_owned(), |info| info.reason),
+            Ok(Err(status)) => status
+                .get_details_error_info()
+                .map_or_else(|| status.message().to_owned(), |info| info.reason),
             Err(_) => "no response".to_owned(),
         };
         self.facts.last_refusal = Some(reason);

@@ -20,11 +20,19 @@ struct Operator<'a> {
 }
 
 impl Rehearsal<'_> {
-    pub(super) async fn take_steps(&self, kept_through: u64, steps: &mut Vec<RecoveryStep>) -> anyhow::Result<()> {
+    pub(super) async fn take_steps(
+        &self,
+        kept_through: u64,
+        steps: &mut Vec<RecoveryStep>,
+    ) -> anyhow::Result<()> {
         let market = self.market;
         let root = self.folder.root().canonicalize()?;
-        let commands = self.cluster.member_commands().context("a disaster needs nodes that the tool started")?;
-        let transcript = File::create(root.join("recovery.txt")).context("creating recovery.txt")?;
+        let commands = self
+            .cluster
+            .member_commands()
+            .context("a disaster needs nodes that the tool started")?;
+        let transcript =
+            File::create(root.join("recovery.txt")).context("creating recovery.txt")?;
         let mut operator = Operator { commands, transcript, steps };
 
         self.open_successors().await?;
@@ -38,7 +46,8 @@ impl Rehearsal<'_> {
 
         let statement = self.folder.statement();
         let recorded_by_command = restore::write_statement(market, &statement, self.epoch_ms)?;
-        let output = commands.reconcile(&statement.canonicalize()?, &self.cluster.addresses()).await?;
+        let output =
+            commands.reconcile(&statement.canonicalize()?, &self.cluster.addresses()).await?;
         drop(recorded_by_command);
         operator.note(RecoveryStep::RECONCILE.to_owned(), &output)?;
 
@@ -48,7 +57,8 @@ impl Rehearsal<'_> {
         // The traffic has payments for orders that nobody ever places.
         operator.recover(&["finish", payouts, "--refund-waiting"]).await?;
         let status = operator.recover(&["status"]).await?;
-        std::fs::write(self.folder.recovery_status(), status).context("writing the recovery's status")?;
+        std::fs::write(self.folder.recovery_status(), status)
+            .context("writing the recovery's status")?;
         restore::close_recovery(market, kept_through).await
     }
 
@@ -71,7 +81,11 @@ impl Operator<'_> {
         Ok(output.stdout)
     }
 
-    fn note(&mut self, command: String, Output { status, stdout, stderr }: &Output) -> anyhow::Result<()> {
+    fn note(
+        &mut self,
+        command: String,
+        Output { status, stdout, stderr }: &Output,
+    ) -> anyhow::Result<()> {
         let said = [stdout, stderr].map(|bytes| String::from_utf8_lossy(bytes)).concat();
         let written = writeln!(self.transcript, "$ stampede {command}\n{said}{status}\n");
         self.steps.push(RecoveryStep { command, exit: status.code() });

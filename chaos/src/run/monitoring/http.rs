@@ -19,7 +19,11 @@ impl FromStr for Endpoint {
 
     fn from_str(text: &str) -> anyhow::Result<Self> {
         let text = text.trim();
-        let url = Url::parse(&if text.contains("://") { text.to_owned() } else { format!("http://{text}") })?;
+        let url = Url::parse(&if text.contains("://") {
+            text.to_owned()
+        } else {
+            format!("http://{text}")
+        })?;
         ensure!(matches!(url.scheme(), "http" | "https"), "it must start with http:// or https://");
         Ok(Self(url))
     }
@@ -27,7 +31,12 @@ impl FromStr for Endpoint {
 
 impl fmt::Display for Endpoint {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}{}", self.0.origin().ascii_serialization(), self.0.path().trim_end_matches('/'))
+        write!(
+            f,
+            "{}{}",
+            self.0.origin().ascii_serialization(),
+            self.0.path().trim_end_matches('/')
+        )
     }
 }
 
@@ -50,7 +59,10 @@ impl Endpoint {
     pub(super) fn client(&self) -> anyhow::Result<Client> {
         // An error means that it is already installed.
         let _installed = crypto_provider().install_default();
-        let builder = Client::builder().no_proxy().timeout(limits::MONITORING_DEADLINE).pool_max_idle_per_host(0);
+        let builder = Client::builder()
+            .no_proxy()
+            .timeout(limits::MONITORING_DEADLINE)
+            .pool_max_idle_per_host(0);
         // An image without the system's CA certificates can still use plain HTTP.
         let builder = if self.0.scheme() == "http" { builder.tls_certs_only([]) } else { builder };
         builder.build().with_context(|| format!("creating a client for {self}"))
@@ -59,8 +71,11 @@ impl Endpoint {
     /// Sends a request to it, and returns the body of a successful response.
     pub(super) async fn send(&self, request: RequestBuilder) -> anyhow::Result<Vec<u8>> {
         let exchange = async {
-            let mut response =
-                request.send().await.and_then(reqwest::Response::error_for_status).map_err(reqwest::Error::without_url)?;
+            let mut response = request
+                .send()
+                .await
+                .and_then(reqwest::Response::error_for_status)
+                .map_err(reqwest::Error::without_url)?;
             let mut body = Vec::new();
             while let Some(chunk) = response.chunk().await.map_err(reqwest::Error::without_url)? {
                 body.extend_from_slice(&chunk);
@@ -88,7 +103,10 @@ mod tests {
             ("https://sre:secret@host?g0=1", "https://host", "https://sre:secret@host/api/a%2Fb"),
         ] {
             let endpoint: Endpoint = text.parse().unwrap();
-            assert_eq!((format!("{endpoint:?}").as_str(), endpoint.url(&["api", "a/b"]).as_str()), (shown, url));
+            assert_eq!(
+                (format!("{endpoint:?}").as_str(), endpoint.url(&["api", "a/b"]).as_str()),
+                (shown, url)
+            );
         }
         assert!("ftp://host".parse::<Endpoint>().is_err());
     }

@@ -36,7 +36,8 @@ pub struct Monitoring {
 }
 
 fn label(text: &str) -> anyhow::Result<(String, String)> {
-    let (name, value) = text.split_once('=').context("write it as NAME=VALUE, such as cluster=jakarta")?;
+    let (name, value) =
+        text.split_once('=').context("write it as NAME=VALUE, such as cluster=jakarta")?;
     Ok((name.trim().to_owned(), value.trim().trim_matches('"').to_owned()))
 }
 
@@ -45,8 +46,12 @@ impl Monitoring {
     #[must_use]
     pub fn flags(&self) -> String {
         let prometheus = self.prometheus.iter().map(|url| format!(" --prometheus {url}"));
-        let labels = self.alert_label.iter().map(|(name, value)| format!(" --alert-label {name}={value}"));
-        prometheus.chain(labels).chain(self.abort_on_alert.iter().map(|name| format!(" --abort-on-alert {name}"))).collect()
+        let labels =
+            self.alert_label.iter().map(|(name, value)| format!(" --alert-label {name}={value}"));
+        prometheus
+            .chain(labels)
+            .chain(self.abort_on_alert.iter().map(|name| format!(" --abort-on-alert {name}")))
+            .collect()
     }
 
     /// Returns the watch of the alerts, if there is a Prometheus.
@@ -65,12 +70,18 @@ impl Monitoring {
         let prometheus = Prometheus::new(endpoint.clone(), self.alert_label.clone())?;
         let known = prometheus.alert_names().await?;
         if let Some(unknown) = alerts.names().find(|name| !known.contains(*name)) {
-            let reason = format!("{endpoint} has no alerting rule named {unknown:?}: check the name, and its rule files");
+            let reason = format!(
+                "{endpoint} has no alerting rule named {unknown:?}: check the name, and its rule \
+                 files"
+            );
             return NotStarted::because(Exit::Usage, reason);
         }
         let firing = prometheus.firing().await?;
         if let Some(name) = alerts.names().find(|name| firing.contains_key(*name)) {
-            return NotStarted::because(Exit::Guarded, format!("the alert {name} is already firing: resolve it first"));
+            return NotStarted::because(
+                Exit::Guarded,
+                format!("the alert {name} is already firing: resolve it first"),
+            );
         }
         Ok(Some(AlertWatch::new(prometheus, alerts, firing.into_keys().collect())))
     }

@@ -56,21 +56,31 @@ impl Prometheus {
     }
 
     async fn get<T: DeserializeOwned>(&self, what: &str) -> anyhow::Result<T> {
-        let body = self.endpoint.send(self.client.get(self.endpoint.url(&["api", "v1", what]))).await?;
+        let body =
+            self.endpoint.send(self.client.get(self.endpoint.url(&["api", "v1", what]))).await?;
         let parsed = serde_json::from_slice::<Envelope<T>>(&body);
-        Ok(parsed.with_context(|| format!("{} does not respond like a Prometheus: check --prometheus", self.endpoint))?.data)
+        Ok(parsed
+            .with_context(|| {
+                format!("{} does not respond like a Prometheus: check --prometheus", self.endpoint)
+            })?
+            .data)
     }
 
     pub(super) async fn alert_names(&self) -> anyhow::Result<BTreeSet<String>> {
-        let rules = self.get::<Groups>("rules").await?.groups.into_iter().flat_map(|group| group.rules);
+        let rules =
+            self.get::<Groups>("rules").await?.groups.into_iter().flat_map(|group| group.rules);
         Ok(rules.filter(|rule| rule.r#type == "alerting").map(|rule| rule.name).collect())
     }
 
     pub(super) async fn firing(&self) -> anyhow::Result<Firing> {
         let mut firing = Firing::new();
         for Alert { mut labels, state } in self.get::<ActiveAlerts>("alerts").await?.alerts {
-            let is_ours = self.labels.iter().all(|(name, value)| labels.get(name).is_none_or(|its| its == value));
-            if let Some(name) = labels.remove("alertname").filter(|_| is_ours && state == "firing") {
+            let is_ours = self
+                .labels
+                .iter()
+                .all(|(name, value)| labels.get(name).is_none_or(|its| its == value));
+            if let Some(name) = labels.remove("alertname").filter(|_| is_ours && state == "firing")
+            {
                 firing.entry(name).or_default().extend(labels.remove("instance"));
             }
         }

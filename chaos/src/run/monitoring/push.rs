@@ -29,6 +29,9 @@ pub async fn push_result(
         let name = format!("stampede_drill_result_{name}");
         writeln!(page, "# HELP {name} {help}\n# TYPE {name} gauge\n{name} {value}")?;
     }
-    let url = to.url(&["metrics", "job", "stampede-drill", "cluster", cluster, "scenario", scenario]);
-    to.send(to.client()?.put(url).header("content-type", "text/plain; version=0.0.4").body(page)).await.map(drop)
+    let url =
+        to.url(&["metrics", "job", "stampede-drill", "cluster", cluster, "scenario", scenario]);
+    to.send(to.client()?.put(url).header("content-type", "text/plain; version=0.0.4").body(page))
+        .await
+        .map(drop)
 }

@@ -19,8 +19,19 @@ pub struct AlertWatch {
 }
 
 impl AlertWatch {
-    pub(super) fn new(prometheus: Prometheus, expected: Alerts, firing_before: BTreeSet<String>) -> Self {
-        Self { prometheus, history: Mutex::new(AlertHistory { expected, firing_before, ..AlertHistory::default() }) }
+    pub(super) fn new(
+        prometheus: Prometheus,
+        expected: Alerts,
+        firing_before: BTreeSet<String>,
+    ) -> Self {
+        Self {
+            prometheus,
+            history: Mutex::new(AlertHistory {
+                expected,
+                firing_before,
+                ..AlertHistory::default()
+            }),
+        }
     }
 
     pub(in crate::run) fn history(&self) -> AlertHistory {
@@ -48,7 +59,9 @@ impl AlertWatch {
                         return format!("alerts.abort: the alert {name} fired");
                     }
                 }
-                Err(error) if !expected.abort.is_empty() && gap > limits::PROMETHEUS_SILENCE_MAX => {
+                Err(error)
+                    if !expected.abort.is_empty() && gap > limits::PROMETHEUS_SILENCE_MAX =>
+                {
                     return format!("alerts.abort: the alerts cannot be watched: {error:#}");
                 }
                 // The gap is recorded, and a long one makes the check inconclusive.
@@ -74,5 +87,10 @@ fn record(spans: &mut Vec<AlertSpan>, mut firing: Firing, now_ms: f64) {
             None => span.cleared_ms = Some(now_ms),
         }
     }
-    spans.extend(firing.into_iter().map(|(name, instances)| AlertSpan { name, instances, fired_ms: now_ms, cleared_ms: None }));
+    spans.extend(firing.into_iter().map(|(name, instances)| AlertSpan {
+        name,
+        instances,
+        fired_ms: now_ms,
+        cleared_ms: None,
+    }));
 }

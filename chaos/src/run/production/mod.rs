@@ -46,7 +46,10 @@ impl NotStarted {
 
     /// Another drill's lease counts as a guard, at whichever step it is found.
     fn of(error: &anyhow::Error, exit: Exit) -> Self {
-        Self { exit: if error.is::<LeaseHeld>() { Exit::Guarded } else { exit }, reason: format!("{error:#}") }
+        Self {
+            exit: if error.is::<LeaseHeld>() { Exit::Guarded } else { exit },
+            reason: format!("{error:#}"),
+        }
     }
 
     /// The machine or the cluster lacks something that the scenario needs.
@@ -88,7 +91,10 @@ impl Consent {
         let problems = health.problems();
         if !problems.is_empty() && !self.allow_unhealthy {
             let problems = problems.join("; ");
-            let reason = format!("the cluster is not healthy: {problems}. See `stampede health`, or pass --allow-unhealthy");
+            let reason = format!(
+                "the cluster is not healthy: {problems}. See `stampede health`, or pass \
+                 --allow-unhealthy"
+            );
             return NotStarted::because(Exit::Guarded, reason);
         }
         say!("{plan}");
@@ -98,14 +104,22 @@ impl Consent {
                 say!("This injects faults into the live cluster {name:?}. Type its name to start:");
                 stdin().lines().next().and_then(Result::ok).unwrap_or_default()
             }
-            None => return NotStarted::because(Exit::Usage, format!("to drill this live cluster, pass --confirm {name}")),
+            None => {
+                return NotStarted::because(
+                    Exit::Usage,
+                    format!("to drill this live cluster, pass --confirm {name}"),
+                );
+            }
         };
         if given.trim() == name {
             return Ok(());
         }
         NotStarted::because(
             Exit::Usage,
-            format!("the cluster is named {name:?}, not {:?}: check which one you meant", given.trim()),
+            format!(
+                "the cluster is named {name:?}, not {:?}: check which one you meant",
+                given.trim()
+            ),
         )
     }
 }

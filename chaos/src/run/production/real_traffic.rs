@@ -17,19 +17,26 @@ use crate::scenario::RealTraffic;
 use crate::util::metrics_text::samples;
 
 /// The status codes that the availability objective counts as failures.
-const FAILURES: [&str; 6] = ["Unavailable", "DeadlineExceeded", "Internal", "Unknown", "DataLoss", "ResourceExhausted"];
+const FAILURES: [&str; 6] =
+    ["Unavailable", "DeadlineExceeded", "Internal", "Unknown", "DataLoss", "ResourceExhausted"];
 /// The latency bucket of the calls that took at most a second.
 const FAST: &str = "1.0";
 
 /// Waits until the guard trips, and returns the reason.
 pub(in crate::run) async fn trip(limit: RealTraffic, cluster: &Cluster) -> String {
     let mut guard = Guard { limit, last: BTreeMap::new(), suffering: None };
-    let client = |address: NodeAddress| (address.node, SupportServiceClient::new(channel(&address.admin, &address.door)));
+    let client = |address: NodeAddress| {
+        (address.node, SupportServiceClient::new(channel(&address.admin, &address.door)))
+    };
     let mut nodes: Vec<_> = cluster.addresses().into_iter().map(client).collect();
     let mut seen_at = Instant::now();
     loop {
         let read = nodes.iter_mut().map(async |(node, support)| {
-            let metrics = timeout(limits::GUARD_INTERVAL, support.get_metrics(GetMetricsRequest {})).await.ok()?.ok()?;
+            let metrics =
+                timeout(limits::GUARD_INTERVAL, support.get_metrics(GetMetricsRequest {}))
+                    .await
+                    .ok()?
+                    .ok()?;
             Some((*node, Calls::of(&metrics.get_ref().page)))
         });
         let counted = join_all(read).await.into_iter().flatten().collect::<Vec<_>>();
@@ -37,7 +44,10 @@ pub(in crate::run) async fn trip(limit: RealTraffic, cluster: &Cluster) -> Strin
         if !counted.is_empty() {
             seen_at = now;
         } else if now - seen_at >= limit.lasts.get() {
-            return format!("guards.real_traffic: no node has given its metrics for {}", limit.lasts);
+            return format!(
+                "guards.real_traffic: no node has given its metrics for {}",
+                limit.lasts
+            );
         }
         if let Some(reason) = guard.observe(counted, now) {
             return reason;
@@ -63,21 +73,31 @@ impl Calls {
         for sample in samples(page) {
             let count = sample.value;
             let has = |label: &str, value: &str| sample.label(label) == Some(value);
-            let is_call = has("grpc_type", "unary") && has("grpc_service", "stampede.v1.IssuanceService");
+            let is_call =
+                has("grpc_type", "unary") && has("grpc_service", "stampede.v1.IssuanceService");
             let mut add = |has_failed: bool| {
                 calls.all += count;
                 calls.failed += if has_failed { count } else { 0 };
             };
             match sample.name {
-                "grpc_server_handled_total" if is_call => add(FAILURES.iter().any(|code| has("grpc_code", code))),
+                "grpc_server_handled_total" if is_call => {
+                    add(FAILURES.iter().any(|code| has("grpc_code", code)))
+                }
                 "stampede_webhook_notices_total" => add(has("outcome", "unavailable")),
                 "grpc_server_handling_seconds_count" if is_call => timed += count,
-                "grpc_server_handling_seconds_bucket" if is_call && has("le", FAST) => fast += count,
-                "stampede_stock_exhausted_refusals_total" | "stampede_quota_exceeded_refusals_total" => refused += count,
+                "grpc_server_handling_seconds_bucket" if is_call && has("le", FAST) => {
+                    fast += count
+                }
+                "stampede_stock_exhausted_refusals_total"
+                | "stampede_quota_exceeded_refusals_total" => refused += count,
                 _ => {}
             }
         }
-        Self { failed: calls.failed.saturating_sub(refused), slow: timed.saturating_sub(fast), ..calls }
+        Self {
+            failed: calls.failed.saturating_sub(refused),
+            slow: timed.saturating_sub(fast),
+            ..calls
+        }
     }
 
     /// A restarted node counts from 0 again.
@@ -100,9 +120,13 @@ struct Guard {
 
 impl Guard {
     fn observe(&mut self, counted: Vec<(u16, Calls)>, now: Instant) -> Option<String> {
-        let new = counted.into_iter().filter_map(|(node, calls)| Some(calls.since(self.last.insert(node, calls)?)));
+        let new = counted
+            .into_iter()
+            .filter_map(|(node, calls)| Some(calls.since(self.last.insert(node, calls)?)));
         // A call that timed out is both, so the larger count is the safe sum.
-        let (bad, all) = new.fold((0, 0), |(bad, all), calls| (bad + calls.failed.max(calls.slow), all + calls.all));
+        let (bad, all) = new.fold((0, 0), |(bad, all), calls| {
+            (bad + calls.failed.max(calls.slow), all + calls.all)
+        });
         if all == 0 {
             return None;
         }
@@ -116,7 +140,8 @@ impl Guard {
         let RealTraffic { failing, lasts } = self.limit;
         (now - *since >= lasts.get()).then(|| {
             format!(
-                "guards.real_traffic: {bad_sum} of {all_sum} real calls failed or took over 1 s; above {failing} for {lasts}"
+                "guards.real_traffic: {bad_sum} of {all_sum} real calls failed or took over 1 s; \
+                 above {failing} for {lasts}"
             )
         })
     }
@@ -132,23 +157,24 @@ mod tests {
     fn only_real_failures_count() {
         let call = "grpc_type=\"unary\",grpc_service=\"stampede.v1.IssuanceService\"";
         let page = format!(
-            "grpc_server_handled_total{{{call},grpc_code=\"OK\"}} 90\n\
-             grpc_server_handled_total{{{call},grpc_code=\"NotFound\"}} 3\n\
-             grpc_server_handled_total{{{call},grpc_code=\"Unavailable\"}} 5\n\
-             grpc_server_handled_total{{{call},grpc_code=\"ResourceExhausted\"}} 2\n\
-             grpc_server_handled_total{{grpc_type=\"unary\",grpc_service=\"admin\",grpc_code=\"Unavailable\"}} 50\n\
-             grpc_server_handling_seconds_bucket{{le=\"1.0\",{call}}} 96\n\
-             grpc_server_handling_seconds_count{{{call}}} 100\n\
-             stampede_webhook_notices_total{{outcome=\"unavailable\"}} 1\n\
-             stampede_stock_exhausted_refusals_total 1\n\
-             stampede_quota_exceeded_refusals_total 1\n"
+            "grpc_server_handled_total{{{call},grpc_code=\"OK\"}} \
+             90\ngrpc_server_handled_total{{{call},grpc_code=\"NotFound\"}} \
+             3\ngrpc_server_handled_total{{{call},grpc_code=\"Unavailable\"}} \
+             5\ngrpc_server_handled_total{{{call},grpc_code=\"ResourceExhausted\"}} \
+             2\ngrpc_server_handled_total{{grpc_type=\"unary\",grpc_service=\"admin\",grpc_code=\"\
+             Unavailable\"}} 50\ngrpc_server_handling_seconds_bucket{{le=\"1.0\",{call}}} \
+             96\ngrpc_server_handling_seconds_count{{{call}}} \
+             100\nstampede_webhook_notices_total{{outcome=\"unavailable\"}} \
+             1\nstampede_stock_exhausted_refusals_total 1\nstampede_quota_exceeded_refusals_total \
+             1\n"
         );
         assert_eq!(Calls::of(&page), Calls { all: 101, failed: 6, slow: 4 });
     }
 
     /// Returns the second at which the guard trips, given each second's failed calls out of 10.
     fn trips_at(failures: &[u64]) -> Option<usize> {
-        let mut guard = Guard { limit: RealTraffic::default(), last: BTreeMap::new(), suffering: None };
+        let mut guard =
+            Guard { limit: RealTraffic::default(), last: BTreeMap::new(), suffering: None };
         let start = Instant::now();
         let mut calls = Calls { all: 500, failed: 400, slow: 0 };
         (0..).zip(failures).position(|(second, failed)| {

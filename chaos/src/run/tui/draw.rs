@@ -15,7 +15,8 @@ use crate::history::NodeRole;
 use crate::host::network::LinkState;
 
 /// The phases of a run, in order.
-const PHASES: [&str; 9] = ["start", "warm-up", "faults", "heal", "ask", "drain", "scan", "stop", "end"];
+const PHASES: [&str; 9] =
+    ["start", "warm-up", "faults", "heal", "ask", "drain", "scan", "stop", "end"];
 /// Smallest terminal that gets panels.
 const PANELS_WIDTH_MIN: u16 = 70;
 const PANELS_HEIGHT_MIN: u16 = 18;
@@ -73,21 +74,36 @@ pub(super) fn draw(frame: &mut Frame, model: &Model, paint: Theme) {
         Constraint::Length(1),
     ];
     let [head, nodes, middle, lights, curves, foot] = Layout::vertical(heights).areas(area);
-    let [links, faults] = Layout::horizontal([Constraint::Percentage(40), Constraint::Percentage(60)]).areas(middle);
-    let [rate, p99] = Layout::horizontal([Constraint::Percentage(50), Constraint::Percentage(50)]).spacing(1).areas(curves);
+    let [links, faults] =
+        Layout::horizontal([Constraint::Percentage(40), Constraint::Percentage(60)]).areas(middle);
+    let [rate, p99] = Layout::horizontal([Constraint::Percentage(50), Constraint::Percentage(50)])
+        .spacing(1)
+        .areas(curves);
     frame.render_widget(Paragraph::new(vec![headline(model), phases(model)]), head);
     draw_nodes(frame, nodes, model, paint);
     draw_links(frame, links, model, paint);
-    frame.render_widget(Paragraph::new(fault_lines(model, paint)).block(panel("faults and guards")), faults);
+    frame.render_widget(
+        Paragraph::new(fault_lines(model, paint)).block(panel("faults and guards")),
+        faults,
+    );
     let lines: Vec<Line> = model.lights.iter().map(|light| indicator_line(light, paint)).collect();
-    frame.render_widget(Paragraph::new(lines).block(panel("invariants (hints only; the checker decides)")), lights);
+    frame.render_widget(
+        Paragraph::new(lines).block(panel("invariants (hints only; the checker decides)")),
+        lights,
+    );
     draw_rate(frame, rate, model, paint);
     draw_p99(frame, p99, model, paint);
-    frame.render_widget(Line::styled("q or Ctrl-C ends the run and cleans up", Theme::faint()), foot);
+    frame.render_widget(
+        Line::styled("q or Ctrl-C ends the run and cleans up", Theme::faint()),
+        foot,
+    );
 }
 
 fn panel(title: impl Into<String>) -> Block<'static> {
-    Block::new().borders(Borders::TOP).border_style(Theme::faint()).title(Span::raw(format!(" {} ", title.into())))
+    Block::new()
+        .borders(Borders::TOP)
+        .border_style(Theme::faint())
+        .title(Span::raw(format!(" {} ", title.into())))
 }
 
 fn strong(text: impl Into<String>) -> Span<'static> {
@@ -125,7 +141,8 @@ fn name(row: &NodeRow) -> String {
 }
 
 fn draw_nodes(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
-    let heads = ["node", "state", "role", "term", "last", "committed", "applied", "behind", "snapshot"];
+    let heads =
+        ["node", "state", "role", "term", "last", "committed", "applied", "behind", "snapshot"];
     let row = |row: &NodeRow| {
         let mut cells = vec![Cell::from(name(row)), Cell::from(state(row.state, paint))];
         // The last status of an unresponsive node is stale, so it is dimmed.
@@ -134,8 +151,14 @@ fn draw_nodes(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
             let name = said.role.name();
             let is_led = said.role == NodeRole::Leader && row.state.answers();
             cells.push(Cell::from(if is_led { strong(name) } else { Span::styled(name, style) }));
-            let numbers =
-                [said.term, said.last_log_index, said.committed_index, said.applied_index, said.behind, said.snapshot_index];
+            let numbers = [
+                said.term,
+                said.last_log_index,
+                said.committed_index,
+                said.applied_index,
+                said.behind,
+                said.snapshot_index,
+            ];
             cells.extend(numbers.map(|number| Cell::from(Span::styled(number.to_string(), style))));
         }
         Row::new(cells)
@@ -165,8 +188,15 @@ fn draw_links(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
     let ids: Vec<u16> = model.nodes.iter().map(|row| row.node).collect();
     let heads = std::iter::once(String::new()).chain(ids.iter().map(|to| format!("to {to}")));
     let row = |from: u16| {
-        let cell = |to: &u16| links.get(&(from, *to)).map_or_else(|| Span::raw("-"), |one| link_cell(*one, paint));
-        Row::new(std::iter::once(Span::raw(from.to_string())).chain(ids.iter().map(cell)).map(Cell::from).collect::<Vec<_>>())
+        let cell = |to: &u16| {
+            links.get(&(from, *to)).map_or_else(|| Span::raw("-"), |one| link_cell(*one, paint))
+        };
+        Row::new(
+            std::iter::once(Span::raw(from.to_string()))
+                .chain(ids.iter().map(cell))
+                .map(Cell::from)
+                .collect::<Vec<_>>(),
+        )
     };
     let widths = std::iter::once(1).chain(ids.iter().map(|_| 4)).map(Constraint::Length);
     let table = Table::new(ids.iter().map(|from| row(*from)), widths)
@@ -182,13 +212,20 @@ fn fault_lines(model: &Model, paint: Theme) -> Vec<Line<'static>> {
         true => lines.push(Line::styled("no active fault", Theme::faint())),
         false => lines.extend(faults.on.iter().map(|on| Line::styled(on.clone(), paint.warning()))),
     }
-    lines
-        .push(Line::raw(format!("took effect: {} of {} planned, {} required", faults.landed, faults.planned, faults.required)));
+    lines.push(Line::raw(format!(
+        "took effect: {} of {} planned, {} required",
+        faults.landed, faults.planned, faults.required
+    )));
     let traffic = &model.traffic;
     let unknown = format!("unknown {}", traffic.unknown);
-    let unknown = if traffic.unknown > 0 { Span::styled(unknown, paint.warning()) } else { Span::raw(unknown) };
+    let unknown = if traffic.unknown > 0 {
+        Span::styled(unknown, paint.warning())
+    } else {
+        Span::raw(unknown)
+    };
     let counts = Span::raw(format!("  placed {}  issued {}", traffic.placed, traffic.issued));
-    let shed = (traffic.shed > 0).then(|| Span::styled(format!("  shed {}", traffic.shed), paint.bad()));
+    let shed =
+        (traffic.shed > 0).then(|| Span::styled(format!("  shed {}", traffic.shed), paint.bad()));
     lines.push([unknown, counts].into_iter().chain(shed).collect());
     lines.extend(model.guards.iter().map(|guard| Line::styled(guard.clone(), Theme::faint())));
     lines
@@ -198,9 +235,10 @@ fn indicator_line(light: &Indicator, paint: Theme) -> Line<'static> {
     let name = format!("{:<4} {:<25}", light.invariant, light.what);
     match &light.shows {
         IndicatorState::Nothing(why) => Line::styled(format!("○ ?   {name} {why}"), Theme::faint()),
-        IndicatorState::Held(looked_at) => {
-            Line::from(vec![Span::styled("● ok  ", paint.good()), Span::raw(format!("{name} {looked_at}"))])
-        }
+        IndicatorState::Held(looked_at) => Line::from(vec![
+            Span::styled("● ok  ", paint.good()),
+            Span::raw(format!("{name} {looked_at}")),
+        ]),
         IndicatorState::Broken { at, seen } => {
             Line::styled(format!("✗ RED {name} at {:.1} s: {seen}", at.as_secs_f64()), paint.bad())
         }
@@ -219,16 +257,23 @@ fn draw_rate(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
     let now = values.back().copied().unwrap_or_default();
     let max = values.iter().max().copied().unwrap_or_default();
     let block = panel(format!("orders/s {now}, 1-min peak {max}"));
-    let curve = Sparkline::default().block(block).style(paint.good()).data(newest(values.iter().copied(), area));
+    let curve = Sparkline::default()
+        .block(block)
+        .style(paint.good())
+        .data(newest(values.iter().copied(), area));
     frame.render_widget(curve, area);
 }
 
 fn draw_p99(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
     let values = &model.traffic.p99_ms;
-    let now = values.back().copied().flatten().map_or_else(|| "-".to_owned(), |ms| format!("{ms} ms"));
+    let now =
+        values.back().copied().flatten().map_or_else(|| "-".to_owned(), |ms| format!("{ms} ms"));
     let max = values.iter().flatten().max().copied().unwrap_or_default();
     let block = panel(format!("p99 {now}, 1-min peak {max} ms"));
-    let curve = Sparkline::default().block(block).style(paint.warning()).data(newest(values.iter().copied(), area));
+    let curve = Sparkline::default()
+        .block(block)
+        .style(paint.warning())
+        .data(newest(values.iter().copied(), area));
     frame.render_widget(curve, area);
 }
 
@@ -236,18 +281,30 @@ fn draw_p99(frame: &mut Frame, area: Rect, model: &Model, paint: Theme) {
 fn compact_lines(model: &Model, paint: Theme) -> Vec<Line<'static>> {
     let traffic = &model.traffic;
     let rate = traffic.issued_per_s.back().copied().unwrap_or_default();
-    let mut lines = vec![Line::raw(format!("{} s {} {rate}/s", model.elapsed.as_secs(), model.phase))];
+    let mut lines =
+        vec![Line::raw(format!("{} s {} {rate}/s", model.elapsed.as_secs(), model.phase))];
     let is_red = |light: &&Indicator| matches!(light.shows, IndicatorState::Broken { .. });
     lines.extend(
-        model.lights.iter().filter(is_red).map(|light| Line::styled(format!("✗ RED {}", light.invariant), paint.bad())),
+        model
+            .lights
+            .iter()
+            .filter(is_red)
+            .map(|light| Line::styled(format!("✗ RED {}", light.invariant), paint.bad())),
     );
     let node = |row: &NodeRow| {
         let role = row.said.filter(|_| row.state.answers()).map_or("", |said| said.role.name());
-        Line::from(vec![Span::raw(format!("{} ", row.node)), state(row.state, paint), Span::raw(format!(" {role}"))])
+        Line::from(vec![
+            Span::raw(format!("{} ", row.node)),
+            state(row.state, paint),
+            Span::raw(format!(" {role}")),
+        ])
     };
     lines.extend(model.nodes.iter().map(node));
     lines.extend(model.faults.on.iter().map(|on| Line::styled(on.clone(), paint.warning())));
-    lines.push(Line::raw(format!("unknown {}  faults {}/{}", traffic.unknown, model.faults.landed, model.faults.required)));
+    lines.push(Line::raw(format!(
+        "unknown {}  faults {}/{}",
+        traffic.unknown, model.faults.landed, model.faults.required
+    )));
     lines
 }
 

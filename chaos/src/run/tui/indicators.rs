@@ -62,7 +62,10 @@ impl Indicators {
 
     pub(super) fn current(&self) -> Vec<Indicator> {
         let light = |invariant: Invariant, what, so_far| {
-            let broken = self.broken.get(&invariant).map(|(at, seen)| IndicatorState::Broken { at: *at, seen: seen.clone() });
+            let broken = self
+                .broken
+                .get(&invariant)
+                .map(|(at, seen)| IndicatorState::Broken { at: *at, seen: seen.clone() });
             Indicator { invariant: invariant.id(), what, shows: broken.unwrap_or(so_far) }
         };
         vec![
@@ -99,10 +102,20 @@ impl Leaders {
         if term < before {
             return Some(format!("node {node} went back from term {before} to {term}"));
         }
-        let GetStatusResponse { purged_index, snapshot_index, applied_index, committed_index, last_log_index, .. } = *status;
+        let GetStatusResponse {
+            purged_index,
+            snapshot_index,
+            applied_index,
+            committed_index,
+            last_log_index,
+            ..
+        } = *status;
         let order = [purged_index, snapshot_index, applied_index, committed_index, last_log_index];
         if !order.is_sorted() {
-            return Some(format!("node {node}: purged, snapshot, applied, committed, last are out of order: {order:?}"));
+            return Some(format!(
+                "node {node}: purged, snapshot, applied, committed, last are out of order: \
+                 {order:?}"
+            ));
         }
         let leader = match status.role() {
             NodeRole::Leader => member,
@@ -141,10 +154,12 @@ impl Digests {
             if digest.is_empty() || index == 0 {
                 continue;
             }
-            let (other, expected) = self.first.entry(index).or_insert_with(|| (*node, digest.clone()));
+            let (other, expected) =
+                self.first.entry(index).or_insert_with(|| (*node, digest.clone()));
             self.compared += u64::from(other != node);
             if expected != digest {
-                differ = differ.or(Some(format!("nodes {other} and {node} differ at index {index}")));
+                differ =
+                    differ.or(Some(format!("nodes {other} and {node} differ at index {index}")));
             }
         }
         while self.first.len() > DIGESTS_MAX {
@@ -176,7 +191,9 @@ impl Money {
             let missing_idr = wire::totals(totals).unaccounted_idr();
             if missing_idr != 0 {
                 let index = status.applied_index;
-                wrong = wrong.or(Some(format!("node {node} at index {index}: {missing_idr} IDR unaccounted for")));
+                wrong = wrong.or(Some(format!(
+                    "node {node} at index {index}: {missing_idr} IDR unaccounted for"
+                )));
             }
         }
         wrong
@@ -202,7 +219,8 @@ struct WriteRecovery {
 
 impl WriteRecovery {
     fn observe(&mut self, at: Duration, writes: Writes) -> Option<String> {
-        let is_news = writes.acknowledged != std::mem::replace(&mut self.acknowledged, writes.acknowledged);
+        let is_news =
+            writes.acknowledged != std::mem::replace(&mut self.acknowledged, writes.acknowledged);
         if !writes.are_due {
             self.due_since = None;
             return None;
@@ -220,7 +238,10 @@ impl WriteRecovery {
     fn state(&self) -> IndicatorState {
         match self.due_since {
             None => IndicatorState::Nothing("no traffic, or no healthy majority".to_owned()),
-            Some(_) => IndicatorState::Held(format!("last write acknowledged {:.1} s ago", self.waited.as_secs_f64())),
+            Some(_) => IndicatorState::Held(format!(
+                "last write acknowledged {:.1} s ago",
+                self.waited.as_secs_f64()
+            )),
         }
     }
 }
@@ -256,37 +277,76 @@ mod tests {
     #[test]
     fn indicators_start_grey() {
         let lights = Indicators::new(at(5)).current();
-        assert!(lights.iter().all(|light| matches!(light.shows, IndicatorState::Nothing(_))), "{lights:?}");
+        assert!(
+            lights.iter().all(|light| matches!(light.shows, IndicatorState::Nothing(_))),
+            "{lights:?}"
+        );
     }
 
     #[test]
     fn raft_safety_violations_turn_red() {
         let leads = |node_id, term| {
             let role = NodeRole::Leader.into();
-            (u16::try_from(node_id).unwrap(), GetStatusResponse { node_id, term, role, ..GetStatusResponse::default() })
+            (
+                u16::try_from(node_id).unwrap(),
+                GetStatusResponse { node_id, term, role, ..GetStatusResponse::default() },
+            )
         };
-        let follows = |term, leader_id| GetStatusResponse { node_id: 3, term, leader_id, ..GetStatusResponse::default() };
+        let follows = |term, leader_id| GetStatusResponse {
+            node_id: 3,
+            term,
+            leader_id,
+            ..GetStatusResponse::default()
+        };
         let candidate = GetStatusResponse { role: NodeRole::Candidate.into(), ..follows(3, 9) };
-        assert!(matches!(after("V16", &[vec![leads(1, 3), leads(2, 4), (3, candidate)]]), IndicatorState::Held(_)));
+        assert!(matches!(
+            after("V16", &[vec![leads(1, 3), leads(2, 4), (3, candidate)]]),
+            IndicatorState::Held(_)
+        ));
         let two = broken(1, "term 3 has leaders 1 and 2");
-        assert_eq!(after("V16", &[vec![leads(1, 3)], vec![leads(2, 3)], vec![leads(3, 4)]]), two, "and it stays");
-        assert_eq!(after("V16", &[vec![leads(1, 3)], vec![(3, follows(3, 2))]]), two, "also as another says");
+        assert_eq!(
+            after("V16", &[vec![leads(1, 3)], vec![leads(2, 3)], vec![leads(3, 4)]]),
+            two,
+            "and it stays"
+        );
+        assert_eq!(
+            after("V16", &[vec![leads(1, 3)], vec![(3, follows(3, 2))]]),
+            two,
+            "also as another says"
+        );
         let back = broken(1, "node 1 went back from term 3 to 2");
         assert_eq!(after("V16", &[vec![leads(1, 3)], vec![leads(1, 2)]]), back);
-        let ahead = GetStatusResponse { applied_index: 2, committed_index: 1, last_log_index: 2, ..leads(1, 1).1 };
+        let ahead = GetStatusResponse {
+            applied_index: 2,
+            committed_index: 1,
+            last_log_index: 2,
+            ..leads(1, 1).1
+        };
         assert!(matches!(after("V16", &[vec![(1, ahead)]]), IndicatorState::Broken { .. }));
     }
 
     #[test]
     fn wiped_node_with_new_id_is_not_red() {
         let says = |node_id, term, role: NodeRole| {
-            vec![(3, GetStatusResponse { node_id, term, role: role.into(), ..GetStatusResponse::default() })]
+            vec![(
+                3,
+                GetStatusResponse {
+                    node_id,
+                    term,
+                    role: role.into(),
+                    ..GetStatusResponse::default()
+                },
+            )]
         };
         let was = says(3, 5, NodeRole::Leader);
         let waits = says(3, 0, NodeRole::Uninitialized);
-        let held = [was.clone(), waits, says(4, 1, NodeRole::Learner), says(4, 6, NodeRole::Leader)];
+        let held =
+            [was.clone(), waits, says(4, 1, NodeRole::Learner), says(4, 6, NodeRole::Leader)];
         assert!(matches!(after("V16", &held), IndicatorState::Held(_)));
-        assert!(matches!(after("V16", &[was, says(3, 4, NodeRole::Follower)]), IndicatorState::Broken { .. }));
+        assert!(matches!(
+            after("V16", &[was, says(3, 4, NodeRole::Follower)]),
+            IndicatorState::Broken { .. }
+        ));
     }
 
     #[test]
@@ -300,7 +360,10 @@ mod tests {
             after("V13", &[vec![(1, has(7, "a")), (2, has(8, "b")), (3, has(0, ""))]]),
             IndicatorState::Nothing(_)
         ));
-        assert!(matches!(after("V13", &[vec![(1, has(7, "a"))], vec![(2, has(7, "a"))]]), IndicatorState::Held(_)));
+        assert!(matches!(
+            after("V13", &[vec![(1, has(7, "a"))], vec![(2, has(7, "a"))]]),
+            IndicatorState::Held(_)
+        ));
         let differ = broken(1, "nodes 1 and 2 differ at index 7");
         assert_eq!(after("V13", &[vec![(1, has(7, "a"))], vec![(2, has(7, "b"))]]), differ);
     }
@@ -319,7 +382,10 @@ mod tests {
             ..GetStatusResponse::default()
         };
         assert!(matches!(after("V6", &[vec![(1, sums(100))]]), IndicatorState::Held(_)));
-        assert_eq!(after("V6", &[vec![(1, sums(101))]]), broken(0, "node 1 at index 0: 1 IDR unaccounted for"));
+        assert_eq!(
+            after("V6", &[vec![(1, sums(101))]]),
+            broken(0, "node 1 at index 0: 1 IDR unaccounted for")
+        );
     }
 
     /// The state of the V14 indicator after polls: the second, whether writes are due, and the
@@ -336,9 +402,14 @@ mod tests {
     fn stalled_healthy_majority_turns_red() {
         let held = |looks: &[_]| matches!(writes(looks), IndicatorState::Held(_));
         assert!(held(&[(0, true, 0), (5, true, 0)]), "at the bound is in time");
-        assert!(matches!(writes(&[(0, true, 0), (6, true, 0)]), IndicatorState::Broken { at, .. } if at.as_secs() == 6));
+        assert!(
+            matches!(writes(&[(0, true, 0), (6, true, 0)]), IndicatorState::Broken { at, .. } if at.as_secs() == 6)
+        );
         assert!(held(&[(0, true, 0), (4, true, 1), (9, true, 1)]), "from the last acknowledgement");
-        assert!(held(&[(0, true, 0), (4, false, 0), (60, true, 0)]), "not counted while no majority can work");
+        assert!(
+            held(&[(0, true, 0), (4, false, 0), (60, true, 0)]),
+            "not counted while no majority can work"
+        );
         assert!(matches!(writes(&[(0, true, 0), (60, false, 0)]), IndicatorState::Nothing(_)));
     }
 }

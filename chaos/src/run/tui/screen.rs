@@ -25,7 +25,9 @@ use ratatui::Terminal;
 use ratatui::backend::CrosstermBackend;
 use ratatui::crossterm::cursor::Show;
 use ratatui::crossterm::execute;
-use ratatui::crossterm::terminal::{EnterAlternateScreen, LeaveAlternateScreen, disable_raw_mode, enable_raw_mode};
+use ratatui::crossterm::terminal::{
+    EnterAlternateScreen, LeaveAlternateScreen, disable_raw_mode, enable_raw_mode,
+};
 
 use super::draw::{Theme, draw};
 use super::model::Model;
@@ -130,7 +132,8 @@ struct Keys(File);
 
 impl Keys {
     fn open() -> io::Result<Self> {
-        let terminal = File::options().read(true).custom_flags(OFlag::O_NONBLOCK.bits()).open("/dev/tty")?;
+        let terminal =
+            File::options().read(true).custom_flags(OFlag::O_NONBLOCK.bits()).open("/dev/tty")?;
         // Discard what was typed before the view opened.
         tcflush(&terminal, FlushArg::TCIFLUSH)?;
         Ok(Self(terminal))
@@ -145,7 +148,11 @@ impl Keys {
         match self.0.read(&mut typed) {
             Ok(0) => Err(ErrorKind::UnexpectedEof.into()),
             Ok(length) => Ok(is_quit(&typed[..length])),
-            Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) => Ok(false),
+            Err(error)
+                if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) =>
+            {
+                Ok(false)
+            }
             Err(error) => Err(error),
         }
     }
@@ -172,7 +179,8 @@ fn restore(is_taken: &AtomicBool) {
     }
 }
 
-/// The message would be lost on the alternate screen. The hook stays when the view is over, and does nothing then.
+/// The message would be lost on the alternate screen. The hook stays when the view is over, and
+/// does nothing then.
 fn restore_on_panic(is_taken: Arc<AtomicBool>) {
     let print = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
@@ -205,14 +213,26 @@ mod tests {
     #[test]
     fn panic_restores_the_terminal_before_printing() {
         let folder = tempfile::tempdir().unwrap();
-        let test = "stty rows 24 cols 80; stty -a > before; $TEST --exact run::tui::screen::tests::in_a_terminal \
-                    --ignored --nocapture; echo code $?; stty -a > after";
+        let test = "stty rows 24 cols 80; stty -a > before; $TEST --exact \
+                    run::tui::screen::tests::in_a_terminal --ignored --nocapture; echo code $?; \
+                    stty -a > after";
         let mut script = std::process::Command::new("script");
-        script.args(["--quiet", "--command", test, "/dev/null"]).stdin(std::process::Stdio::null()).current_dir(&folder);
-        script.env("TEST", std::env::current_exe().unwrap()).env("SHELL", "/bin/sh").env("TERM", "xterm-256color");
+        script
+            .args(["--quiet", "--command", test, "/dev/null"])
+            .stdin(std::process::Stdio::null())
+            .current_dir(&folder);
+        script
+            .env("TEST", std::env::current_exe().unwrap())
+            .env("SHELL", "/bin/sh")
+            .env("TERM", "xterm-256color");
         let printed = String::from_utf8_lossy(&script.output().unwrap().stdout).into_owned();
         let (view, after) = printed.split_once("\x1b[?1049l").expect("it is given back");
-        assert!(view.contains("\x1b[?1049h") && after.contains("on purpose") && after.contains("code 0"), "{printed}");
+        assert!(
+            view.contains("\x1b[?1049h")
+                && after.contains("on purpose")
+                && after.contains("code 0"),
+            "{printed}"
+        );
         let modes = |name| std::fs::read_to_string(folder.path().join(name)).unwrap();
         assert_eq!(modes("before"), modes("after"));
     }

@@ -43,13 +43,25 @@ pub(super) struct Watcher<'a> {
 impl<'a> Watcher<'a> {
     pub(super) fn new(run: &'a RunHandles<'a>) -> Self {
         let plan = faults::plan::plan(run.scenario, run.seed);
-        let planned = plan.faults.len() + plan.when.iter().flat_map(|when| &when.rounds).map(Vec::len).sum::<usize>();
+        let planned = plan.faults.len()
+            + plan.when.iter().flat_map(|when| &when.rounds).map(Vec::len).sum::<usize>();
         // A condition requires every fault of each required round to take effect.
-        let rounds = |required: u32, round: usize| required * u32::try_from(round).unwrap_or(u32::MAX);
-        let by_conditions = plan.when.iter().map(|when| rounds(when.required, when.rounds.first().map_or(0, Vec::len)));
+        let rounds =
+            |required: u32, round: usize| required * u32::try_from(round).unwrap_or(u32::MAX);
+        let by_conditions = plan
+            .when
+            .iter()
+            .map(|when| rounds(when.required, when.rounds.first().map_or(0, Vec::len)));
         let required = run.scenario.required.faults.values().copied().chain(by_conditions).sum();
         let lights = Indicators::new(run.scenario.bounds.first_success.get());
-        Self { run, planned, required, last_status: BTreeMap::new(), curves: Curves::default(), lights }
+        Self {
+            run,
+            planned,
+            required,
+            last_status: BTreeMap::new(),
+            curves: Curves::default(),
+            lights,
+        }
     }
 
     pub(super) async fn poll(&mut self) -> Model {
@@ -60,8 +72,13 @@ impl<'a> Watcher<'a> {
         let nodes = self.rows(&statuses, links.as_ref(), &on);
         let traffic = self.traffic(at);
         let phase = self.run.progress.phase();
-        let are_due = PHASES_WITH_BUYERS.contains(&phase) && has_healthy_majority(&nodes, links.as_ref(), &on);
-        self.lights.observe(at, &statuses, Writes { are_due, acknowledged: traffic.placed + traffic.issued });
+        let are_due = PHASES_WITH_BUYERS.contains(&phase)
+            && has_healthy_majority(&nodes, links.as_ref(), &on);
+        self.lights.observe(
+            at,
+            &statuses,
+            Writes { are_due, acknowledged: traffic.placed + traffic.issued },
+        );
         Model {
             title: format!("{}, seed {}", self.run.scenario.name, self.run.seed),
             phase,
@@ -86,18 +103,23 @@ impl<'a> Watcher<'a> {
         links: Option<&BTreeMap<Direction, LinkState>>,
         on: &[FaultEvent],
     ) -> Vec<NodeRow> {
-        let longest = statuses.iter().map(|(_, status)| status.last_log_index).max().unwrap_or_default();
+        let longest =
+            statuses.iter().map(|(_, status)| status.last_log_index).max().unwrap_or_default();
         for (node, status) in statuses {
             self.last_status.insert(*node, node_status(status, longest));
         }
         let row = |node: u16, is_running: bool| {
             let answers = statuses.iter().any(|(id, _)| *id == node);
-            let is_paused = on.iter().any(|event| event.node == node && PAUSES.iter().any(|kind| *event.kind == *kind.name()));
+            let is_paused = on.iter().any(|event| {
+                event.node == node && PAUSES.iter().any(|kind| *event.kind == *kind.name())
+            });
             let state = match (is_running, answers) {
                 (false, _) => NodeState::Down,
                 (true, false) if is_paused => NodeState::Paused,
                 (true, false) => NodeState::Silent,
-                (true, true) if links.is_some_and(|links| is_isolated(node, links)) => NodeState::Cut,
+                (true, true) if links.is_some_and(|links| is_isolated(node, links)) => {
+                    NodeState::Cut
+                }
                 (true, true) => NodeState::Up,
             };
             NodeRow { node, state, said: self.last_status.get(&node).copied() }
@@ -125,7 +147,8 @@ impl<'a> Watcher<'a> {
         let guards = &self.run.scenario.guards;
         let mut lines = vec![format!("wall_time {} s of {}", at.as_secs(), guards.wall_time)];
         if let Some(allowed) = guards.money_at_risk {
-            let at_risk = at_risk_idr(statuses).map_or_else(|| "?".to_owned(), |idr| idr.to_string());
+            let at_risk =
+                at_risk_idr(statuses).map_or_else(|| "?".to_owned(), |idr| idr.to_string());
             lines.push(format!("money_at_risk {at_risk} of {} IDR", allowed.above_idr));
         }
         lines
@@ -149,7 +172,8 @@ impl Curves {
     fn add(&mut self, at: Duration, issued: u64, p99_ms: Option<u64>) {
         let (before, issued_before) = std::mem::replace(&mut self.taken, (at, issued));
         // A late poll covers more than a second.
-        let length_ms = u64::try_from(at.saturating_sub(before).as_millis()).unwrap_or(u64::MAX).max(1);
+        let length_ms =
+            u64::try_from(at.saturating_sub(before).as_millis()).unwrap_or(u64::MAX).max(1);
         self.issued_per_s.push_back((issued - issued_before) * 1_000 / length_ms);
         self.p99_ms.push_back(p99_ms);
         while self.p99_ms.len() > CURVE_SECONDS {
@@ -176,15 +200,22 @@ fn node_status(status: &GetStatusResponse, longest: u64) -> NodeStatus {
 fn is_isolated(node: u16, links: &BTreeMap<Direction, LinkState>) -> bool {
     let all_cut = |is_its: &dyn Fn(&Direction) -> bool| {
         let mut its = links.iter().filter(|(direction, _)| is_its(direction)).peekable();
-        its.peek().is_some() && its.all(|(_, link_state)| matches!(link_state, LinkState::Cut | LinkState::Reset))
+        its.peek().is_some()
+            && its.all(|(_, link_state)| matches!(link_state, LinkState::Cut | LinkState::Reset))
     };
     all_cut(&|(from, _)| *from == node) || all_cut(&|(_, to)| *to == node)
 }
 
 /// Whether a majority responds, has no active fault, and has unimpaired links. V14 is about whether
 /// it then makes progress.
-fn has_healthy_majority(nodes: &[NodeRow], links: Option<&BTreeMap<Direction, LinkState>>, on: &[FaultEvent]) -> bool {
-    let is_whole = |row: &&NodeRow| row.state == NodeState::Up && on.iter().all(|event| event.node != row.node);
+fn has_healthy_majority(
+    nodes: &[NodeRow],
+    links: Option<&BTreeMap<Direction, LinkState>>,
+    on: &[FaultEvent],
+) -> bool {
+    let is_whole = |row: &&NodeRow| {
+        row.state == NodeState::Up && on.iter().all(|event| event.node != row.node)
+    };
     let whole: Vec<u16> = nodes.iter().filter(is_whole).map(|row| row.node).collect();
     let is_within = |(from, to): &Direction| whole.contains(from) && whole.contains(to);
     let mut within = links.into_iter().flatten().filter(|(direction, _)| is_within(direction));
@@ -196,7 +227,12 @@ fn describe_faults(on: &[FaultEvent], at: Duration) -> Vec<String> {
     let line = |events: &[FaultEvent]| {
         let first = events.first()?;
         let nodes: Vec<String> = events.iter().map(|event| event.node.to_string()).collect();
-        let since = events.iter().map(|event| event.at_ns).min().map(Duration::from_nanos).unwrap_or_default();
+        let since = events
+            .iter()
+            .map(|event| event.at_ns)
+            .min()
+            .map(Duration::from_nanos)
+            .unwrap_or_default();
         let is_effective = events.iter().any(|event| event.stage == FaultStage::Effective);
         let fault = first.fault;
         let kind = &first.kind;
@@ -215,12 +251,23 @@ mod tests {
     use crate::scenario::FaultEffect;
 
     fn on(fault: u32, kind: &str, node: u16, stage: FaultStage) -> FaultEvent {
-        FaultEvent { at_ns: 1_000_000_000, fault, stage, kind: kind.into(), node, role: NodeRole::Unknown, term: 0 }
+        FaultEvent {
+            at_ns: 1_000_000_000,
+            fault,
+            stage,
+            kind: kind.into(),
+            node,
+            role: NodeRole::Unknown,
+            term: 0,
+        }
     }
 
     fn links(cut: &[Direction]) -> BTreeMap<Direction, LinkState> {
-        let all = (1..=3).flat_map(|from| (1..=3).map(move |to| (from, to))).filter(|(from, to)| from != to);
-        all.map(|one| (one, if cut.contains(&one) { LinkState::Cut } else { LinkState::Free })).collect()
+        let all = (1..=3)
+            .flat_map(|from| (1..=3).map(move |to| (from, to)))
+            .filter(|(from, to)| from != to);
+        all.map(|one| (one, if cut.contains(&one) { LinkState::Cut } else { LinkState::Free }))
+            .collect()
     }
 
     fn rows(states: [NodeState; 3]) -> Vec<NodeRow> {
@@ -261,14 +308,19 @@ mod tests {
             on(4, "mute-leader", 2, FaultStage::Injected),
         ];
         let lines = describe_faults(&events, Duration::from_millis(2_500));
-        assert_eq!(lines, ["3 kill-all on 1, 2, 1.5 s, effective", "4 mute-leader on 2, 1.5 s, no effect yet"]);
+        assert_eq!(
+            lines,
+            ["3 kill-all on 1, 2, 1.5 s, effective", "4 mute-leader on 2, 1.5 s, no effect yet"]
+        );
     }
 
     #[test]
     fn late_poll_causes_no_spike_and_history_is_bounded() {
         let mut curves = Curves::default();
         curves.add(Duration::from_secs(1), 100, Some(7));
-        assert!(!curves.is_due(Duration::from_millis(1_900)) && curves.is_due(Duration::from_secs(2)));
+        assert!(
+            !curves.is_due(Duration::from_millis(1_900)) && curves.is_due(Duration::from_secs(2))
+        );
         curves.add(Duration::from_secs(3), 300, None);
         assert_eq!(
             (curves.issued_per_s.make_contiguous(), &*curves.p99_ms.make_contiguous()),
@@ -277,6 +329,9 @@ mod tests {
         for second in 4..200 {
             curves.add(Duration::from_secs(second), 300, None);
         }
-        assert_eq!((curves.issued_per_s.len(), curves.p99_ms.len()), (CURVE_SECONDS, CURVE_SECONDS));
+        assert_eq!(
+            (curves.issued_per_s.len(), curves.p99_ms.len()),
+            (CURVE_SECONDS, CURVE_SECONDS)
+        );
     }
 }

@@ -18,21 +18,31 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let nodes = scenario.cluster.nodes;
     ensure!(
         disaster.kind != DisasterKind::LoseMajority || nodes >= 3,
-        "disaster.kind: lose-majority needs a cluster of at least 3 nodes, but cluster.nodes is {nodes}"
+        "disaster.kind: lose-majority needs a cluster of at least 3 nodes, but cluster.nodes is \
+         {nodes}"
     );
-    let changes_members = scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::LosesDisks);
+    let changes_members =
+        scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::LosesDisks);
     ensure!(
         !(changes_members || scenario.needs_network() || scenario.faults.need_disks()),
-        "disaster cannot be combined with network faults, network.back_end, disk faults or lost disks"
+        "disaster cannot be combined with network faults, network.back_end, disk faults or lost \
+         disks"
     );
-    let mut codes: BTreeSet<&String> = scenario.traffic.series.iter().map(|series| &series.code).collect();
+    let mut codes: BTreeSet<&String> =
+        scenario.traffic.series.iter().map(|series| &series.code).collect();
     for code in disaster.floors.iter().chain(disaster.successors.keys()) {
         ensure!(codes.contains(code), "disaster: {code} is not in traffic.series");
     }
     for (sealed, successor) in &disaster.successors {
-        ensure!(!disaster.floors.contains(sealed), "disaster.successors: {sealed} has a floor, so it is not sealed");
+        ensure!(
+            !disaster.floors.contains(sealed),
+            "disaster.successors: {sealed} has a floor, so it is not sealed"
+        );
         check_series_code("disaster.successors", successor)?;
-        ensure!(codes.insert(successor), "disaster.successors: the code {successor} is already used");
+        ensure!(
+            codes.insert(successor),
+            "disaster.successors: the code {successor} is already used"
+        );
     }
     check_leases(disaster, scenario.cluster.has_serial_leases())
 }
@@ -40,11 +50,18 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
 fn check_leases(disaster: &Disaster, has_leases: bool) -> anyhow::Result<()> {
     const SETTING: &str = "cluster.config.backup.serial_leases";
     let has_target = disaster.kind == DisasterKind::LoseAll;
-    ensure!(has_target || disaster.complication.is_none(), "disaster.complication needs disaster.kind = \"lose-all\"");
-    ensure!(has_target || !has_leases, "{SETTING} needs disaster.kind = \"lose-all\", which sets a backup target");
+    ensure!(
+        has_target || disaster.complication.is_none(),
+        "disaster.complication needs disaster.kind = \"lose-all\""
+    );
+    ensure!(
+        has_target || !has_leases,
+        "{SETTING} needs disaster.kind = \"lose-all\", which sets a backup target"
+    );
     ensure!(
         !has_leases || (disaster.floors.is_empty() && disaster.successors.is_empty()),
-        "disaster.floors and disaster.successors cannot be combined with {SETTING}, with which every series goes on"
+        "disaster.floors and disaster.successors cannot be combined with {SETTING}, with which \
+         every series goes on"
     );
     // A floor is proved from the load's orders, and the third cluster gets others.
     ensure!(
@@ -88,7 +105,12 @@ mod tests {
         let floors = "[disaster]\nfloors = [\"EM2\"]";
         for (name, from, to, expected) in [
             ("restore-from-backup", "[disaster]", floors, "every series goes on"),
-            ("revert-all-disks", "[disaster]", floors, "cannot be combined with disaster.complication"),
+            (
+                "revert-all-disks",
+                "[disaster]",
+                floors,
+                "cannot be combined with disaster.complication",
+            ),
             ("restore-twice", "serial_leases = true", "", "earlier-restore needs"),
         ] {
             let (_, text) = Scenario::load(name).unwrap();

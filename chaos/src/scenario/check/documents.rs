@@ -9,20 +9,39 @@ use crate::scenario::{BackEnd, FaultEffect, FaultKind, Scenario, Share};
 pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(calls) = scenario.calls else { return Ok(()) };
     if let Some(buyers) = calls.account_buyers {
-        check_range("calls.account_buyers", buyers.per_second(), 1, limits::ACCOUNT_BUYERS_PER_S_MAX)?;
+        check_range(
+            "calls.account_buyers",
+            buyers.per_second(),
+            1,
+            limits::ACCOUNT_BUYERS_PER_S_MAX,
+        )?;
     }
     if calls.stamp_bulk {
-        let series = scenario.traffic.bulk_series().context("calls.stamp_bulk needs [traffic.bulk]")?;
+        let series =
+            scenario.traffic.bulk_series().context("calls.stamp_bulk needs [traffic.bulk]")?;
         let key = "with calls.stamp_bulk, traffic.stamps_per_order_max";
-        check_range(key, scenario.traffic.stamps_per_order_max, 1, limits::BULK_STAMPINGS_PER_ORDER_MAX)?;
-        check_range(&format!("{key} times traffic.bulk.orders"), series.capacity, 1, limits::BULK_ORDERS_MAX.into())?;
+        check_range(
+            key,
+            scenario.traffic.stamps_per_order_max,
+            1,
+            limits::BULK_STAMPINGS_PER_ORDER_MAX,
+        )?;
+        check_range(
+            &format!("{key} times traffic.bulk.orders"),
+            series.capacity,
+            1,
+            limits::BULK_ORDERS_MAX.into(),
+        )?;
     }
     let conflicts = [
         (scenario.documents.is_some(), "documents"),
         (scenario.portals.is_some(), "portals"),
         (scenario.refunds.is_some(), "refunds"),
         (scenario.disaster.is_some(), "a disaster"),
-        (scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms), "an upgrade"),
+        (
+            scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms),
+            "an upgrade",
+        ),
     ];
     conflicts.into_iter().try_for_each(|(is_set, what)| {
         ensure!(!is_set, "calls cannot be combined with {what}: remove one of them");
@@ -33,19 +52,29 @@ pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let has_fault = |effect| scenario.faults.kinds().any(|kind| kind.effect() == effect);
     let Some(documents) = &scenario.documents else {
-        ensure!(!has_fault(FaultEffect::EndsSealers), "faults: {} needs [documents]", FaultKind::KillSealer.name());
+        ensure!(
+            !has_fault(FaultEffect::EndsSealers),
+            "faults: {} needs [documents]",
+            FaultKind::KillSealer.name()
+        );
         return Ok(());
     };
     check_range("documents.sealers", documents.sealers, 2, limits::SEALERS_MAX)?;
     let key = "documents.buyers times the length of the phases";
     check_range(key, scenario.document_buyers(), 1, limits::DOCUMENT_BUYERS_MAX)?;
     let together: u32 = documents.use_cases().map(|(_, share)| share.ppm()).sum();
-    ensure!(together <= Share::WHOLE, "documents.shares: all but reference and from_order together must be at most 100%");
+    ensure!(
+        together <= Share::WHOLE,
+        "documents.shares: all but reference and from_order together must be at most 100%"
+    );
     let conflicts = [
         (scenario.refunds.is_some(), "refunds"),
         (scenario.disaster.is_some(), "a disaster"),
         (scenario.traffic.bulk.is_some(), "traffic.bulk"),
-        (scenario.network.back_end != BackEnd::Proxies, "network.back_end, whose nodes the sealers cannot reach"),
+        (
+            scenario.network.back_end != BackEnd::Proxies,
+            "network.back_end, whose nodes the sealers cannot reach",
+        ),
         (has_fault(FaultEffect::ChangesPrograms), "an upgrade"),
         (has_fault(FaultEffect::ReplacesCertificates), FaultKind::RotateCertificates.name()),
     ];
@@ -67,7 +96,10 @@ mod tests {
         for (text, expected) in [
             (stamped.replace("order_max = 3", "order_max = 5"), "stamps_per_order_max must be"),
             (stamped.replace("orders = 3963832", "orders = 7000000"), "times traffic.bulk.orders"),
-            (Scenario::load("smoke").unwrap().1.replace("[calls]", "[calls]\nstamp_bulk = true"), "needs [traffic.bulk]"),
+            (
+                Scenario::load("smoke").unwrap().1.replace("[calls]", "[calls]\nstamp_bulk = true"),
+                "needs [traffic.bulk]",
+            ),
         ] {
             let error = format!("{:#}", Scenario::parse(&text).unwrap_err());
             assert!(error.contains(expected), "{error}");

@@ -11,7 +11,9 @@ use std::time::Duration;
 
 use anyhow::{Context, ensure};
 
-use super::{Arrivals, FaultEffect, FaultKind, FaultsWhen, Parameters, RandomFaults, Scenario, Share, Span};
+use super::{
+    Arrivals, FaultEffect, FaultKind, FaultsWhen, Parameters, RandomFaults, Scenario, Share, Span,
+};
 use crate::limits;
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
@@ -19,7 +21,9 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     scenario.alerts.check()?;
     check_range("cluster.nodes", scenario.cluster.nodes, 1, limits::NODES_MAX)?;
     scenario.cluster.cpu.map_or(Ok(()), |share| parameters::check_cpu("cluster.cpu", share))?;
-    for (key, span) in [("phases.warm_up", scenario.phases.warm_up), ("phases.faults", scenario.phases.faults)] {
+    for (key, span) in
+        [("phases.warm_up", scenario.phases.warm_up), ("phases.faults", scenario.phases.faults)]
+    {
         check_span_range(key, span, Duration::from_secs(1), limits::PHASE_MAX)?;
     }
     check_span_range("phases.settle", scenario.phases.settle, Duration::ZERO, limits::PHASE_MAX)?;
@@ -35,8 +39,15 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     portals::check(scenario)?;
     refunds::check(scenario)?;
     let share = scenario.bounds.goodput_share.unwrap_or(1.0);
-    ensure!(share > 0.0 && share <= 1.0, "bounds.goodput_share must be above 0 and at most 1, but is {share}");
-    ensure!(scenario.bounds.p99_factor >= 1.0, "bounds.p99_factor must be at least 1, but is {}", scenario.bounds.p99_factor);
+    ensure!(
+        share > 0.0 && share <= 1.0,
+        "bounds.goodput_share must be above 0 and at most 1, but is {share}"
+    );
+    ensure!(
+        scenario.bounds.p99_factor >= 1.0,
+        "bounds.p99_factor must be at least 1, but is {}",
+        scenario.bounds.p99_factor
+    );
     // A disk cannot be unmounted while its files are being counted.
     ensure!(
         !scenario.bounds.need_footprints() || !scenario.faults.need_disks(),
@@ -46,7 +57,8 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
 }
 
 fn check_name(name: &str) -> anyhow::Result<()> {
-    let is_plain = !name.is_empty() && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
+    let is_plain = !name.is_empty()
+        && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-');
     ensure!(is_plain, "name must consist of a-z, 0-9 and -, but is {name:?}");
     check_range("name (length)", name.len(), 1, limits::NAME_CHARS_MAX)
 }
@@ -55,7 +67,10 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
     let traffic = &scenario.traffic;
     check_range("traffic.orders", traffic.orders.per_second(), 1, limits::ORDERS_PER_S_MAX)?;
     if let Some(times) = traffic.times_served {
-        ensure!(traffic.arrivals == Arrivals::Surge, "traffic.times_served needs arrivals = \"surge\"");
+        ensure!(
+            traffic.arrivals == Arrivals::Surge,
+            "traffic.times_served needs arrivals = \"surge\""
+        );
         check_range("traffic.times_served", times, 1, limits::SURGE_FACTOR_MAX)?;
     }
     if let Some(share) = traffic.capacity_share {
@@ -65,10 +80,16 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
         );
         ensure!(
             share.ppm() > 0,
-            "traffic.capacity_share must be above 0%; remove it to run at the fixed rate of traffic.orders"
+            "traffic.capacity_share must be above 0%; remove it to run at the fixed rate of \
+             traffic.orders"
         );
     }
-    check_range("traffic.stamps_per_order_min", traffic.stamps_per_order_min, 1, limits::STAMPS_PER_ORDER_MAX)?;
+    check_range(
+        "traffic.stamps_per_order_min",
+        traffic.stamps_per_order_min,
+        1,
+        limits::STAMPS_PER_ORDER_MAX,
+    )?;
     check_range(
         "traffic.stamps_per_order_max",
         traffic.stamps_per_order_max,
@@ -76,7 +97,12 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
         limits::STAMPS_PER_ORDER_MAX,
     )?;
     check_range("traffic.accounts", traffic.accounts, 1, limits::ACCOUNTS_MAX)?;
-    check_span_range("traffic.payment_window", traffic.payment_window, Duration::from_secs(1), limits::PAYMENT_WINDOW_MAX)?;
+    check_span_range(
+        "traffic.payment_window",
+        traffic.payment_window,
+        Duration::from_secs(1),
+        limits::PAYMENT_WINDOW_MAX,
+    )?;
     for (key, span) in [
         ("traffic.think_time_max", traffic.think_time_max),
         ("traffic.notice_delay_max", traffic.notice_delay_max),
@@ -86,13 +112,24 @@ fn check_traffic(scenario: &Scenario) -> anyhow::Result<()> {
         check_span_range(key, span, Duration::ZERO, limits::DELAY_MAX)?;
     }
     if let Some(interval) = traffic.audit_interval {
-        check_span_range("traffic.audit_interval", interval, Duration::from_millis(100), limits::DELAY_MAX)?;
+        check_span_range(
+            "traffic.audit_interval",
+            interval,
+            Duration::from_millis(100),
+            limits::DELAY_MAX,
+        )?;
     }
     let shares = &traffic.shares;
     let endings = shares.cancel.ppm() + shares.never_pay.ppm() + shares.pay_late.ppm();
-    ensure!(endings <= Share::WHOLE, "traffic.shares: cancel, never_pay and pay_late together must be at most 100%");
+    ensure!(
+        endings <= Share::WHOLE,
+        "traffic.shares: cancel, never_pay and pay_late together must be at most 100%"
+    );
     let after_issue = shares.void.ppm() + shares.stamp.ppm();
-    ensure!(after_issue <= Share::WHOLE, "traffic.shares: void and stamp together must be at most 100%");
+    ensure!(
+        after_issue <= Share::WHOLE,
+        "traffic.shares: void and stamp together must be at most 100%"
+    );
     if let Some(policy) = &traffic.policy {
         check_range("traffic.policy.void_refund_percent", policy.void_refund_percent, 1, 100)?;
         let key = "traffic.policy.void_window";
@@ -108,13 +145,27 @@ fn check_bulk(scenario: &Scenario) -> anyhow::Result<()> {
     let traffic = &scenario.traffic;
     let (Some(bulk), Some(series)) = (&traffic.bulk, traffic.bulk_series()) else { return Ok(()) };
     check_range("traffic.bulk.orders", bulk.orders, 1, limits::BULK_ORDERS_MAX)?;
-    check_range("traffic.bulk.orders times traffic.stamps_per_order_max", series.capacity, 1, limits::SERIES_STAMPS_MAX)?;
+    check_range(
+        "traffic.bulk.orders times traffic.stamps_per_order_max",
+        series.capacity,
+        1,
+        limits::SERIES_STAMPS_MAX,
+    )?;
     check_range("traffic.bulk.batch", bulk.batch, 1, limits::BATCH_COMMANDS_MAX)?;
     check_range("traffic.bulk.senders", bulk.senders, 1, limits::BULK_SENDERS_MAX)?;
-    check_span_range("traffic.bulk.within", bulk.within, Duration::from_millis(1), limits::WALL_TIME_MAX)?;
+    check_span_range(
+        "traffic.bulk.within",
+        bulk.within,
+        Duration::from_millis(1),
+        limits::WALL_TIME_MAX,
+    )?;
     check_series_code("traffic.bulk.series", &series.code)?;
     let is_own = traffic.series.iter().all(|other| other.code != series.code);
-    ensure!(is_own, "traffic.bulk.series is {}, which is also in traffic.series: choose another code", series.code);
+    ensure!(
+        is_own,
+        "traffic.bulk.series is {}, which is also in traffic.series: choose another code",
+        series.code
+    );
     ensure!(scenario.disaster.is_none(), "traffic.bulk cannot be combined with a disaster");
     ensure!(!traffic.loses_notices(), "traffic.bulk cannot be combined with lost notifications");
     Ok(())
@@ -126,10 +177,14 @@ fn check_prefill(scenario: &Scenario) -> anyhow::Result<()> {
     check_range("traffic.prefill", prefill, 0, limits::PREFILL_ORDERS_MAX)?;
     ensure!(
         u64::from(prefill) < first.capacity,
-        "traffic.prefill is {prefill}, which would sell out the first series, {}: raise its capacity",
+        "traffic.prefill is {prefill}, which would sell out the first series, {}: raise its \
+         capacity",
         first.code
     );
-    ensure!(prefill == 0 || scenario.disaster.is_none(), "traffic.prefill cannot be combined with a disaster");
+    ensure!(
+        prefill == 0 || scenario.disaster.is_none(),
+        "traffic.prefill cannot be combined with a disaster"
+    );
     Ok(())
 }
 
@@ -141,7 +196,10 @@ fn check_series(scenario: &Scenario) -> anyhow::Result<()> {
     codes.dedup();
     ensure!(codes.len() == series.len(), "traffic.series: two series have the same code");
     let whole: u32 = series.iter().map(|one| one.share.ppm()).sum();
-    ensure!(whole == Share::WHOLE, "traffic.series: the shares must add up to 100%, but add up to {whole} parts per million");
+    ensure!(
+        whole == Share::WHOLE,
+        "traffic.series: the shares must add up to 100%, but add up to {whole} parts per million"
+    );
     for one in series {
         check_series_code("traffic.series", &one.code)?;
         check_range("traffic.series.capacity", one.capacity, 1, limits::SERIES_STAMPS_MAX)?;
@@ -151,29 +209,66 @@ fn check_series(scenario: &Scenario) -> anyhow::Result<()> {
 }
 
 fn check_series_code(key: &str, code: &str) -> anyhow::Result<()> {
-    let is_crockford = |b: u8| b.is_ascii_digit() || (b.is_ascii_uppercase() && !matches!(b, b'I' | b'L' | b'O' | b'U'));
+    let is_crockford = |b: u8| {
+        b.is_ascii_digit() || (b.is_ascii_uppercase() && !matches!(b, b'I' | b'L' | b'O' | b'U'))
+    };
     let is_code = code.len() == 3 && code.bytes().all(is_crockford);
-    ensure!(is_code, "{key}: code must be three characters of 0-9 and A-Z, without I, L, O and U, but is {code:?}");
+    ensure!(
+        is_code,
+        "{key}: code must be three characters of 0-9 and A-Z, without I, L, O and U, but is \
+         {code:?}"
+    );
     Ok(())
 }
 
 fn check_clients(scenario: &Scenario) -> anyhow::Result<()> {
     let clients = &scenario.clients;
-    check_span_range("clients.attempt_deadline", clients.attempt_deadline, Duration::from_millis(1), limits::DELAY_MAX)?;
-    check_span_range("clients.retry_pause", clients.retry_pause, Duration::from_millis(1), limits::DELAY_MAX)?;
-    check_span_range("clients.retry_pause_max", clients.retry_pause_max, clients.retry_pause.get(), limits::DELAY_MAX)?;
+    check_span_range(
+        "clients.attempt_deadline",
+        clients.attempt_deadline,
+        Duration::from_millis(1),
+        limits::DELAY_MAX,
+    )?;
+    check_span_range(
+        "clients.retry_pause",
+        clients.retry_pause,
+        Duration::from_millis(1),
+        limits::DELAY_MAX,
+    )?;
+    check_span_range(
+        "clients.retry_pause_max",
+        clients.retry_pause_max,
+        clients.retry_pause.get(),
+        limits::DELAY_MAX,
+    )?;
     check_range("clients.attempts_max", clients.attempts_max, 1, limits::ATTEMPTS_MAX)?;
-    check_range("clients.connection_calls_max", clients.connection_calls_max, 1, limits::CONNECTION_CALLS_MAX)?;
-    check_range("clients.buyers_in_flight_max", clients.buyers_in_flight_max, 1, limits::BUYERS_IN_FLIGHT_MAX)
+    check_range(
+        "clients.connection_calls_max",
+        clients.connection_calls_max,
+        1,
+        limits::CONNECTION_CALLS_MAX,
+    )?;
+    check_range(
+        "clients.buyers_in_flight_max",
+        clients.buyers_in_flight_max,
+        1,
+        limits::BUYERS_IN_FLIGHT_MAX,
+    )
 }
 
 fn check_faults(scenario: &Scenario) -> anyhow::Result<()> {
     let faults = &scenario.faults;
-    let may_overlap = faults.random.iter().any(|one| one.beside) || faults.at.iter().any(|one| one.beside);
+    let may_overlap =
+        faults.random.iter().any(|one| one.beside) || faults.at.iter().any(|one| one.beside);
     let lasts_max = if may_overlap { limits::OVERLAPPING_FAULT_MAX } else { limits::DELAY_MAX };
     for random in &faults.random {
         check_range("faults.random.count", random.count, 0, limits::FAULTS_MAX)?;
-        check_span_range("faults.random.lasts_max", random.lasts_max, random.lasts_min.get(), lasts_max)?;
+        check_span_range(
+            "faults.random.lasts_max",
+            random.lasts_max,
+            random.lasts_min.get(),
+            lasts_max,
+        )?;
         check_kind("faults.random", scenario, random.kind, &random.parameters())?;
     }
     check_beside(&faults.random)?;
@@ -181,7 +276,12 @@ fn check_faults(scenario: &Scenario) -> anyhow::Result<()> {
         check_span_range("faults.at.at", one.at, Duration::ZERO, scenario.phases.faults.get())?;
         check_span_range("faults.at.lasts", one.lasts, Duration::ZERO, lasts_max)?;
         if let Some(every) = one.every {
-            check_span_range("faults.at.every", every, one.lasts.get().max(Duration::from_secs(1)), limits::PHASE_MAX)?;
+            check_span_range(
+                "faults.at.every",
+                every,
+                one.lasts.get().max(Duration::from_secs(1)),
+                limits::PHASE_MAX,
+            )?;
         }
         check_kind("faults.at", scenario, one.kind, &one.parameters())?;
     }
@@ -190,7 +290,11 @@ fn check_faults(scenario: &Scenario) -> anyhow::Result<()> {
     }
     for (kind, count) in &scenario.required.faults {
         let planned = planned_count(scenario, *kind);
-        ensure!(*count <= planned, "required.{} is {count}, but only {planned} are planned", kind.name());
+        ensure!(
+            *count <= planned,
+            "required.{} is {count}, but only {planned} are planned",
+            kind.name()
+        );
     }
     Ok(())
 }
@@ -199,7 +303,8 @@ fn check_tls(scenario: &Scenario) -> anyhow::Result<()> {
     let has_tls = scenario.cluster.tls;
     let rotates = scenario.faults.kinds().any(|kind| kind == FaultKind::RotateCertificates);
     ensure!(has_tls || !rotates, "faults: rotate-certificates needs cluster.tls = true");
-    let changes_programs = scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms);
+    let changes_programs =
+        scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms);
     ensure!(
         !(has_tls && changes_programs),
         "cluster.tls cannot be combined with an upgrade, which may start from release 0.1.0"
@@ -208,10 +313,12 @@ fn check_tls(scenario: &Scenario) -> anyhow::Result<()> {
 }
 
 fn check_rest(scenario: &Scenario) -> anyhow::Result<()> {
-    let changes_programs = scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms);
+    let changes_programs =
+        scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms);
     ensure!(
         !(scenario.traffic.uses_rest() && changes_programs),
-        "traffic.shares.through_rest cannot be combined with an upgrade, which may start from release 0.1.0"
+        "traffic.shares.through_rest cannot be combined with an upgrade, which may start from \
+         release 0.1.0"
     );
     Ok(())
 }
@@ -220,31 +327,49 @@ fn check_incidents(scenario: &Scenario) -> anyhow::Result<()> {
     let traffic = &scenario.traffic;
     let shares = &scenario.traffic.shares;
     if let Some(span) = traffic.notice_retry_max {
-        check_span_range("traffic.notice_retry_max", span, Duration::from_millis(1), limits::DELAY_MAX)?;
+        check_span_range(
+            "traffic.notice_retry_max",
+            span,
+            Duration::from_millis(1),
+            limits::DELAY_MAX,
+        )?;
     }
     let together = shares.reversal.ppm() + shares.wrong_entry.ppm() + shares.seller_fault.ppm();
-    ensure!(together <= Share::WHOLE, "traffic.shares: reversal, wrong_entry and seller_fault together must be at most 100%");
+    ensure!(
+        together <= Share::WHOLE,
+        "traffic.shares: reversal, wrong_entry and seller_fault together must be at most 100%"
+    );
     if traffic.reconcile {
-        ensure!(traffic.loses_notices(), "traffic.reconcile needs traffic.notice_retry_max or traffic.shares.lost_notice");
+        ensure!(
+            traffic.loses_notices(),
+            "traffic.reconcile needs traffic.notice_retry_max or traffic.shares.lost_notice"
+        );
         ensure!(!scenario.cluster.tls, "traffic.reconcile cannot be combined with cluster.tls");
     }
     let Some(key) = traffic.key_of_incidents() else { return Ok(()) };
-    let changes_programs = scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms);
-    ensure!(!changes_programs, "traffic.{key} cannot be combined with an upgrade, which may start from release 0.1.0");
+    let changes_programs =
+        scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms);
+    ensure!(
+        !changes_programs,
+        "traffic.{key} cannot be combined with an upgrade, which may start from release 0.1.0"
+    );
     ensure!(scenario.disaster.is_none(), "traffic.{key} cannot be combined with a disaster");
     Ok(())
 }
 
 /// Each `beside` fault needs its own host fault to overlap with, whichever hosts the others draw.
 fn check_beside(random: &[RandomFaults]) -> anyhow::Result<()> {
-    let count = |faults: &dyn Fn(&&RandomFaults) -> bool| random.iter().filter(faults).map(|one| one.count).sum::<u32>();
+    let count = |faults: &dyn Fn(&&RandomFaults) -> bool| {
+        random.iter().filter(faults).map(|one| one.count).sum::<u32>()
+    };
     let beside = count(&|one| one.beside);
     for one in random.iter().filter(|one| one.beside) {
         let name = one.kind.name();
         let suitable = count(&|host| !host.beside && one.kind.can_be_beside(host.kind));
         ensure!(
             suitable >= beside,
-            "faults.random.beside: each of {beside} faults needs its own host, but only {suitable} can overlap with {name}"
+            "faults.random.beside: each of {beside} faults needs its own host, but only \
+             {suitable} can overlap with {name}"
         );
     }
     Ok(())
@@ -255,7 +380,10 @@ fn check_when(scenario: &Scenario, when: &FaultsWhen) -> anyhow::Result<()> {
     check_range("faults.when.times", when.times, 1, limits::WHEN_TIMES_MAX)?;
     check_range("faults.when.required", when.required, 0, when.times)?;
     check_span_range("faults.when.apart", when.apart, Duration::ZERO, phase.get())?;
-    ensure!(!when.state.0.is_empty(), "faults.when.state names no measure, so it would always be true");
+    ensure!(
+        !when.state.0.is_empty(),
+        "faults.when.state names no measure, so it would always be true"
+    );
     for threshold in when.state.0.values() {
         check_range("faults.when.state: at_least", threshold.at_least, 1, u64::MAX)?;
         let again_below = threshold.again_below.unwrap_or(threshold.at_least);
@@ -264,7 +392,12 @@ fn check_when(scenario: &Scenario, when: &FaultsWhen) -> anyhow::Result<()> {
     ensure!(!when.faults.is_empty(), "faults.when.faults is empty; add at least one fault");
     for (at, one) in when.faults.iter().enumerate() {
         check_span_range("faults.when.faults.after", one.after, Duration::ZERO, limits::DELAY_MAX)?;
-        check_span_range("faults.when.faults.lasts", one.lasts, Duration::ZERO, limits::OVERLAPPING_FAULT_MAX)?;
+        check_span_range(
+            "faults.when.faults.lasts",
+            one.lasts,
+            Duration::ZERO,
+            limits::OVERLAPPING_FAULT_MAX,
+        )?;
         check_kind("faults.when.faults", scenario, one.kind, &one.parameters())?;
         let name = one.kind.name();
         let group = one.kind.effect().means();
@@ -281,11 +414,13 @@ fn check_when(scenario: &Scenario, when: &FaultsWhen) -> anyhow::Result<()> {
     }
     let latest = phase.get().checked_sub(when.length().get());
     let shown = humantime::format_duration;
-    let latest =
-        latest.with_context(|| format!("faults.when.faults last {}, longer than phases.faults ({phase})", when.length()))?;
+    let latest = latest.with_context(|| {
+        format!("faults.when.faults last {}, longer than phases.faults ({phase})", when.length())
+    })?;
     ensure!(
         when.fires_within(phase).get() <= latest,
-        "faults.when.within must be at most {}, so that its faults are undone before the phase ends, but is {}",
+        "faults.when.within must be at most {}, so that its faults are undone before the phase \
+         ends, but is {}",
         shown(latest),
         when.fires_within(phase)
     );
@@ -302,25 +437,41 @@ fn check_guards(scenario: &Scenario) -> anyhow::Result<()> {
         check_range("guards.quorum_margin", margin, 0, nodes - (nodes / 2 + 1))?;
     }
     if let Some(silence) = guards.no_contact {
-        check_span_range("guards.no_contact", silence, Duration::from_secs(1), limits::WALL_TIME_MAX)?;
+        check_span_range(
+            "guards.no_contact",
+            silence,
+            Duration::from_secs(1),
+            limits::WALL_TIME_MAX,
+        )?;
     }
     let lasts = guards.money_at_risk.map(|money| money.lasts).unwrap_or_default();
     check_span_range("guards.money_at_risk.lasts", lasts, Duration::ZERO, limits::WALL_TIME_MAX)
 }
 
-fn check_kind(key: &str, scenario: &Scenario, kind: FaultKind, parameters: &Parameters) -> anyhow::Result<()> {
+fn check_kind(
+    key: &str,
+    scenario: &Scenario,
+    kind: FaultKind,
+    parameters: &Parameters,
+) -> anyhow::Result<()> {
     let nodes = scenario.cluster.nodes;
     let least = kind.nodes_min();
     let name = kind.name();
-    ensure!(nodes >= least, "{key}: {name} needs a cluster of at least {least} nodes, but cluster.nodes is {nodes}");
+    ensure!(
+        nodes >= least,
+        "{key}: {name} needs a cluster of at least {least} nodes, but cluster.nodes is {nodes}"
+    );
     parameters::check(key, scenario, kind, parameters)
 }
 
 fn planned_count(scenario: &Scenario, kind: FaultKind) -> u32 {
-    let random: u32 = scenario.faults.random.iter().filter(|one| one.kind == kind).map(|one| one.count).sum();
+    let random: u32 =
+        scenario.faults.random.iter().filter(|one| one.kind == kind).map(|one| one.count).sum();
     let fixed = scenario.faults.at.iter().filter(|one| one.kind == kind);
     let at: u32 = fixed.flat_map(|one| one.times_ms(scenario.phases.faults)).map(|_| 1).sum();
-    let by_condition = |when: &FaultsWhen| when.faults.iter().filter(|one| one.kind == kind).map(|_| when.times).sum::<u32>();
+    let by_condition = |when: &FaultsWhen| {
+        when.faults.iter().filter(|one| one.kind == kind).map(|_| when.times).sum::<u32>()
+    };
     random + at + scenario.faults.when.iter().map(by_condition).sum::<u32>()
 }
 
@@ -331,6 +482,11 @@ fn check_range<T: PartialOrd + Display>(key: &str, value: T, min: T, max: T) -> 
 
 fn check_span_range(key: &str, value: Span, min: Duration, max: Duration) -> anyhow::Result<()> {
     let shown = humantime::format_duration;
-    ensure!(value.get() >= min && value.get() <= max, "{key} must be {} to {}, but is {value}", shown(min), shown(max));
+    ensure!(
+        value.get() >= min && value.get() <= max,
+        "{key} must be {} to {}, but is {value}",
+        shown(min),
+        shown(max)
+    );
     Ok(())
 }

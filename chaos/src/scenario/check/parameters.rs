@@ -6,7 +6,9 @@ use anyhow::{bail, ensure};
 
 use super::{check_range, check_span_range};
 use crate::limits;
-use crate::scenario::{BackEnd, FaultEffect, FaultKind, Limit, Packets, Parameters, Scenario, Share, Size};
+use crate::scenario::{
+    BackEnd, FaultEffect, FaultKind, Limit, Packets, Parameters, Scenario, Share, Size,
+};
 
 enum Presence {
     Forbidden,
@@ -14,17 +16,27 @@ enum Presence {
     Required,
 }
 
-pub(super) fn check(key: &str, scenario: &Scenario, kind: FaultKind, given: &Parameters) -> anyhow::Result<()> {
+pub(super) fn check(
+    key: &str,
+    scenario: &Scenario,
+    kind: FaultKind,
+    given: &Parameters,
+) -> anyhow::Result<()> {
     check_back_end(key, scenario.network.back_end, kind)?;
     let name = kind.name();
     let effect = kind.effect();
     ensure!(
         effect != FaultEffect::LosesDisks || !scenario.needs_network(),
-        "{key}: {name} cannot be combined with network faults or network.back_end, which link only the initial members"
+        "{key}: {name} cannot be combined with network faults or network.back_end, which link \
+         only the initial members"
     );
-    let always_of = |wanted: FaultEffect| if effect == wanted { Presence::Required } else { Presence::Forbidden };
+    let always_of = |wanted: FaultEffect| {
+        if effect == wanted { Presence::Required } else { Presence::Forbidden }
+    };
     let delay = match effect {
-        FaultEffect::Slows | FaultEffect::SlowsDisks | FaultEffect::SlowsNotices => Presence::Required,
+        FaultEffect::Slows | FaultEffect::SlowsDisks | FaultEffect::SlowsNotices => {
+            Presence::Required
+        }
         _ if affects_packets(effect) => Presence::Optional,
         _ => Presence::Forbidden,
     };
@@ -34,7 +46,11 @@ pub(super) fn check(key: &str, scenario: &Scenario, kind: FaultKind, given: &Par
         ("packets", given.packets.is_some(), packets),
         ("offset", given.offset.is_some(), always_of(FaultEffect::WrongsClocks)),
         ("point", given.point.is_some(), always_of(FaultEffect::Crashes)),
-        ("limit", given.limit.is_some(), if is_limit(effect) { Presence::Required } else { Presence::Forbidden }),
+        (
+            "limit",
+            given.limit.is_some(),
+            if is_limit(effect) { Presence::Required } else { Presence::Forbidden },
+        ),
     ] {
         match (presence, is_given) {
             (Presence::Required, false) => bail!("{key}: {name} needs a value for {parameter}"),
@@ -42,9 +58,10 @@ pub(super) fn check(key: &str, scenario: &Scenario, kind: FaultKind, given: &Par
             _ => {}
         }
     }
-    for (parameter, value, max) in
-        [("delay", given.delay, limits::LINK_DELAY_MAX), ("offset", given.offset, limits::CLOCK_OFFSET_MAX)]
-    {
+    for (parameter, value, max) in [
+        ("delay", given.delay, limits::LINK_DELAY_MAX),
+        ("offset", given.offset, limits::CLOCK_OFFSET_MAX),
+    ] {
         if let Some(value) = value {
             check_span_range(&format!("{key}.{parameter}"), value, Duration::from_millis(1), max)?;
         }
@@ -56,7 +73,10 @@ pub(super) fn check(key: &str, scenario: &Scenario, kind: FaultKind, given: &Par
 }
 
 const fn is_limit(effect: FaultEffect) -> bool {
-    matches!(effect, FaultEffect::LimitsCpu | FaultEffect::LimitsMemory | FaultEffect::LimitsDescriptors)
+    matches!(
+        effect,
+        FaultEffect::LimitsCpu | FaultEffect::LimitsMemory | FaultEffect::LimitsDescriptors
+    )
 }
 
 fn check_limit(key: &str, kind: FaultKind, limit: Limit) -> anyhow::Result<()> {
@@ -94,19 +114,27 @@ fn check_back_end(key: &str, back_end: BackEnd, kind: FaultKind) -> anyhow::Resu
         // The switch sees packets, not connections.
         BackEnd::Switch => effect != FaultEffect::Resets,
         BackEnd::Proxies => !affects_packets(effect),
-        BackEnd::Nftables => !affects_packets(effect) && !matches!(effect, FaultEffect::Slows | FaultEffect::Resets),
+        BackEnd::Nftables => {
+            !affects_packets(effect) && !matches!(effect, FaultEffect::Slows | FaultEffect::Resets)
+        }
     };
     ensure!(can, "{key}: {name} is not supported by network.back_end {:?}", back_end.name());
     Ok(())
 }
 
 fn check_packets(key: &str, kind: FaultKind, packets: &Packets) -> anyhow::Result<()> {
-    let (needed, share) =
-        if kind.effect() == FaultEffect::LosesPackets { ("loss", packets.loss) } else { ("corrupt", packets.corrupt) };
+    let (needed, share) = if kind.effect() == FaultEffect::LosesPackets {
+        ("loss", packets.loss)
+    } else {
+        ("corrupt", packets.corrupt)
+    };
     ensure!(share > Share::default(), "{key}: {} needs packets.{needed} above 0%", kind.name());
-    for (name, share) in
-        [("loss", packets.loss), ("reorder", packets.reorder), ("duplicate", packets.duplicate), ("corrupt", packets.corrupt)]
-    {
+    for (name, share) in [
+        ("loss", packets.loss),
+        ("reorder", packets.reorder),
+        ("duplicate", packets.duplicate),
+        ("corrupt", packets.corrupt),
+    ] {
         let max = limits::PACKETS_AFFECTED_MAX;
         ensure!(share <= max, "{key}.packets.{name} must be 0% to {max}, but is {share}");
     }

@@ -11,16 +11,34 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let traffic = &scenario.traffic;
     check_range("portals.count", portals.count, 1, limits::PORTALS_MAX)?;
     // One order must be able to exceed the account's quota, and the portal's is halved.
-    check_range("portals.account_quota", portals.account_quota, 1, limits::STAMPS_PER_ORDER_MAX - 1)?;
+    check_range(
+        "portals.account_quota",
+        portals.account_quota,
+        1,
+        limits::STAMPS_PER_ORDER_MAX - 1,
+    )?;
     check_range("portals.portal_quota", portals.portal_quota, 2, u32::MAX)?;
     portals.flood.map_or(Ok(()), |flood| check_flood(scenario, flood))?;
     let has_fault = |effect| scenario.faults.kinds().any(|kind| kind.effect() == effect);
     if let Some(webhooks) = portals.webhooks {
-        ensure!(portals.count >= 3, "portals.webhooks needs a portals.count of at least 3: a healthy, a flaky and a dead one");
+        ensure!(
+            portals.count >= 3,
+            "portals.webhooks needs a portals.count of at least 3: a healthy, a flaky and a dead \
+             one"
+        );
         let failing = webhooks.errors.ppm() + webhooks.lost_responses.ppm();
-        ensure!(failing < Share::WHOLE, "portals.webhooks: errors and lost_responses together must be below 100%");
-        ensure!(scenario.network.back_end == BackEnd::Proxies, "portals.webhooks cannot be combined with network.back_end");
-        ensure!(!has_fault(FaultEffect::WrongsClocks), "portals.webhooks cannot be combined with clock faults");
+        ensure!(
+            failing < Share::WHOLE,
+            "portals.webhooks: errors and lost_responses together must be below 100%"
+        );
+        ensure!(
+            scenario.network.back_end == BackEnd::Proxies,
+            "portals.webhooks cannot be combined with network.back_end"
+        );
+        ensure!(
+            !has_fault(FaultEffect::WrongsClocks),
+            "portals.webhooks cannot be combined with clock faults"
+        );
     }
     let conflicts = [
         (scenario.cluster.tls, "cluster.tls"),
@@ -38,14 +56,25 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
 }
 
 fn check_flood(scenario: &Scenario, flood: Flood) -> anyhow::Result<()> {
-    check_range("portals.flood.times_capacity", flood.times_capacity, 2, limits::FLOOD_MULTIPLE_MAX)?;
-    check_range("portals.flood.orders", flood.orders.per_second(), 1, limits::FLOOD_ORDERS_PER_S_MAX)?;
+    check_range(
+        "portals.flood.times_capacity",
+        flood.times_capacity,
+        2,
+        limits::FLOOD_MULTIPLE_MAX,
+    )?;
+    check_range(
+        "portals.flood.orders",
+        flood.orders.per_second(),
+        1,
+        limits::FLOOD_ORDERS_PER_S_MAX,
+    )?;
     check_range("portals.flood.batch", flood.batch, 1, limits::BATCH_COMMANDS_MAX)?;
     check_range("portals.flood.senders", flood.senders, 1, limits::FLOOD_SENDERS_MAX)?;
     let shares = &scenario.traffic.shares;
     ensure!(
         [shares.through_stream, shares.through_rest] == [Share::default(); 2],
-        "portals.flood needs traffic.shares.through_stream and through_rest at 0%, because only gRPC calls carry a portal's key"
+        "portals.flood needs traffic.shares.through_stream and through_rest at 0%, because only \
+         gRPC calls carry a portal's key"
     );
     Ok(())
 }

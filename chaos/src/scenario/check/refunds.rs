@@ -12,35 +12,73 @@ pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(refunds) = &scenario.refunds else { return Ok(()) };
     let traffic = &scenario.traffic;
     check_range("refunds.at_least", refunds.at_least, 1, limits::REFUNDS_MAX)?;
-    check_span_range("refunds.transfer_delay_max", refunds.transfer_delay_max, Duration::ZERO, limits::DELAY_MAX)?;
-    check_span_range("refunds.notice_delay_max", refunds.notice_delay_max, Duration::ZERO, limits::DELAY_MAX)?;
+    check_span_range(
+        "refunds.transfer_delay_max",
+        refunds.transfer_delay_max,
+        Duration::ZERO,
+        limits::DELAY_MAX,
+    )?;
+    check_span_range(
+        "refunds.notice_delay_max",
+        refunds.notice_delay_max,
+        Duration::ZERO,
+        limits::DELAY_MAX,
+    )?;
     // A bounce and its notification come this long after the last payout.
-    let slowest = refunds.transfer_delay_max.get() + 3 * refunds.notice_delay_max.get() + Duration::from_secs(1);
+    let slowest = refunds.transfer_delay_max.get()
+        + 3 * refunds.notice_delay_max.get()
+        + Duration::from_secs(1);
     check_span_range("refunds.stall_max", refunds.stall_max, slowest, limits::PHASE_MAX)?;
     if let Some(lasts) = refunds.low_balance {
-        check_span_range("refunds.low_balance", lasts, Duration::from_millis(1), refunds.stall_max.get() / 2)?;
+        check_span_range(
+            "refunds.low_balance",
+            lasts,
+            Duration::from_millis(1),
+            refunds.stall_max.get() / 2,
+        )?;
     }
     if let Some(cap_idr) = refunds.daily_cap_idr {
         // A larger refund than the cap would go to a clerk. Twice the price covers a wrong amount.
-        let face_value_idr = traffic.series.iter().map(|series| series.face_value_idr).max().unwrap_or(0);
-        let least_idr = 2 * u64::from(face_value_idr).max(500) * u64::from(traffic.stamps_per_order_max);
+        let face_value_idr =
+            traffic.series.iter().map(|series| series.face_value_idr).max().unwrap_or(0);
+        let least_idr =
+            2 * u64::from(face_value_idr).max(500) * u64::from(traffic.stamps_per_order_max);
         check_range("refunds.daily_cap_idr", cap_idr.into(), least_idr, u32::MAX.into())?;
     }
-    for mishap in [Mishap::LostRequest, Mishap::FailedTransfer, Mishap::Bounce, Mishap::ExpiredLink] {
+    for mishap in [Mishap::LostRequest, Mishap::FailedTransfer, Mishap::Bounce, Mishap::ExpiredLink]
+    {
         let name = mishap.name();
         let share = refunds.share_of(mishap);
-        ensure!(share <= Share::from_percent(50), "refunds.shares.{name} must be at most 50%, but is {share}");
+        ensure!(
+            share <= Share::from_percent(50),
+            "refunds.shares.{name} must be at most 50%, but is {share}"
+        );
     }
     if let Some(key) = traffic.key_of_incidents() {
         bail!("refunds cannot be combined with traffic.{key}");
     }
     let conflicts = [
-        (traffic.shares.settle_refund > Share::default(), "traffic.shares.settle_refund; set that to \"0%\""),
-        (traffic.shares.through_webhook > Share::default(), "traffic.shares.through_webhook; set that to \"0%\""),
+        (
+            traffic.shares.settle_refund > Share::default(),
+            "traffic.shares.settle_refund; set that to \"0%\"",
+        ),
+        (
+            traffic.shares.through_webhook > Share::default(),
+            "traffic.shares.through_webhook; set that to \"0%\"",
+        ),
         (traffic.bulk.is_some(), "traffic.bulk"),
-        (scenario.network.back_end != BackEnd::Proxies, "network.back_end, whose nodes cannot reach the provider"),
-        (scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms), "an upgrade"),
-        (scenario.disaster.as_ref().is_some_and(|disaster| disaster.complication.is_some()), "disaster.complication"),
+        (
+            scenario.network.back_end != BackEnd::Proxies,
+            "network.back_end, whose nodes cannot reach the provider",
+        ),
+        (
+            scenario.faults.kinds().any(|kind| kind.effect() == FaultEffect::ChangesPrograms),
+            "an upgrade",
+        ),
+        (
+            scenario.disaster.as_ref().is_some_and(|disaster| disaster.complication.is_some()),
+            "disaster.complication",
+        ),
     ];
     conflicts.into_iter().try_for_each(|(is_set, what)| {
         ensure!(!is_set, "refunds cannot be combined with {what}");

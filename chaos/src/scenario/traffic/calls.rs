@@ -13,7 +13,8 @@ pub(crate) struct Calls {
     /// The bulk load puts each of its stamps on a document.
     #[serde(default)]
     pub(crate) stamp_bulk: bool,
-    /// Nodes get a second serial key when they restart, and the operator rotates to it after the heal.
+    /// Nodes get a second serial key when they restart, and the operator rotates to it after the
+    /// heal.
     #[serde(default)]
     pub(crate) rotate_serial_key: bool,
 }

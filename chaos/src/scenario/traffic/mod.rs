@@ -12,7 +12,8 @@ use toml::{Table, Value};
 use super::{Arrivals, Rate, Share, Span};
 
 /// The presets that `like` can name.
-const PRESETS: [(&str, &str); 1] = [("ordinary", include_str!("../../../scenarios/traffic/ordinary.toml"))];
+const PRESETS: [(&str, &str); 1] =
+    [("ordinary", include_str!("../../../scenarios/traffic/ordinary.toml"))];
 
 /// Deserialises `[traffic]`, taking omitted keys from the preset that `like` names.
 pub(super) fn with_preset<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Traffic, D::Error> {
@@ -22,7 +23,9 @@ pub(super) fn with_preset<'de, D: Deserializer<'de>>(deserializer: D) -> Result<
         Some(like) => {
             let kind = PRESETS.iter().find(|(name, _)| like.as_str() == Some(name));
             let names = PRESETS.map(|(name, _)| name).join(", ");
-            let (_, text) = kind.ok_or_else(|| D::Error::custom(format!("like must be one of {names}, but is {like}")))?;
+            let (_, text) = kind.ok_or_else(|| {
+                D::Error::custom(format!("like must be one of {names}, but is {like}"))
+            })?;
             text.parse().expect("built-in presets are valid TOML")
         }
     };
@@ -99,7 +102,13 @@ impl Traffic {
         let bulk = self.bulk.as_ref()?;
         let capacity = u64::from(bulk.orders) * u64::from(self.stamps_per_order_max);
         let face_value_idr = self.series.first()?.face_value_idr;
-        Some(Series { code: bulk.series.clone(), first_number: 1, capacity, face_value_idr, share: Share::default() })
+        Some(Series {
+            code: bulk.series.clone(),
+            first_number: 1,
+            capacity,
+            face_value_idr,
+            share: Share::default(),
+        })
     }
 
     /// Whether some calls go through REST.

@@ -63,27 +63,42 @@ impl Portals {
 impl Scenario {
     /// The start of the account ids of this buyer's portal.
     pub(crate) fn account_prefix_of(&self, buyer: u32) -> String {
-        let of_portal = |portals: Portals| format!("{}.account-", portal_name(portal_index(buyer, portals.count)));
+        let of_portal = |portals: Portals| {
+            format!("{}.account-", portal_name(portal_index(buyer, portals.count)))
+        };
         self.portals.map_or_else(|| self.cluster.account_prefix(), of_portal)
     }
 
     /// Whether the run offers more than the cluster can serve, so that it must shed no payment.
     pub(crate) fn is_overload(&self) -> bool {
-        self.bounds.goodput_share.is_some() || self.portals.is_some_and(|portals| portals.flood.is_some())
+        self.bounds.goodput_share.is_some()
+            || self.portals.is_some_and(|portals| portals.flood.is_some())
     }
 
     /// The terms of V32 and V33, and the least count of each mishap that makes them conclusive.
     pub(crate) fn required_portals(&self) -> BTreeMap<String, u64> {
-        let Some(Portals { count, flood, webhooks, .. }) = self.portals else { return BTreeMap::new() };
-        let mut required = vec![(PORTALS, count), (ACCOUNT_QUOTA_EXCEEDED, 1), (PORTAL_QUOTA_EXCEEDED, 1)];
+        let Some(Portals { count, flood, webhooks, .. }) = self.portals else {
+            return BTreeMap::new();
+        };
+        let mut required =
+            vec![(PORTALS, count), (ACCOUNT_QUOTA_EXCEEDED, 1), (PORTAL_QUOTA_EXCEEDED, 1)];
         if let Some(flood) = flood {
-            required.extend([(FLOOD_MULTIPLE, flood.times_capacity), (KEPT_PPM, flood.others_keep.ppm())]);
+            required.extend([
+                (FLOOD_MULTIPLE, flood.times_capacity),
+                (KEPT_PPM, flood.others_keep.ppm()),
+            ]);
         }
         if let Some(webhooks) = webhooks {
-            required.push((DELIVERY_MS, u32::try_from(webhooks.delivered_within.ms()).unwrap_or(u32::MAX)));
-            let reactions = [Reaction::Accepted, Reaction::Error, Reaction::LostResponse, Reaction::Silence];
-            let kills = self.required.faults.get(&FaultKind::KillLeader).is_some_and(|count| *count > 0);
-            let names = reactions.map(Reaction::name).into_iter().chain(["events", "after_rotation"]);
+            required.push((
+                DELIVERY_MS,
+                u32::try_from(webhooks.delivered_within.ms()).unwrap_or(u32::MAX),
+            ));
+            let reactions =
+                [Reaction::Accepted, Reaction::Error, Reaction::LostResponse, Reaction::Silence];
+            let kills =
+                self.required.faults.get(&FaultKind::KillLeader).is_some_and(|count| *count > 0);
+            let names =
+                reactions.map(Reaction::name).into_iter().chain(["events", "after_rotation"]);
             required.extend(names.chain(kills.then_some("leader_kills")).map(|name| (name, 1)));
         }
         required.into_iter().map(|(name, least)| (name.to_owned(), least.into())).collect()

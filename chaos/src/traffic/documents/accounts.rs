@@ -14,8 +14,8 @@ use tokio::time::{Instant, sleep, sleep_until};
 use crate::client::{BatchCall, Gateway, Transport, consistency};
 use crate::history::wire::uploads::ACCOUNT_MARK;
 use crate::history::{
-    Consistency, Digest, DocumentCall, HistoryClosed, OrderId, OrderState, Outcome, Purpose, Query, Read, ReadAnswer, Report,
-    Request, Text, WriteAnswer, Written,
+    Consistency, Digest, DocumentCall, HistoryClosed, OrderId, OrderState, Outcome, Purpose, Query,
+    Read, ReadAnswer, Report, Request, Text, WriteAnswer, Written,
 };
 use crate::limits;
 use crate::scenario::Scenario;
@@ -29,7 +29,12 @@ const FIRST_BUYER: u32 = 1 << 27;
 const QUANTITIES: [u32; 2] = [3, 1];
 
 /// Starts the account buyers on schedule, from now. They count among those of the traffic.
-pub(crate) async fn run_arrivals(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) {
+pub(crate) async fn run_arrivals(
+    market: &Arc<Workload>,
+    scenario: &Scenario,
+    seed: u64,
+    epoch_ms: u64,
+) {
     let Some(rate) = scenario.calls.and_then(|calls| calls.account_buyers) else { return };
     let start = Instant::now();
     for nth in 0.. {
@@ -38,9 +43,11 @@ pub(crate) async fn run_arrivals(market: &Arc<Workload>, scenario: &Scenario, se
             return;
         }
         sleep_until(start + after).await;
-        let buyer = AccountBuyer::new(market, scenario, (seed, epoch_ms), limits::OLD_ACCOUNT_BUYERS + nth);
+        let buyer =
+            AccountBuyer::new(market, scenario, (seed, epoch_ms), limits::OLD_ACCOUNT_BUYERS + nth);
         let its_market = Arc::clone(market);
-        if !market.buyers.admit(async move { its_market.note_closed(Box::pin(buyer.run()).await) }) {
+        if !market.buyers.admit(async move { its_market.note_closed(Box::pin(buyer.run()).await) })
+        {
             market.gauges.shed.fetch_add(1, Ordering::Relaxed);
         }
     }
@@ -56,19 +63,31 @@ pub(in crate::traffic) struct AccountBuyer {
 }
 
 impl AccountBuyer {
-    pub(in crate::traffic) fn new(market: &Arc<Workload>, scenario: &Scenario, (seed, epoch_ms): (u64, u64), nth: u32) -> Self {
+    pub(in crate::traffic) fn new(
+        market: &Arc<Workload>,
+        scenario: &Scenario,
+        (seed, epoch_ms): (u64, u64),
+        nth: u32,
+    ) -> Self {
         let number = FIRST_BUYER + nth;
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(number.into());
-        let account: Text = format!("{}{ACCOUNT_MARK}{number}", scenario.cluster.account_prefix()).into();
+        let account: Text =
+            format!("{}{ACCOUNT_MARK}{number}", scenario.cluster.account_prefix()).into();
         let now_ms = epoch_ms + market.client.recorder().now_ns() / 1_000_000;
         let first = &scenario.traffic.series[0];
         let series = first.code.as_bytes().try_into().expect("checked: three characters");
         let purchases = [1, 2].map(|charge: u32| {
-            let order = uuid::Builder::from_unix_timestamp_millis(now_ms, &rng.random()).into_uuid().into_bytes();
+            let order = uuid::Builder::from_unix_timestamp_millis(now_ms, &rng.random())
+                .into_uuid()
+                .into_bytes();
             let quantity = QUANTITIES[charge as usize - 1];
             let amount_idr = i64::from(quantity) * i64::from(first.face_value_idr);
-            let charge = Charge::plain(payment_name(Gateway::Xendit, number, charge, order), order, amount_idr);
+            let charge = Charge::plain(
+                payment_name(Gateway::Xendit, number, charge, order),
+                order,
+                amount_idr,
+            );
             let charge = Charge { has_second_id: true, first_node: number as usize, ..charge };
             (Request::PlaceOrder { order, account: account.clone(), series, quantity }, charge)
         });
@@ -84,7 +103,11 @@ impl AccountBuyer {
         // The order that is placed last is paid first, so its stamp is the account's oldest.
         for (_, charge) in self.purchases.iter().rev() {
             // The provider drops the sender only if the history is closed.
-            self.market.provider.charge(&self.market, charge.clone()).await.map_err(|_| HistoryClosed)?;
+            self.market
+                .provider
+                .charge(&self.market, charge.clone())
+                .await
+                .map_err(|_| HistoryClosed)?;
         }
         for (purpose, request) in self.purchases[0].1.calls_by_second_id() {
             self.send(purpose, request).await?;
@@ -94,8 +117,10 @@ impl AccountBuyer {
         let stamped = self.stamp(Purpose::Traffic, first, "").await?;
         self.stamp(Purpose::Duplicate, first, "").await?;
         let [large, small] = [0, 1].map(|at| self.purchases[at].1.order);
-        self.send(Purpose::Duplicate, Request::StampDocument { order: small, document: first }).await?;
-        self.send(Purpose::Traffic, Request::StampDocument { order: large, document: second }).await?;
+        self.send(Purpose::Duplicate, Request::StampDocument { order: small, document: first })
+            .await?;
+        self.send(Purpose::Traffic, Request::StampDocument { order: large, document: second })
+            .await?;
         self.stamp(Purpose::Duplicate, second, "").await?;
         self.read_balance().await?;
         self.stamp_with_references([large, small], third, beyond).await?;
@@ -110,12 +135,22 @@ impl AccountBuyer {
         let requests = self.purchases.clone().map(|(place, _)| place);
         let session = self.market.provider.session();
         let intended_ns = client.recorder().now_ns();
-        let node = client.node_ids().nth(session as usize % client.node_ids().len()).expect("the index is in range");
-        let batch = BatchCall { session, intended_ns, node, purpose: Purpose::Traffic, requests: &requests };
+        let node = client
+            .node_ids()
+            .nth(session as usize % client.node_ids().len())
+            .expect("the index is in range");
+        let batch = BatchCall {
+            session,
+            intended_ns,
+            node,
+            purpose: Purpose::Traffic,
+            requests: &requests,
+        };
         client.send_batch(batch, |_, _, _| None).await?;
         let mut are_placed = true;
         for request in requests {
-            are_placed &= matches!(self.send(Purpose::Duplicate, request).await?, Outcome::Written(_));
+            are_placed &=
+                matches!(self.send(Purpose::Duplicate, request).await?, Outcome::Written(_));
         }
         Ok(are_placed)
     }
@@ -128,7 +163,11 @@ impl AccountBuyer {
         other: Digest,
     ) -> Result<(), HistoryClosed> {
         let from_order = |order, document, reference: &str| {
-            Request::Document(Box::new(DocumentCall::StampDocument { order, document, reference: reference.into() }))
+            Request::Document(Box::new(DocumentCall::StampDocument {
+                order,
+                document,
+                reference: reference.into(),
+            }))
         };
         self.stamp(Purpose::Traffic, document, "copy-1").await?;
         self.stamp(Purpose::Duplicate, document, "copy-1").await?;
@@ -153,12 +192,28 @@ impl AccountBuyer {
         let account = self.account.clone();
         let page_size = self.rng.random_range(1..=3);
         let page_token = Text::new();
-        let states = [vec![], vec![OrderState::Issued], vec![OrderState::Expired]][self.rng.random_range(0..3)].clone();
-        let (document, reference) = [(None, ""), (Some(document), ""), (None, "copy-2")][self.rng.random_range(0..3)];
+        let states = [vec![], vec![OrderState::Issued], vec![OrderState::Expired]]
+            [self.rng.random_range(0..3)]
+        .clone();
+        let (document, reference) =
+            [(None, ""), (Some(document), ""), (None, "copy-2")][self.rng.random_range(0..3)];
         let reference = reference.into();
         let lists = [
-            Query::ListAccountOrders { account: account.clone(), states, page_size, page_token: Text::new(), after: None },
-            Query::ListAccountStamps { account, document, reference, page_size, page_token, after: None },
+            Query::ListAccountOrders {
+                account: account.clone(),
+                states,
+                page_size,
+                page_token: Text::new(),
+                after: None,
+            },
+            Query::ListAccountStamps {
+                account,
+                document,
+                reference,
+                page_size,
+                page_token,
+                after: None,
+            },
         ];
         for mut list in lists {
             for _ in 0..limits::ACCOUNT_PAGES_MAX {
@@ -168,7 +223,8 @@ impl AccountBuyer {
                 }
             }
         }
-        let of_operators = [Query::ListSeries, Query::GetRefundPolicy, Query::ListRefunds { page_size }];
+        let of_operators =
+            [Query::ListSeries, Query::GetRefundPolicy, Query::ListRefunds { page_size }];
         let read = of_operators[self.rng.random_range(0..of_operators.len())].clone();
         self.query(read).await.map(drop)
     }
@@ -183,7 +239,12 @@ impl AccountBuyer {
         let filter = if self.rng.random() { account.clone() } else { Text::new() };
         let reads = [
             Query::GetSales,
-            Query::ListNewestOrders { account: filter, page_size, page_token: Text::new(), after: None },
+            Query::ListNewestOrders {
+                account: filter,
+                page_size,
+                page_token: Text::new(),
+                after: None,
+            },
             Query::ListNewestPayments { page_size, page_token: Text::new(), after: None },
             Query::ListNewestRefunds { page_size },
             // It matches at most ten accounts.
@@ -196,7 +257,8 @@ impl AccountBuyer {
         let mut read = reads[self.number as usize % reads.len()].clone();
         for _ in 0..limits::CONSOLE_READS_MAX {
             let Some(answer) = self.query(read.clone()).await? else { break };
-            if matches!(&answer, ReadAnswer::Report(report) if **report == Report::Sales { all: None }) {
+            if matches!(&answer, ReadAnswer::Report(report) if **report == Report::Sales { all: None })
+            {
                 sleep(limits::SALES_COUNT_PAUSE).await;
             } else if !advance_page(&mut read, answer) {
                 break;
@@ -207,15 +269,31 @@ impl AccountBuyer {
 
     /// Seals and verifies a stamp, and redeems its receipts. The role of a drill on an external
     /// cluster allows none of that.
-    async fn use_stamp(&mut self, stamped: &Outcome, document: Digest) -> Result<(), HistoryClosed> {
-        let Outcome::Written(Written { receipt, answer: WriteAnswer::StampUsed { order, series, number, code } }) = stamped
+    async fn use_stamp(
+        &mut self,
+        stamped: &Outcome,
+        document: Digest,
+    ) -> Result<(), HistoryClosed> {
+        let Outcome::Written(Written {
+            receipt,
+            answer: WriteAnswer::StampUsed { order, series, number, code },
+        }) = stamped
         else {
             return Ok(());
         };
         let order = *order;
-        let read = self.send(Purpose::Traffic, Request::GetOrder { order, consistency: Consistency::Linearizable }).await?;
+        let read = self
+            .send(
+                Purpose::Traffic,
+                Request::GetOrder { order, consistency: Consistency::Linearizable },
+            )
+            .await?;
         if let Outcome::Read(Read { answer: ReadAnswer::Order(seen), .. }) = read {
-            self.query(Query::ListEvents { start_time_ms: seen.issued_at_ms, page_size: limits::FEED_PAGE }).await?;
+            self.query(Query::ListEvents {
+                start_time_ms: seen.issued_at_ms,
+                page_size: limits::FEED_PAGE,
+            })
+            .await?;
         }
         if !self.market.client.is_local {
             return Ok(());
@@ -223,28 +301,50 @@ impl AccountBuyer {
         let file = self.rng.random();
         let mut places = vec![receipt.place];
         if self.market.client.has_every_role {
-            let seal =
-                |document, file| Request::Document(Box::new(DocumentCall::RecordSeal { code: code.clone(), document, file }));
+            let seal = |document, file| {
+                Request::Document(Box::new(DocumentCall::RecordSeal {
+                    code: code.clone(),
+                    document,
+                    file,
+                }))
+            };
             self.send(Purpose::Conflict, seal(file, document)).await?;
             self.send(Purpose::Traffic, seal(document, file)).await?;
-            if let Outcome::Written(sealed) = self.send(Purpose::Duplicate, seal(document, file)).await? {
+            if let Outcome::Written(sealed) =
+                self.send(Purpose::Duplicate, seal(document, file)).await?
+            {
                 places.push(sealed.receipt.place);
             }
         }
         let digest = [document, file, self.rng.random()][self.rng.random_range(0..3)];
         self.query(Query::CheckStamp { code: code.clone(), document: digest, order }).await?;
         self.query(Query::GetStampQr { code: code.clone() }).await?;
-        for receipt in places.into_iter().filter_map(|place| self.market.client.receipts.of_document(place)) {
+        for receipt in
+            places.into_iter().filter_map(|place| self.market.client.receipts.of_document(place))
+        {
             let stamping = Some(Box::new((document, *series, *number)));
             let account = self.account.clone();
-            self.send(Purpose::Duplicate, Request::RedeemReceipt { order, stamping, account, receipt }).await?;
+            self.send(
+                Purpose::Duplicate,
+                Request::RedeemReceipt { order, stamping, account, receipt },
+            )
+            .await?;
         }
         Ok(())
     }
 
     /// Stamps from the account, on a stream or in a call of its own.
-    async fn stamp(&mut self, purpose: Purpose, document: Digest, reference: &str) -> Result<Outcome, HistoryClosed> {
-        let call = DocumentCall::StampFromAccount { account: self.account.clone(), document, reference: reference.into() };
+    async fn stamp(
+        &mut self,
+        purpose: Purpose,
+        document: Digest,
+        reference: &str,
+    ) -> Result<Outcome, HistoryClosed> {
+        let call = DocumentCall::StampFromAccount {
+            account: self.account.clone(),
+            document,
+            reference: reference.into(),
+        };
         let way = if self.rng.random_ratio(1, 3) { Transport::Stream } else { UNARY };
         self.market.insist(purpose, Request::Document(Box::new(call)), way).await
     }
@@ -262,7 +362,10 @@ impl AccountBuyer {
 /// Turns the request into that for the next page. Returns false after the last page.
 fn advance_page(list: &mut Query, page: ReadAnswer) -> bool {
     match (list, page) {
-        (Query::ListAccountOrders { page_token, after, .. }, ReadAnswer::Orders { orders, next_page_token }) => {
+        (
+            Query::ListAccountOrders { page_token, after, .. },
+            ReadAnswer::Orders { orders, next_page_token },
+        ) => {
             *page_token = next_page_token;
             *after = orders.last().map(|order| order.order).or(*after);
             !page_token.is_empty()
@@ -274,12 +377,17 @@ fn advance_page(list: &mut Query, page: ReadAnswer) -> bool {
             !page_token.is_empty()
         }
         (
-            Query::ListNewestOrders { page_token, after, .. } | Query::ListNewestPayments { page_token, after, .. },
+            Query::ListNewestOrders { page_token, after, .. }
+            | Query::ListNewestPayments { page_token, after, .. },
             ReadAnswer::Report(report),
         ) => {
             (*page_token, *after) = match *report {
-                Report::Orders { orders, next_page_token } => (next_page_token, orders.last().map(|it| it.placed)),
-                Report::Payments { payments, next_page_token } => (next_page_token, payments.last().map(|it| it.recorded)),
+                Report::Orders { orders, next_page_token } => {
+                    (next_page_token, orders.last().map(|it| it.placed))
+                }
+                Report::Payments { payments, next_page_token } => {
+                    (next_page_token, payments.last().map(|it| it.recorded))
+                }
                 _ => return false,
             };
             // After an empty page, the checker would not know where the next one starts.

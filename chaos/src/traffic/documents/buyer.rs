@@ -11,7 +11,10 @@ use rand_chacha::ChaCha8Rng;
 use super::{DocumentTraffic, pdf};
 use crate::client::Transport;
 use crate::history::wire::uploads::{ACCOUNT_MARK, Upload};
-use crate::history::{HistoryClosed, OrderId, Outcome, PaymentOutcome, Purpose, Request, WriteAnswer, Written, order_text};
+use crate::history::{
+    HistoryClosed, OrderId, Outcome, PaymentOutcome, Purpose, Request, WriteAnswer, Written,
+    order_text,
+};
 use crate::limits;
 use crate::scenario::arrivals::draw;
 use crate::scenario::{Documents, Share, UseCase};
@@ -34,11 +37,16 @@ pub(super) async fn buy(traffic: Arc<DocumentTraffic>, nth: u32) -> Result<(), H
     let account = format!("{}{ACCOUNT_MARK}{number}", traffic.scenario.cluster.account_prefix());
     let mut orders = Vec::new();
     for (quantity, charge) in QUANTITIES.into_iter().zip(1..) {
-        let Some(order) = pay_for_order(&traffic, &mut rng, &account, (number, charge), quantity).await? else { return Ok(()) };
+        let Some(order) =
+            pay_for_order(&traffic, &mut rng, &account, (number, charge), quantity).await?
+        else {
+            return Ok(());
+        };
         orders.push(order_text(order));
     }
     traffic.accounts.lock().push(account.clone());
-    let has_reference = draw(&mut rng, shares.reference) || matches!(use_case, UseCase::RenderedAgain | UseCase::TwoCopies);
+    let has_reference = draw(&mut rng, shares.reference)
+        || matches!(use_case, UseCase::RenderedAgain | UseCase::TwoCopies);
     let first = Upload {
         account,
         order_id: if draw(&mut rng, shares.from_order) { orders[1].clone() } else { String::new() },
@@ -51,7 +59,9 @@ pub(super) async fn buy(traffic: Arc<DocumentTraffic>, nth: u32) -> Result<(), H
     let sealer = rng.random_range(0..traffic.sealers.len());
     tokio::time::sleep(limits::UPLOAD_PAUSE_MAX.mul_f64(rng.random())).await;
     // A request that wrongly has no result is in the evidence, and ends the session.
-    Session { traffic: &traffic, rng, first, other_order: orders.swap_remove(0), sealer }.run(use_case).await;
+    Session { traffic: &traffic, rng, first, other_order: orders.swap_remove(0), sealer }
+        .run(use_case)
+        .await;
     Ok(())
 }
 
@@ -78,11 +88,18 @@ async fn pay_for_order(
 ) -> Result<Option<OrderId>, HistoryClosed> {
     let DocumentTraffic { market, scenario, epoch_ms, .. } = traffic;
     let now_ms = epoch_ms + market.client.recorder().now_ns() / 1_000_000;
-    let order = uuid::Builder::from_unix_timestamp_millis(now_ms, &rng.random()).into_uuid().into_bytes();
-    let series = scenario.traffic.series[0].code.as_bytes().try_into().expect("checked: three characters");
+    let order =
+        uuid::Builder::from_unix_timestamp_millis(now_ms, &rng.random()).into_uuid().into_bytes();
+    let series =
+        scenario.traffic.series[0].code.as_bytes().try_into().expect("checked: three characters");
     let place = Request::PlaceOrder { order, account: account.into(), series, quantity };
-    let placed = market.insist(Purpose::Traffic, place, Transport::Unary { deadline_on_wire: false }).await?;
-    let Outcome::Written(Written { answer: WriteAnswer::Placed { amount_idr, .. }, .. }) = placed else { return Ok(None) };
+    let placed = market
+        .insist(Purpose::Traffic, place, Transport::Unary { deadline_on_wire: false })
+        .await?;
+    let Outcome::Written(Written { answer: WriteAnswer::Placed { amount_idr, .. }, .. }) = placed
+    else {
+        return Ok(None);
+    };
     let charge = Charge::draw(scenario, rng, ChargeDetails { buyer, nth, order, amount_idr });
     // The provider drops the sender only if the history is closed.
     let paid = market.provider.charge(market, charge).await.map_err(|_| HistoryClosed)?;
@@ -107,23 +124,31 @@ impl Session<'_> {
         match use_case {
             UseCase::Plain => self.send(first).await,
             UseCase::Repeated => {
-                let [one, other] = [0, 1].map(|next| self.traffic.upload(first.clone(), self.sealer + next));
+                let [one, other] =
+                    [0, 1].map(|next| self.traffic.upload(first.clone(), self.sealer + next));
                 tokio::join!(one, other).0
             }
             UseCase::RenderedAgain => {
                 self.send(first.clone()).await?;
                 let original = pdf::render(&mut self.rng);
-                self.send_refusable(Upload { original, ..first.clone() }, "DOCUMENT_REF_REUSED").await;
+                self.send_refusable(Upload { original, ..first.clone() }, "DOCUMENT_REF_REUSED")
+                    .await;
                 if !first.order_id.is_empty() {
                     let order_id = self.other_order.clone();
-                    self.send_refusable(Upload { order_id, ..first.clone() }, "DOCUMENT_REF_REUSED").await;
+                    self.send_refusable(
+                        Upload { order_id, ..first.clone() },
+                        "DOCUMENT_REF_REUSED",
+                    )
+                    .await;
                 }
                 self.send(first).await
             }
             UseCase::TwoStamps => {
-                let again = Upload { original: self.send(first).await?, ..self.with_next_reference() };
+                let again =
+                    Upload { original: self.send(first).await?, ..self.with_next_reference() };
                 self.send_refusable(again.clone(), "ALREADY_STAMPED").await;
-                self.send(Upload { options: format!("additional=true&{}", position(1)), ..again }).await
+                self.send(Upload { options: format!("additional=true&{}", position(1)), ..again })
+                    .await
             }
             UseCase::TwoCopies => {
                 self.send(first.clone()).await?;
@@ -133,7 +158,11 @@ impl Session<'_> {
             UseCase::MovedLabel => self.move_label(2).await,
             UseCase::MovedTooOften => {
                 self.move_label(SEALS_MAX - 1).await?;
-                self.send_refusable(Upload { options: position(SEALS_MAX), ..first.clone() }, "SEALS_FULL").await;
+                self.send_refusable(
+                    Upload { options: position(SEALS_MAX), ..first.clone() },
+                    "SEALS_FULL",
+                )
+                .await;
                 self.send(first).await
             }
             UseCase::Preview => {
@@ -147,7 +176,8 @@ impl Session<'_> {
                 self.send_refusable(Upload { original, options, ..first }, reason).await
             }
             UseCase::Placeholder => {
-                let original = pdf::PLACEHOLDERS[self.rng.random_range(0..pdf::PLACEHOLDERS.len())].into();
+                let original =
+                    pdf::PLACEHOLDERS[self.rng.random_range(0..pdf::PLACEHOLDERS.len())].into();
                 self.send_refusable(Upload { original, ..first }, "NOT_A_PDF").await
             }
         }

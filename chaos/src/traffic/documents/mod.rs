@@ -62,7 +62,10 @@ struct Attempt<'a>(&'a DocumentTraffic, Upload);
 
 impl Drop for Attempt<'_> {
     fn drop(&mut self) {
-        self.0.record(Call::Upload(Box::new(Upload { ended_ns: self.0.now_ns(), ..std::mem::take(&mut self.1) })));
+        self.0.record(Call::Upload(Box::new(Upload {
+            ended_ns: self.0.now_ns(),
+            ..std::mem::take(&mut self.1)
+        })));
     }
 }
 
@@ -75,7 +78,9 @@ impl DocumentTraffic {
         (seed, epoch_ms): (u64, u64),
     ) -> anyhow::Result<Arc<Self>> {
         let evidence = SharedWriter::create(&folder.uploads()).context("creating uploads.bin")?;
-        let as_portal = |NodeAddress { client, door: dialer, .. }: &NodeAddress| channel(client, &dialer.in_role(Role::Portal));
+        let as_portal = |NodeAddress { client, door: dialer, .. }: &NodeAddress| {
+            channel(client, &dialer.in_role(Role::Portal))
+        };
         Ok(Arc::new(Self {
             market: Arc::clone(market),
             scenario: scenario.clone(),
@@ -96,7 +101,8 @@ impl DocumentTraffic {
     pub(crate) async fn run_arrivals(self: Arc<Self>) {
         let start = Instant::now();
         for nth in 0..self.scenario.document_buyers() {
-            sleep_until(start + Duration::from_secs(nth.into()) / self.terms.buyers.per_second()).await;
+            sleep_until(start + Duration::from_secs(nth.into()) / self.terms.buyers.per_second())
+                .await;
             let market = Arc::clone(&self.market);
             let session = buyer::buy(Arc::clone(&self), nth);
             if !self.market.buyers.admit(async move { market.note_closed(session.await) }) {
@@ -112,7 +118,8 @@ impl DocumentTraffic {
         let response = loop {
             let at = next % self.sealers.len();
             let sealer = u32::try_from(at + 1).expect("there are a few sealers");
-            let mut attempt = Attempt(self, Upload { sealer, sent_ns: self.now_ns(), ..upload.clone() });
+            let mut attempt =
+                Attempt(self, Upload { sealer, sent_ns: self.now_ns(), ..upload.clone() });
             attempt.1.response = self.sealers[at].send(&upload, self.key.as_ref()).await;
             if attempt.1.response.is_final() {
                 break attempt.1.response.clone();
@@ -143,13 +150,18 @@ impl DocumentTraffic {
         let accounts = self.accounts.lock().clone();
         futures_util::stream::iter(files)
             .map(Ok)
-            .try_for_each_concurrent(limits::AUDITS_IN_FLIGHT_MAX, |((code, file), changed)| async move {
-                self.check(&code, file, None, true).await?;
-                self.check(&code, file, Some(changed), true).await
-            })
+            .try_for_each_concurrent(
+                limits::AUDITS_IN_FLIGHT_MAX,
+                |((code, file), changed)| async move {
+                    self.check(&code, file, None, true).await?;
+                    self.check(&code, file, Some(changed), true).await
+                },
+            )
             .await?;
         let accounts = futures_util::stream::iter(accounts).map(Ok);
-        accounts.try_for_each_concurrent(limits::AUDITS_IN_FLIGHT_MAX, |account| self.list(account)).await
+        accounts
+            .try_for_each_concurrent(limits::AUDITS_IN_FLIGHT_MAX, |account| self.list(account))
+            .await
     }
 
     /// Gives `uploads.bin` its name. The buyers must have left.
@@ -157,25 +169,51 @@ impl DocumentTraffic {
         self.evidence.finish().context("writing uploads.bin")
     }
 
-    async fn check(&self, code: &str, file: Digest, changed: Option<Digest>, is_final: bool) -> anyhow::Result<()> {
-        let request = CheckStampRequest { code: code.to_owned(), document_sha256: changed.unwrap_or(file).to_vec() };
-        let call = |node, request| async move { StampServiceClient::new(node).check_stamp(request).await };
-        let response = self.read(request, call).await.with_context(|| format!("checking stamp {code}"))?;
+    async fn check(
+        &self,
+        code: &str,
+        file: Digest,
+        changed: Option<Digest>,
+        is_final: bool,
+    ) -> anyhow::Result<()> {
+        let request = CheckStampRequest {
+            code: code.to_owned(),
+            document_sha256: changed.unwrap_or(file).to_vec(),
+        };
+        let call =
+            |node, request| async move { StampServiceClient::new(node).check_stamp(request).await };
+        let response =
+            self.read(request, call).await.with_context(|| format!("checking stamp {code}"))?;
         let code = code.to_owned();
         let file_sha256 = file.to_vec();
-        self.record(Call::Check(Check { code, file_sha256, is_of_changed_copy: changed.is_some(), is_final, response }));
+        self.record(Call::Check(Check {
+            code,
+            file_sha256,
+            is_of_changed_copy: changed.is_some(),
+            is_final,
+            response,
+        }));
         Ok(())
     }
 
     async fn list(&self, account: String) -> anyhow::Result<()> {
-        let call = |node, request| async move { DocumentServiceClient::new(node).list_account_stamps(request).await };
+        let call = |node, request| async move {
+            DocumentServiceClient::new(node).list_account_stamps(request).await
+        };
         let mut stamps = Vec::new();
         let mut page_token = String::new();
         for _ in 0..limits::STAMP_PAGES_MAX {
             // An account has at most two stamps, so only the smallest pages make a second one.
-            let request =
-                ListAccountStampsRequest { account_id: account.clone(), page_size: 1, page_token, ..Default::default() };
-            let page = self.read(request, call).await.with_context(|| format!("listing the stamps of {account}"))?;
+            let request = ListAccountStampsRequest {
+                account_id: account.clone(),
+                page_size: 1,
+                page_token,
+                ..Default::default()
+            };
+            let page = self
+                .read(request, call)
+                .await
+                .with_context(|| format!("listing the stamps of {account}"))?;
             stamps.extend(page.stamps);
             page_token = page.next_page_token;
             if page_token.is_empty() {
@@ -187,7 +225,11 @@ impl DocumentTraffic {
     }
 
     /// Calls each node in turn until one responds, or the bound `known` has passed.
-    async fn read<M: Clone, T, F>(&self, request: M, call: impl Fn(Channel, M) -> F) -> anyhow::Result<T>
+    async fn read<M: Clone, T, F>(
+        &self,
+        request: M,
+        call: impl Fn(Channel, M) -> F,
+    ) -> anyhow::Result<T>
     where
         F: Future<Output = tonic::Result<tonic::Response<T>>>,
     {

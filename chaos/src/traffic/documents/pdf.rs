@@ -15,7 +15,11 @@ pub(super) fn render(rng: &mut ChaCha8Rng) -> Vec<u8> {
 pub(super) fn refusable(rng: &mut ChaCha8Rng) -> (Vec<u8>, String, &'static str) {
     let sound = render(rng);
     match rng.random_range(0..5) {
-        0 => (format!("<html>{:x}</html>", rng.random::<u128>()).into_bytes(), String::new(), "NOT_A_PDF"),
+        0 => (
+            format!("<html>{:x}</html>", rng.random::<u128>()).into_bytes(),
+            String::new(),
+            "NOT_A_PDF",
+        ),
         1 => (sound[..sound.len() / 2].to_vec(), String::new(), "PDF_DAMAGED"),
         2 => (encrypted(rng), String::new(), "PDF_ENCRYPTED"),
         3 => (sound, "page=4".to_owned(), "PLACEMENT_INVALID"),
@@ -46,7 +50,10 @@ fn with_trailer(rng: &mut ChaCha8Rng, more: &str) -> Vec<u8> {
     ];
     for _ in 0..pages {
         let rotation = [0, 0, 90, 180][rng.random_range(0..4)];
-        objects.push(format!("<</Type/Page/Parent 2 0 R/Rotate {rotation}/Resources<</Font<</F1 3 0 R>>>>/Contents 4 0 R>>"));
+        objects.push(format!(
+            "<</Type/Page/Parent 2 0 R/Rotate {rotation}/Resources<</Font<</F1 3 0 R>>>>/Contents \
+             4 0 R>>"
+        ));
     }
     let size = objects.len() + 1;
     let mut file = "%PDF-1.6\n".to_owned();

@@ -20,18 +20,25 @@ use super::plan::Buyer;
 use super::retry::RetryableCall;
 use crate::client::Transport;
 use crate::history::{
-    Consistency, HistoryClosed, Outcome, PaymentName, Place, ProviderStep, Purpose, Read, ReadAnswer, Request, Written,
+    Consistency, HistoryClosed, Outcome, PaymentName, Place, ProviderStep, Purpose, Read,
+    ReadAnswer, Request, Written,
 };
 
 pub(super) const UNARY: Transport = Transport::Unary { deadline_on_wire: false };
 
 impl Workload {
     /// Sends a request of the provider or a clerk, which never give up.
-    pub(super) async fn insist(&self, purpose: Purpose, request: Request, way: Transport) -> Result<Outcome, HistoryClosed> {
+    pub(super) async fn insist(
+        &self,
+        purpose: Purpose,
+        request: Request,
+        way: Transport,
+    ) -> Result<Outcome, HistoryClosed> {
         let session = self.provider.session();
         let intended_ns = self.client.recorder().now_ns();
         let first_node = usize::try_from(session).unwrap_or_default();
-        self.until_final(RetryableCall { session, intended_ns, purpose, request, first_node, way }).await
+        self.until_final(RetryableCall { session, intended_ns, purpose, request, first_node, way })
+            .await
     }
 
     /// Repeats the request once it has its response.
@@ -42,12 +49,21 @@ impl Workload {
 
     /// Pays a payment's refund out if one is due, and returns whether it was.
     pub(super) async fn pay_if_due(&self, payment: &PaymentName) -> Result<bool, HistoryClosed> {
-        let get = Request::GetPayment { payment: payment.clone(), consistency: Consistency::Linearizable };
+        let get = Request::GetPayment {
+            payment: payment.clone(),
+            consistency: Consistency::Linearizable,
+        };
         let Some(ReadAnswer::Payment(payment)) = self.look_up(get).await? else { return Ok(false) };
-        let Some(refund) = payment.refund.filter(|refund| refund.settled.is_none()) else { return Ok(false) };
+        let Some(refund) = payment.refund.filter(|refund| refund.settled.is_none()) else {
+            return Ok(false);
+        };
         let reference = reference_of(&refund);
         pay_out(self, &refund, &reference)?;
-        let settle = Request::SettleRefund { payment: refund.payment, amount_idr: refund.amount_idr, reference };
+        let settle = Request::SettleRefund {
+            payment: refund.payment,
+            amount_idr: refund.amount_idr,
+            reference,
+        };
         self.insist(Purpose::Traffic, settle, UNARY).await.map(|_| true)
     }
 
@@ -57,24 +73,45 @@ impl Workload {
     }
 
     /// Makes a wrong entry, and returns its position.
-    pub(super) async fn enter_wrongly(&self, wrong: Request) -> Result<Option<Place>, HistoryClosed> {
+    pub(super) async fn enter_wrongly(
+        &self,
+        wrong: Request,
+    ) -> Result<Option<Place>, HistoryClosed> {
         let outcome = self.insist(Purpose::Mistake, wrong, UNARY).await?;
-        Ok(if let Outcome::Written(Written { receipt, .. }) = outcome { Some(receipt.place) } else { None })
+        Ok(if let Outcome::Written(Written { receipt, .. }) = outcome {
+            Some(receipt.place)
+        } else {
+            None
+        })
     }
 
     /// Corrects an entry, and then repeats that identically and with another reason.
-    pub(super) async fn correct(&self, payment: &PaymentName, entry: Place) -> Result<(), HistoryClosed> {
-        for (purpose, reason) in
-            [(Purpose::Traffic, "mistyped"), (Purpose::Duplicate, "mistyped"), (Purpose::Conflict, "other")]
-        {
-            self.insist(purpose, Request::CorrectEntry { payment: payment.clone(), entry, reason: reason.into() }, UNARY)
-                .await?;
+    pub(super) async fn correct(
+        &self,
+        payment: &PaymentName,
+        entry: Place,
+    ) -> Result<(), HistoryClosed> {
+        for (purpose, reason) in [
+            (Purpose::Traffic, "mistyped"),
+            (Purpose::Duplicate, "mistyped"),
+            (Purpose::Conflict, "other"),
+        ] {
+            self.insist(
+                purpose,
+                Request::CorrectEntry { payment: payment.clone(), entry, reason: reason.into() },
+                UNARY,
+            )
+            .await?;
         }
         Ok(())
     }
 
     /// Returns money at the gateway, and reports that.
-    pub(super) async fn reverse(&self, charge: &Charge, reversal: &Reversal) -> Result<(), HistoryClosed> {
+    pub(super) async fn reverse(
+        &self,
+        charge: &Charge,
+        reversal: &Reversal,
+    ) -> Result<(), HistoryClosed> {
         let Reversal { reference, kind, amount_idr, way, is_repeated, .. } = reversal.clone();
         self.book(charge, amount_idr, ProviderStep::Returned { reference, kind })?;
         self.provider.statement.note_reversal(charge, reversal);
@@ -88,7 +125,11 @@ impl Workload {
 }
 
 /// Plays the part of an incident that comes before the buyer's payment.
-pub(super) async fn before_payment(market: &Workload, buyer: &Buyer, incident: &Incident) -> Result<(), HistoryClosed> {
+pub(super) async fn before_payment(
+    market: &Workload,
+    buyer: &Buyer,
+    incident: &Incident,
+) -> Result<(), HistoryClosed> {
     let charge = &buyer.payments[0];
     let order = buyer.order;
     let price_idr = charge.amount_idr - charge.fee_idr;
@@ -100,12 +141,18 @@ pub(super) async fn before_payment(market: &Workload, buyer: &Buyer, incident: &
         }
         // One zero too many.
         Incident::WrongAmount => (charge.payment.clone(), price_idr * 10, None),
-        Incident::WrongOrder { document } => {
-            (PaymentName { gateway: "manual".into(), payment_id: format!("m-{}", buyer.number).into() }, price_idr, *document)
-        }
+        Incident::WrongOrder { document } => (
+            PaymentName {
+                gateway: "manual".into(),
+                payment_id: format!("m-{}", buyer.number).into(),
+            },
+            price_idr,
+            *document,
+        ),
     };
     market.provider.keep_from_clerk(&payment);
-    let wrong = Request::RecordPayment { payment: payment.clone(), order, amount_idr, details: None };
+    let wrong =
+        Request::RecordPayment { payment: payment.clone(), order, amount_idr, details: None };
     let Some(entry) = market.enter_wrongly(wrong).await? else { return Ok(()) };
     if let Some(document) = document {
         market.insist(Purpose::Traffic, Request::StampDocument { order, document }, UNARY).await?;
@@ -114,7 +161,11 @@ pub(super) async fn before_payment(market: &Workload, buyer: &Buyer, incident: &
 }
 
 /// Plays the rest of an incident, once the buyer has paid and used the stamps.
-pub(super) async fn after_use(market: &Workload, buyer: &Buyer, incident: &Incident) -> Result<(), HistoryClosed> {
+pub(super) async fn after_use(
+    market: &Workload,
+    buyer: &Buyer,
+    incident: &Incident,
+) -> Result<(), HistoryClosed> {
     let charge = &buyer.payments[0];
     let order = buyer.order;
     let consistency = Consistency::Linearizable;
@@ -134,10 +185,15 @@ pub(super) async fn after_use(market: &Workload, buyer: &Buyer, incident: &Incid
     }
     market.look_up(Request::GetPayment { payment: charge.payment.clone(), consistency }).await?;
     // Stamps are used from the first, and revoked from the last.
-    let Some(ReadAnswer::Order(seen)) = market.look_up(Request::GetOrder { order, consistency }).await? else { return Ok(()) };
+    let Some(ReadAnswer::Order(seen)) =
+        market.look_up(Request::GetOrder { order, consistency }).await?
+    else {
+        return Ok(());
+    };
     let Some(serials) = seen.serials else { return Ok(()) };
     for offset in [0, serials.quantity.saturating_sub(1)] {
-        let code = market.codes.code(serials.series, serials.first_number + u64::from(offset)).into();
+        let code =
+            market.codes.code(serials.series, serials.first_number + u64::from(offset)).into();
         market.look_up(Request::VerifySerial { code, consistency, document: None }).await?;
     }
     Ok(())

@@ -57,7 +57,12 @@ impl Reversal {
 }
 
 /// `price_idr` is the amount of the buyer's order.
-pub(in crate::traffic) fn draw_incidents(mut buyer: Buyer, price_idr: i64, traffic: &Traffic, rng: &mut ChaCha8Rng) -> Buyer {
+pub(in crate::traffic) fn draw_incidents(
+    mut buyer: Buyer,
+    price_idr: i64,
+    traffic: &Traffic,
+    rng: &mut ChaCha8Rng,
+) -> Buyer {
     let shares = &traffic.shares;
     let order = buyer.order;
     let is_right_amount = buyer.payments[0].amount_idr == price_idr;
@@ -73,11 +78,19 @@ pub(in crate::traffic) fn draw_incidents(mut buyer: Buyer, price_idr: i64, traff
     // `reconcile` leaves a payment to an operator if money of its order went back, or if the order
     // has a payment at another gateway. It would take a small overpayment for a fee.
     let is_reversed = matches!(buyer.incident.as_deref(), Some(Incident::Reversed { .. }));
-    let is_in_statement = buyer.payments.iter().chain(&buyer.pays_after_void).all(|charge| charge.is_of(Gateway::Midtrans));
+    let is_in_statement = buyer
+        .payments
+        .iter()
+        .chain(&buyer.pays_after_void)
+        .all(|charge| charge.is_of(Gateway::Midtrans));
     if is_in_statement && is_right_amount && !is_reversed {
         let when_retries_end = traffic.notice_retry_max.map(|span| Loss::AfterRetrying(span.get()));
         for charge in buyer.payments.iter_mut().chain(&mut buyer.pays_after_void) {
-            charge.loss = if draw(rng, shares.lost_notice) { Some(Loss::NeverSent) } else { when_retries_end };
+            charge.loss = if draw(rng, shares.lost_notice) {
+                Some(Loss::NeverSent)
+            } else {
+                when_retries_end
+            };
         }
     }
     buyer
@@ -95,10 +108,16 @@ fn draw_incident(buyer: &mut Buyer, traffic: &Traffic, rng: &mut ChaCha8Rng) -> 
         if charge.way == Transport::Webhook(Gateway::Midtrans) && rng.random_ratio(1, 4) {
             charge.overtaken_by = Some(Box::new(reversals.remove(0)));
         }
-        let then = [None, Some(Request::VoidOrder { order }), Some(Request::VoidForSellerFault { order })];
-        Some(Incident::Reversed { after_payout: rng.random(), reversals, then: then[rng.random_range(0..then.len())].clone() })
+        let then =
+            [None, Some(Request::VoidOrder { order }), Some(Request::VoidForSellerFault { order })];
+        Some(Incident::Reversed {
+            after_payout: rng.random(),
+            reversals,
+            then: then[rng.random_range(0..then.len())].clone(),
+        })
     } else if drawn < wrong_entry {
-        let wrong_order = Incident::WrongOrder { document: rng.random_bool(0.5).then(|| rng.random()) };
+        let wrong_order =
+            Incident::WrongOrder { document: rng.random_bool(0.5).then(|| rng.random()) };
         Some(if rng.random() { Incident::WrongAmount } else { wrong_order })
     } else {
         (drawn < wrong_entry + shares.seller_fault.ppm()).then_some(Incident::SellerFault)
@@ -109,12 +128,14 @@ fn draw_incident(buyer: &mut Buyer, traffic: &Traffic, rng: &mut ChaCha8Rng) -> 
 fn draw_reversals(charge: &Charge, rng: &mut ChaCha8Rng) -> Vec<Reversal> {
     let whole_idr = charge.amount_idr;
     let [quarter_idr, half_idr] = [4, 2].map(|parts| (whole_idr / parts).max(1));
-    let plans: [&[i64]; 4] = [&[whole_idr], &[half_idr], &[quarter_idr, half_idr], &[half_idr, whole_idr]];
+    let plans: [&[i64]; 4] =
+        [&[whole_idr], &[half_idr], &[quarter_idr, half_idr], &[half_idr, whole_idr]];
     let mut totals = plans[rng.random_range(0..plans.len())].to_vec();
     totals.dedup();
     let is_refund = rng.random() || charge.way == Transport::Webhook(Gateway::Xendit);
     let kind = if is_refund { ReversalKind::Refund } else { ReversalKind::Chargeback };
-    let reversed = ReversedCharge { order: charge.order, amount_idr: whole_idr, fee_idr: charge.fee_idr };
+    let reversed =
+        ReversedCharge { order: charge.order, amount_idr: whole_idr, fee_idr: charge.fee_idr };
     let mut earlier_idr = 0;
     let reversal = |total_idr: i64| {
         let amount_idr = total_idr - std::mem::replace(&mut earlier_idr, total_idr);
@@ -124,8 +145,12 @@ fn draw_reversals(charge: &Charge, rng: &mut ChaCha8Rng) -> Vec<Reversal> {
             (ReversedAmount::Total(total_idr), total_idr.to_string())
         };
         let (stated, way) = match charge.way {
-            Transport::Webhook(gateway @ Gateway::Midtrans) => (running, Transport::ReversalWebhook(gateway, reversed)),
-            Transport::Webhook(gateway) => (ReversedAmount::Part(amount_idr), Transport::ReversalWebhook(gateway, reversed)),
+            Transport::Webhook(gateway @ Gateway::Midtrans) => {
+                (running, Transport::ReversalWebhook(gateway, reversed))
+            }
+            Transport::Webhook(gateway) => {
+                (ReversedAmount::Part(amount_idr), Transport::ReversalWebhook(gateway, reversed))
+            }
             _ => (
                 if rng.random() { running } else { ReversedAmount::Part(amount_idr) },
                 Transport::Unary { deadline_on_wire: false },
@@ -164,7 +189,9 @@ mod tests {
     fn only_what_reconciliation_can_recover_is_lost() {
         let may_lose = |buyer: &Buyer| buyer.payments.iter().any(|charge| charge.loss.is_some());
         let losing: Vec<Buyer> = buyers("lost-notices").into_iter().filter(may_lose).collect();
-        assert!(losing.iter().any(|buyer| buyer.payments.len() > 1 && buyer.payments[0].fee_idr > 0));
+        assert!(
+            losing.iter().any(|buyer| buyer.payments.len() > 1 && buyer.payments[0].fee_idr > 0)
+        );
         for buyer in losing {
             assert!(buyer.payments.iter().all(|charge| charge.is_of(Gateway::Midtrans)));
             assert!(!matches!(buyer.incident.as_deref(), Some(Incident::Reversed { .. })));

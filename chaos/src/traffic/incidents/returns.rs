@@ -5,7 +5,8 @@
 
 use super::{Reversal, UNARY};
 use crate::history::{
-    Consistency, HistoryClosed, ProviderStep, Purpose, ReadAnswer, RefundStep, Request, ReversalKind, ReversedAmount, Text,
+    Consistency, HistoryClosed, ProviderStep, Purpose, ReadAnswer, RefundStep, Request,
+    ReversalKind, ReversedAmount, Text,
 };
 use crate::traffic::Workload;
 use crate::traffic::charge::Charge;
@@ -24,7 +25,8 @@ impl Workload {
     ) -> Result<bool, HistoryClosed> {
         let has_steps = self.client.finds_refund_service().await;
         let [drawn, _] = draw(0, &charge.payment);
-        let [is_disputed, is_late, is_undone, undoes_first] = [0, 1, 2, 3].map(|bit| has_steps && drawn >> bit & 1 == 1);
+        let [is_disputed, is_late, is_undone, undoes_first] =
+            [0, 1, 2, 3].map(|bit| has_steps && drawn >> bit & 1 == 1);
         if is_disputed {
             self.win_dispute(charge, is_late).await?;
         }
@@ -40,7 +42,8 @@ impl Workload {
             }
         }
         // A running total depends on the reversals before it, so those stay.
-        let are_parts = reversals.iter().all(|reversal| matches!(reversal.stated, ReversedAmount::Part(_)));
+        let are_parts =
+            reversals.iter().all(|reversal| matches!(reversal.stated, ReversedAmount::Part(_)));
         let undone = if undoes_first && are_parts { reversals.first() } else { reversals.last() };
         let Some(undone) = undone.filter(|_| is_undone && may_undo) else { return Ok(false) };
         self.provider.statement.note_undone(charge, undone);
@@ -50,7 +53,11 @@ impl Workload {
     }
 
     async fn open_dispute(&self, charge: &Charge, reference: &str) -> Result<(), HistoryClosed> {
-        self.insist_twice(Request::refund_step(&charge.payment, RefundStep::OpenDispute(reference.into()))).await
+        self.insist_twice(Request::refund_step(
+            &charge.payment,
+            RefundStep::OpenDispute(reference.into()),
+        ))
+        .await
     }
 
     /// If the opening `is_late`, the ledger learns of the win first.
@@ -58,8 +65,12 @@ impl Workload {
         if !is_late {
             self.open_dispute(charge, WON_DISPUTE).await?;
             // A refund is held meanwhile.
-            self.insist(Purpose::Conflict, Request::refund_step(&charge.payment, RefundStep::Claim(BATCH.into())), UNARY)
-                .await?;
+            self.insist(
+                Purpose::Conflict,
+                Request::refund_step(&charge.payment, RefundStep::Claim(BATCH.into())),
+                UNARY,
+            )
+            .await?;
             self.try_to_correct(charge).await?;
         }
         self.fail_transfer(charge, &WON_DISPUTE.into(), 0).await?;
@@ -69,18 +80,38 @@ impl Workload {
     /// A disputed payment cannot be corrected. The attempt counts as a mistake, so that no node
     /// still holds it when the dispute ends.
     async fn try_to_correct(&self, charge: &Charge) -> Result<(), HistoryClosed> {
-        let get = Request::GetPayment { payment: charge.payment.clone(), consistency: Consistency::Linearizable };
+        let get = Request::GetPayment {
+            payment: charge.payment.clone(),
+            consistency: Consistency::Linearizable,
+        };
         let Some(ReadAnswer::Payment(seen)) = self.look_up(get).await? else { return Ok(()) };
         if seen.open_disputes.is_empty() {
             return Ok(());
         }
-        self.enter_wrongly(Request::CorrectEntry { payment: seen.payment, entry: seen.recorded, reason: "disputed".into() })
-            .await
-            .map(drop)
+        self.enter_wrongly(Request::CorrectEntry {
+            payment: seen.payment,
+            entry: seen.recorded,
+            reason: "disputed".into(),
+        })
+        .await
+        .map(drop)
     }
 
-    async fn fail_transfer(&self, charge: &Charge, reference: &Text, amount_idr: i64) -> Result<(), HistoryClosed> {
-        self.book(charge, amount_idr, ProviderStep::TransferFailed { reference: reference.clone() })?;
-        self.insist_twice(Request::refund_step(&charge.payment, RefundStep::FailTransfer(reference.to_string()))).await
+    async fn fail_transfer(
+        &self,
+        charge: &Charge,
+        reference: &Text,
+        amount_idr: i64,
+    ) -> Result<(), HistoryClosed> {
+        self.book(
+            charge,
+            amount_idr,
+            ProviderStep::TransferFailed { reference: reference.clone() },
+        )?;
+        self.insist_twice(Request::refund_step(
+            &charge.payment,
+            RefundStep::FailTransfer(reference.to_string()),
+        ))
+        .await
     }
 }

@@ -22,7 +22,11 @@ pub(crate) async fn enter_with_approval(market: &Workload) -> Result<(), History
     if !market.client.has_second_clerk || !market.client.finds_refund_service().await {
         return Ok(());
     }
-    let policy = RefundPolicy { version: 1, second_clerk_above_idr: Some(THRESHOLD_IDR), ..RefundPolicy::default() };
+    let policy = RefundPolicy {
+        version: 1,
+        second_clerk_above_idr: Some(THRESHOLD_IDR),
+        ..RefundPolicy::default()
+    };
     market.insist_twice(Request::SetRefundPolicy(policy)).await?;
     let payment = PaymentName { gateway: "manual".into(), payment_id: "m-large".into() };
     market.provider.keep_from_clerk(&payment);
@@ -31,12 +35,18 @@ pub(crate) async fn enter_with_approval(market: &Workload) -> Result<(), History
         market.insist_twice(Request::refund_step(payment, RefundStep::Approve(entry)))
     };
 
-    let wrong = Request::RecordPayment { payment: payment.clone(), order: ORDER, amount_idr: AMOUNT_IDR, details: None };
+    let wrong = Request::RecordPayment {
+        payment: payment.clone(),
+        order: ORDER,
+        amount_idr: AMOUNT_IDR,
+        details: None,
+    };
     market.enter_wrongly(wrong.clone()).await?;
     approve(&wrong).await?;
     let Some(entry) = market.enter_wrongly(wrong).await? else { return Ok(()) };
 
-    let correction = Request::CorrectEntry { payment: payment.clone(), entry, reason: "mistyped".into() };
+    let correction =
+        Request::CorrectEntry { payment: payment.clone(), entry, reason: "mistyped".into() };
     market.insist(Purpose::Conflict, correction.clone(), UNARY).await?;
     approve(&correction).await?;
     market.correct(&payment, entry).await

@@ -16,8 +16,8 @@ use crate::limits;
 use crate::proto::admin::change_endpoint_request::Change;
 use crate::proto::admin::endpoint_service_client::EndpointServiceClient;
 use crate::proto::admin::{
-    ChangeEndpointRequest, EndpointState, EndpointTarget, FailureAction, GetEndpointSecretRequest, ListDeliveryFailuresRequest,
-    ListEndpointsRequest, WebhookEndpoint,
+    ChangeEndpointRequest, EndpointState, EndpointTarget, FailureAction, GetEndpointSecretRequest,
+    ListDeliveryFailuresRequest, ListEndpointsRequest, WebhookEndpoint,
 };
 use crate::proto::v1::ListEventsRequest;
 use crate::proto::v1::event_service_client::EventServiceClient;
@@ -33,7 +33,12 @@ pub(super) struct Feed {
 
 impl Feed {
     pub(super) fn new(index: u32) -> Self {
-        Self { index, portal: portal_name(index), cursor: Mutex::default(), latest: AtomicU64::new(0) }
+        Self {
+            index,
+            portal: portal_name(index),
+            cursor: Mutex::default(),
+            latest: AtomicU64::new(0),
+        }
     }
 }
 
@@ -61,12 +66,17 @@ impl PortalTraffic {
     }
 
     /// Reads every feed until `end`, and rotates the first portal's secret at `rotate_at`.
-    pub(super) async fn follow_events(&self, rotate_at: Instant, end: Instant) -> anyhow::Result<()> {
+    pub(super) async fn follow_events(
+        &self,
+        rotate_at: Instant,
+        end: Instant,
+    ) -> anyhow::Result<()> {
         let Some(first) = self.feeds.first() else { return Ok(()) };
         let rotate = async {
             sleep_until(rotate_at).await;
             let overlap_ms = limits::SECRET_OVERLAP_MS;
-            self.make_secret(first, Change::RotateSecretOverlapMs(overlap_ms.into()), overlap_ms).await
+            self.make_secret(first, Change::RotateSecretOverlapMs(overlap_ms.into()), overlap_ms)
+                .await
         };
         let follow = self.feeds.iter().map(|feed| async move {
             while Instant::now() < end {
@@ -98,8 +108,13 @@ impl PortalTraffic {
             // An event joins the failures before the cursor passes it, so the cursor is read first.
             let next_log_index = self.endpoint(feed).await?.next_log_index;
             let portal = feed.portal.clone();
-            let listed = call!(self, list_delivery_failures, ListDeliveryFailuresRequest { portal: portal.clone() })?;
-            let failures = listed.failures.into_iter().filter_map(|failure| Some(failure.event?.id)).collect();
+            let listed = call!(
+                self,
+                list_delivery_failures,
+                ListDeliveryFailuresRequest { portal: portal.clone() }
+            )?;
+            let failures =
+                listed.failures.into_iter().filter_map(|failure| Some(failure.event?.id)).collect();
             self.record(Seen::Progress(Progress { portal, next_log_index, failures }));
         }
         delivered.map(drop)
@@ -111,11 +126,16 @@ impl PortalTraffic {
         let call = |node| {
             let cursor = cursor.clone();
             let page_size = limits::FEED_PAGE_EVENTS;
-            let request = ListEventsRequest { cursor, page_size, wait_ms, ..ListEventsRequest::default() };
+            let request =
+                ListEventsRequest { cursor, page_size, wait_ms, ..ListEventsRequest::default() };
             async move { EventServiceClient::new(node).list_events(request).await }
         };
         let page = self.until_served(&self.market.client.channels_of(&feed.portal), call).await?;
-        ensure!(!page.has_more || page.next_cursor != cursor, "the feed of {} does not advance", feed.portal);
+        ensure!(
+            !page.has_more || page.next_cursor != cursor,
+            "the feed of {} does not advance",
+            feed.portal
+        );
         *feed.cursor.lock() = page.next_cursor;
         if let Some(last) = page.events.last() {
             feed.latest.fetch_max(last.position.unwrap_or_default().log_index, Ordering::Relaxed);
@@ -128,13 +148,15 @@ impl PortalTraffic {
     async fn wait_delivered(&self, feed: &Feed) -> anyhow::Result<()> {
         let end = Instant::now() + limits::DELIVERY_DEADLINE;
         loop {
-            let WebhookEndpoint { next_log_index, failures, problem, .. } = self.endpoint(feed).await?;
+            let WebhookEndpoint { next_log_index, failures, problem, .. } =
+                self.endpoint(feed).await?;
             if next_log_index > feed.latest.load(Ordering::Relaxed) && failures == 0 {
                 return Ok(());
             }
             ensure!(
                 Instant::now() < end,
-                "the endpoint of {} is still at log index {next_log_index}, with {failures} failures: {problem}",
+                "the endpoint of {} is still at log index {next_log_index}, with {failures} \
+                 failures: {problem}",
                 feed.portal
             );
             if failures > 0 {
@@ -145,11 +167,23 @@ impl PortalTraffic {
     }
 
     /// Makes a change that gives the endpoint a new secret, and records that.
-    async fn make_secret(&self, feed: &Feed, change: Change, overlap_ms: u32) -> anyhow::Result<()> {
+    async fn make_secret(
+        &self,
+        feed: &Feed,
+        change: Change,
+        overlap_ms: u32,
+    ) -> anyhow::Result<()> {
         let log_index = self.change(feed, change).await?;
         let portal = feed.portal.clone();
-        let secret = call!(self, get_endpoint_secret, GetEndpointSecretRequest { portal: portal.clone() })?.secret;
-        self.record(Seen::Secret(Secret { portal, secret, log_index, overlap_ms: overlap_ms.into() }));
+        let secret =
+            call!(self, get_endpoint_secret, GetEndpointSecretRequest { portal: portal.clone() })?
+                .secret;
+        self.record(Seen::Secret(Secret {
+            portal,
+            secret,
+            log_index,
+            overlap_ms: overlap_ms.into(),
+        }));
         Ok(())
     }
 
@@ -157,12 +191,24 @@ impl PortalTraffic {
     async fn change(&self, feed: &Feed, change: Change) -> anyhow::Result<u64> {
         let portal = feed.portal.clone();
         let version = self.endpoint(feed).await?.version + 1;
-        let changed = call!(self, change_endpoint, ChangeEndpointRequest { portal, version, change: Some(change) })?;
-        Ok(changed.receipt.and_then(|receipt| receipt.position).context("the response has no receipt")?.log_index)
+        let changed = call!(
+            self,
+            change_endpoint,
+            ChangeEndpointRequest { portal, version, change: Some(change) }
+        )?;
+        Ok(changed
+            .receipt
+            .and_then(|receipt| receipt.position)
+            .context("the response has no receipt")?
+            .log_index)
     }
 
     async fn endpoint(&self, feed: &Feed) -> anyhow::Result<WebhookEndpoint> {
-        let mut listed = call!(self, list_endpoints, ListEndpointsRequest { portal: feed.portal.clone() })?;
-        listed.endpoints.pop().with_context(|| format!("{} is missing from the list of endpoints", feed.portal))
+        let mut listed =
+            call!(self, list_endpoints, ListEndpointsRequest { portal: feed.portal.clone() })?;
+        listed
+            .endpoints
+            .pop()
+            .with_context(|| format!("{} is missing from the list of endpoints", feed.portal))
     }
 }

@@ -24,14 +24,19 @@ const FIRST_ORDER: u64 = 1 << 32;
 /// The orders that a flood may have offered after `elapsed`, if the cluster has decided so many.
 fn allowance(flood: Flood, elapsed: std::time::Duration, decided: u64) -> u64 {
     let elapsed_ms = u64::try_from(elapsed.as_millis()).unwrap_or(u64::MAX);
-    let floor = 1 + u64::try_from(elapsed.as_millis() / limits::FLOOD_FLOOR_INTERVAL.as_millis()).unwrap_or_default();
+    let floor = 1 + u64::try_from(elapsed.as_millis() / limits::FLOOD_FLOOR_INTERVAL.as_millis())
+        .unwrap_or_default();
     let wanted = decided * u64::from(flood.times_capacity) + floor * u64::from(flood.batch);
     wanted.min(elapsed_ms * u64::from(flood.orders.per_second()) / 1_000)
 }
 
 impl PortalTraffic {
     /// Returns once the calls in flight at the end of `time` have their responses.
-    pub(super) async fn flood(&self, flood: Flood, time: Range<Instant>) -> Result<(), HistoryClosed> {
+    pub(super) async fn flood(
+        &self,
+        flood: Flood,
+        time: Range<Instant>,
+    ) -> Result<(), HistoryClosed> {
         sleep_until(time.start).await;
         let market = &self.market;
         let session = self.market.provider.session();
@@ -47,13 +52,20 @@ impl PortalTraffic {
         while Instant::now() < time.end {
             let of_others = market.gauges.placed.load(Ordering::Relaxed) - placed_before;
             let allowed = allowance(flood, time.start.elapsed(), decided + of_others);
-            while in_flight.len() < flood.senders as usize && offered + u64::from(flood.batch) <= allowed {
+            while in_flight.len() < flood.senders as usize
+                && offered + u64::from(flood.batch) <= allowed
+            {
                 let (purpose, requests) = match shed.pop() {
                     Some(requests) => (Purpose::Retry, requests),
                     None => (Purpose::Traffic, self.new_orders(&mut next_order, flood.batch)),
                 };
                 offered += requests.len() as u64;
-                in_flight.push(self.offer(session, nodes.next().expect("a cluster has nodes"), purpose, requests));
+                in_flight.push(self.offer(
+                    session,
+                    nodes.next().expect("a cluster has nodes"),
+                    purpose,
+                    requests,
+                ));
             }
             tokio::select! {
                 Some(result) = in_flight.next() => {
@@ -71,7 +83,8 @@ impl PortalTraffic {
     fn new_orders(&self, next: &mut u64, count: u32) -> Vec<Request> {
         let traffic = &self.scenario.traffic;
         let now_ms = self.now_ms();
-        let series = traffic.series[0].code.as_bytes().try_into().expect("checked: three characters");
+        let series =
+            traffic.series[0].code.as_bytes().try_into().expect("checked: three characters");
         let order = |number: u64| Request::PlaceOrder {
             order: Self::order_id(now_ms, number),
             account: ecow::eco_format!("{NOISY}.{}", number % u64::from(traffic.accounts)),
@@ -92,7 +105,13 @@ impl PortalTraffic {
         requests: Vec<Request>,
     ) -> Result<(u64, Vec<Request>), HistoryClosed> {
         let client = &self.market.client;
-        let call = BatchCall { session, intended_ns: client.recorder().now_ns(), node, purpose, requests: &requests };
+        let call = BatchCall {
+            session,
+            intended_ns: client.recorder().now_ns(),
+            node,
+            purpose,
+            requests: &requests,
+        };
         let results = client.send_batch(call, |_, _, _| None).await?;
         let mut decided = 0;
         let mut not_done = Vec::new();
@@ -117,7 +136,16 @@ mod tests {
     #[test]
     fn flood_follows_the_decided_orders_between_its_floor_and_its_limit() {
         let orders = Rate::try_from("50000/s".to_owned()).unwrap();
-        let flood = Flood { times_capacity: 10, orders, batch: 10, senders: 1, others_keep: Share::default() };
-        assert_eq!([0, 1_000, 9_000].map(|decided| allowance(flood, Duration::from_secs(1), decided)), [210, 10_210, 50_000]);
+        let flood = Flood {
+            times_capacity: 10,
+            orders,
+            batch: 10,
+            senders: 1,
+            others_keep: Share::default(),
+        };
+        assert_eq!(
+            [0, 1_000, 9_000].map(|decided| allowance(flood, Duration::from_secs(1), decided)),
+            [210, 10_210, 50_000]
+        );
     }
 }

@@ -75,7 +75,8 @@ impl PortalTraffic {
     pub(crate) async fn run(self: Arc<Self>) -> anyhow::Result<()> {
         let start = Instant::now();
         let phases = self.scenario.phases;
-        let faults = start + phases.warm_up.get()..start + phases.warm_up.get() + phases.faults.get();
+        let faults =
+            start + phases.warm_up.get()..start + phases.warm_up.get() + phases.faults.get();
         let change_at = faults.start + phases.faults.get() / 4;
         let end = faults.end + phases.settle.get();
         let (flooded, changed, read) = tokio::join!(
@@ -116,16 +117,24 @@ impl PortalTraffic {
     }
 
     /// Sends an idempotent call to each node in turn, until it succeeds or is refused.
-    async fn until_answered<T, F>(&self, nodes: &[Channel], call: impl Fn(Channel) -> F) -> anyhow::Result<Result<T, Status>>
+    async fn until_answered<T, F>(
+        &self,
+        nodes: &[Channel],
+        call: impl Fn(Channel) -> F,
+    ) -> anyhow::Result<Result<T, Status>>
     where
         F: Future<Output = tonic::Result<Response<T>>>,
     {
         let end = Instant::now() + limits::PORTAL_CALL_DEADLINE;
         let mut next = self.calls.fetch_add(1, Ordering::Relaxed);
         loop {
-            let why = match timeout(limits::ADMIN_DEADLINE, call(nodes[next % nodes.len()].clone())).await {
+            let why = match timeout(limits::ADMIN_DEADLINE, call(nodes[next % nodes.len()].clone()))
+                .await
+            {
                 Ok(Ok(response)) => return Ok(Ok(response.into_inner())),
-                Ok(Err(status)) if matches!(outcome_of_status(&status, false), Outcome::Refused { .. }) => {
+                Ok(Err(status))
+                    if matches!(outcome_of_status(&status, false), Outcome::Refused { .. }) =>
+                {
                     return Ok(Err(status));
                 }
                 Ok(Err(status)) => status.message().to_owned(),
@@ -138,10 +147,16 @@ impl PortalTraffic {
     }
 
     /// As [`Self::until_answered`], but a refusal is an error too.
-    async fn until_served<T, F>(&self, nodes: &[Channel], call: impl Fn(Channel) -> F) -> anyhow::Result<T>
+    async fn until_served<T, F>(
+        &self,
+        nodes: &[Channel],
+        call: impl Fn(Channel) -> F,
+    ) -> anyhow::Result<T>
     where
         F: Future<Output = tonic::Result<Response<T>>>,
     {
-        self.until_answered(nodes, call).await?.map_err(|refusal| anyhow::anyhow!("{}", refusal.message()))
+        self.until_answered(nodes, call)
+            .await?
+            .map_err(|refusal| anyhow::anyhow!("{}", refusal.message()))
     }
 }

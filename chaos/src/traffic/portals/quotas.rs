@@ -29,7 +29,11 @@ impl PortalTraffic {
         self.set_quota(DEFAULT, 1, self.default_limits()).await
     }
 
-    pub(super) async fn watch_and_change_quotas(&self, change_at: Instant, end: Instant) -> anyhow::Result<()> {
+    pub(super) async fn watch_and_change_quotas(
+        &self,
+        change_at: Instant,
+        end: Instant,
+    ) -> anyhow::Result<()> {
         self.list_quotas_until(change_at).await?;
         self.change_quotas().await?;
         self.list_quotas_until(end).await
@@ -38,7 +42,11 @@ impl PortalTraffic {
     /// Closes one portal for a moment, and leaves it with half the default quota. The repeats and
     /// the stale versions in between must change nothing.
     async fn change_quotas(&self) -> anyhow::Result<()> {
-        let portal = if self.terms.flood.is_some() { NOISY.to_owned() } else { portal_name(self.terms.count - 1) };
+        let portal = if self.terms.flood.is_some() {
+            NOISY.to_owned()
+        } else {
+            portal_name(self.terms.count - 1)
+        };
         let closed = [Some(stamps(0)), None];
         let halved = [stamps(self.terms.portal_quota / 2), Limit::Unlimited(true)].map(Some);
         self.set_default_quota().await?;
@@ -47,7 +55,8 @@ impl PortalTraffic {
         self.set_quota(&portal, 1, closed).await?;
         // The first order exceeds only the portal's quota, and the second the account's too.
         for quantity in [1, self.terms.account_quota + 1] {
-            let series = series_code(&self.scenario.traffic.series[0].code).context("a series code has three characters")?;
+            let series = series_code(&self.scenario.traffic.series[0].code)
+                .context("a series code has three characters")?;
             let order = Self::order_id(self.now_ms(), quantity.into());
             let account = format!("{portal}.operator").into();
             // A stream has no key, so the flood does not get these orders shed.
@@ -61,10 +70,18 @@ impl PortalTraffic {
     }
 
     /// `limits` are the portal's and the account's. The checker decides what the response must be.
-    async fn set_quota(&self, portal: &str, version: u32, limits: [Option<Limit>; 2]) -> anyhow::Result<()> {
-        let [portal_limit, account_limit] = limits.map(|limit| limit.map(|limit| QuotaLimit { limit: Some(limit) }));
-        let request =
-            SetQuotaRequest { portal: portal.into(), terms: Some(QuotaTerms { version, portal_limit, account_limit }) };
+    async fn set_quota(
+        &self,
+        portal: &str,
+        version: u32,
+        limits: [Option<Limit>; 2],
+    ) -> anyhow::Result<()> {
+        let [portal_limit, account_limit] =
+            limits.map(|limit| limit.map(|limit| QuotaLimit { limit: Some(limit) }));
+        let request = SetQuotaRequest {
+            portal: portal.into(),
+            terms: Some(QuotaTerms { version, portal_limit, account_limit }),
+        };
         let call = |node| {
             let request = request.clone();
             async move { QuotaServiceClient::new(node).set_quota(request).await }
@@ -75,10 +92,16 @@ impl PortalTraffic {
                 (receipt.position.unwrap_or_default(), receipt.replayed, String::new())
             }
             Err(status) => {
-                let Outcome::Refused { reason, place: Some(place), .. } = outcome_of_status(&status, false) else {
+                let Outcome::Refused { reason, place: Some(place), .. } =
+                    outcome_of_status(&status, false)
+                else {
                     bail!("{}", status.message())
                 };
-                (Position { log_index: place.log_index, offset: place.offset }, false, reason.into())
+                (
+                    Position { log_index: place.log_index, offset: place.offset },
+                    false,
+                    reason.into(),
+                )
             }
         };
         self.record(Seen::QuotaSet(QuotaSet { request, position, replayed, refusal }));
@@ -88,13 +111,16 @@ impl PortalTraffic {
     async fn list_quotas_until(&self, end: Instant) -> anyhow::Result<()> {
         while Instant::now() < end {
             self.list_quotas().await?;
-            sleep(limits::QUOTA_LIST_INTERVAL.min(end.saturating_duration_since(Instant::now()))).await;
+            sleep(limits::QUOTA_LIST_INTERVAL.min(end.saturating_duration_since(Instant::now())))
+                .await;
         }
         Ok(())
     }
 
     pub(super) async fn list_quotas(&self) -> anyhow::Result<()> {
-        let call = |node| async move { QuotaServiceClient::new(node).list_quotas(ListQuotasRequest::default()).await };
+        let call = |node| async move {
+            QuotaServiceClient::new(node).list_quotas(ListQuotasRequest::default()).await
+        };
         self.record(Seen::QuotaList(self.until_served(&self.admins, call).await?));
         Ok(())
     }

@@ -38,7 +38,9 @@ fn flaky_reaction(terms: Webhooks, seed: u64, nth: u64) -> Reaction {
         (0, _) => Reaction::Error,
         (1, _) => Reaction::LostResponse,
         (_, drawn) if drawn < terms.errors.ppm() => Reaction::Error,
-        (_, drawn) if drawn < terms.errors.ppm() + terms.lost_responses.ppm() => Reaction::LostResponse,
+        (_, drawn) if drawn < terms.errors.ppm() + terms.lost_responses.ppm() => {
+            Reaction::LostResponse
+        }
         _ => Reaction::Accepted,
     }
 }
@@ -48,7 +50,10 @@ impl Receiver {
     pub(super) async fn start(traffic: &Arc<PortalTraffic>, portal: u32) -> io::Result<String> {
         let listener = TcpListener::bind((std::net::Ipv4Addr::LOCALHOST, 0)).await?;
         let url = format!("http://{}/events", listener.local_addr()?);
-        tokio::spawn(Arc::new(Self { traffic: Arc::clone(traffic), portal, deliveries: AtomicU64::new(0) }).serve(listener));
+        tokio::spawn(
+            Arc::new(Self { traffic: Arc::clone(traffic), portal, deliveries: AtomicU64::new(0) })
+                .serve(listener),
+        );
         Ok(url)
     }
 
@@ -62,15 +67,29 @@ impl Receiver {
             let receiver = Arc::clone(&self);
             let service = service_fn(move |request| Arc::clone(&receiver).respond(request));
             // An error means that the node disconnected, or that the endpoint did on purpose.
-            let connection = async move { drop(http1::Builder::new().serve_connection(TokioIo::new(stream), service).await) };
+            let connection = async move {
+                drop(http1::Builder::new().serve_connection(TokioIo::new(stream), service).await)
+            };
             self.traffic.connections.admit(connection);
         }
     }
 
-    async fn respond(self: Arc<Self>, request: Request<Incoming>) -> io::Result<Response<Empty<Bytes>>> {
+    async fn respond(
+        self: Arc<Self>,
+        request: Request<Incoming>,
+    ) -> io::Result<Response<Empty<Bytes>>> {
         let (head, body) = request.into_parts();
-        let body = Limited::new(body, limits::WEBHOOK_RESPONSE_BYTES_MAX).collect().await.map_err(io::Error::other)?;
-        let header = |name| head.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default().to_owned();
+        let body = Limited::new(body, limits::WEBHOOK_RESPONSE_BYTES_MAX)
+            .collect()
+            .await
+            .map_err(io::Error::other)?;
+        let header = |name| {
+            head.headers
+                .get(name)
+                .and_then(|value| value.to_str().ok())
+                .unwrap_or_default()
+                .to_owned()
+        };
         let traffic = &self.traffic;
         let nth = self.deliveries.fetch_add(1, Ordering::Relaxed);
         let reaction = match (self.portal, traffic.terms.webhooks) {

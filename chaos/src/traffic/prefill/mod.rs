@@ -36,7 +36,12 @@ pub(crate) struct Prefill {
 }
 
 impl Prefill {
-    pub(crate) fn new(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Self {
+    pub(crate) fn new(
+        market: &Arc<Workload>,
+        scenario: &Scenario,
+        seed: u64,
+        epoch_ms: u64,
+    ) -> Self {
         Self { market: Arc::clone(market), scenario: scenario.clone(), seed, epoch_ms }
     }
 
@@ -45,21 +50,41 @@ impl Prefill {
     fn purchase(&self, nth: u32) -> (Request, Charge) {
         let number = FIRST_BUYER + nth;
         let traffic = &self.scenario.traffic;
-        let buyer =
-            plan::buyer(&self.scenario, self.seed, number, self.epoch_ms.saturating_sub((traffic.prefill - nth).into()));
+        let buyer = plan::buyer(
+            &self.scenario,
+            self.seed,
+            number,
+            self.epoch_ms.saturating_sub((traffic.prefill - nth).into()),
+        );
         let order = buyer.order;
         let first = &traffic.series[0];
         let series = first.code.as_bytes().try_into().expect("checked: three characters");
-        let charge = Charge::plain(payment_name(Gateway::Midtrans, number, 1, order), order, first.face_value_idr.into());
+        let charge = Charge::plain(
+            payment_name(Gateway::Midtrans, number, 1, order),
+            order,
+            first.face_value_idr.into(),
+        );
         let charge = Charge { first_node: buyer.first_node, way: Transport::Stream, ..charge };
         (Request::PlaceOrder { order, account: buyer.account, series, quantity: 1 }, charge)
     }
 
-    async fn send(&self, purpose: Purpose, request: Request, first_node: usize) -> Result<Option<Outcome>, HistoryClosed> {
+    async fn send(
+        &self,
+        purpose: Purpose,
+        request: Request,
+        first_node: usize,
+    ) -> Result<Option<Outcome>, HistoryClosed> {
         let session = self.market.provider.session();
         let intended_ns = self.market.client.recorder().now_ns();
         self.market
-            .until_known(RetryableCall { session, intended_ns, purpose, request, first_node, way: Transport::Stream })
+            .until_known(RetryableCall {
+                session,
+                intended_ns,
+                purpose,
+                request,
+                first_node,
+                way: Transport::Stream,
+            })
             .await
     }
 
@@ -68,11 +93,15 @@ impl Prefill {
         let market = &self.market;
         let number = FIRST_BUYER + self.scenario.traffic.prefill + nth;
         let now_ns = market.client.recorder().now_ns();
-        let plan = plan::buyer(&self.scenario, self.seed, number, self.epoch_ms + now_ns / 1_000_000);
+        let plan =
+            plan::buyer(&self.scenario, self.seed, number, self.epoch_ms + now_ns / 1_000_000);
         let payments: Vec<_> = plan.payments.iter().map(|charge| charge.payment.clone()).collect();
         buyer::buy(market, plan, now_ns).await?;
         let has_clerk = self.scenario.traffic.shares.settle_refund > Share::default();
-        for payment in payments.iter().filter(|payment| has_clerk && !market.provider.is_kept_from_clerk(payment)) {
+        for payment in payments
+            .iter()
+            .filter(|payment| has_clerk && !market.provider.is_kept_from_clerk(payment))
+        {
             market.pay_if_due(payment).await?;
         }
         Ok(())
@@ -84,11 +113,24 @@ impl Prefill {
         if let Some(policy) = &scenario.traffic.policy {
             operator::set_policy(market, policy).await?;
         }
-        let accounts = scenario.calls.and_then(|calls| calls.account_buyers).map_or(0, |_| limits::OLD_ACCOUNT_BUYERS);
-        let with_account = |nth| Box::pin(AccountBuyer::new(market, scenario, (self.seed, self.epoch_ms), nth).run());
-        stream::iter(0..accounts).map(with_account).buffer_unordered(limits::PREFILL_BUYERS).try_collect::<()>().await?;
+        let accounts = scenario
+            .calls
+            .and_then(|calls| calls.account_buyers)
+            .map_or(0, |_| limits::OLD_ACCOUNT_BUYERS);
+        let with_account = |nth| {
+            Box::pin(AccountBuyer::new(market, scenario, (self.seed, self.epoch_ms), nth).run())
+        };
+        stream::iter(0..accounts)
+            .map(with_account)
+            .buffer_unordered(limits::PREFILL_BUYERS)
+            .try_collect::<()>()
+            .await?;
         let buyers = stream::iter(0..scenario.traffic.prefill.min(limits::OLD_BUYERS_MAX));
-        buyers.map(|nth| self.buy_as_usual(nth)).buffer_unordered(limits::PREFILL_BUYERS).try_collect().await
+        buyers
+            .map(|nth| self.buy_as_usual(nth))
+            .buffer_unordered(limits::PREFILL_BUYERS)
+            .try_collect()
+            .await
     }
 
     /// Sends requests of every kind, and then places and pays every order.
@@ -100,12 +142,24 @@ impl Prefill {
         let buy = |nth| async move {
             let (place, charge) = self.purchase(nth);
             let placed = self.send(Purpose::Traffic, place, charge.first_node).await?;
-            ensure!(matches!(placed, Some(Outcome::Written(_))), "an order was not accepted: {placed:?}");
-            let paid = self.market.provider.charge(&self.market, charge).await.context("a notification was not delivered")?;
+            ensure!(
+                matches!(placed, Some(Outcome::Written(_))),
+                "an order was not accepted: {placed:?}"
+            );
+            let paid = self
+                .market
+                .provider
+                .charge(&self.market, charge)
+                .await
+                .context("a notification was not delivered")?;
             ensure!(matches!(paid, Outcome::Written(_)), "a payment was not accepted: {paid:?}");
             Ok(())
         };
-        stream::iter(0..self.scenario.traffic.prefill).map(buy).buffer_unordered(limits::PREFILL_BUYERS).try_collect().await
+        stream::iter(0..self.scenario.traffic.prefill)
+            .map(buy)
+            .buffer_unordered(limits::PREFILL_BUYERS)
+            .try_collect()
+            .await
     }
 
     /// Sends random orders and their payments again until `stop`, and each sampled request once.
@@ -116,7 +170,13 @@ impl Prefill {
     pub(crate) async fn retry(self, stop: watch::Receiver<bool>) -> Result<(), HistoryClosed> {
         let orders = self.scenario.traffic.prefill;
         let mut rng = ChaCha8Rng::seed_from_u64(self.seed);
-        let mut old = self.market.old_requests.as_ref().map(OldRequests::take).unwrap_or_default().into_iter();
+        let mut old = self
+            .market
+            .old_requests
+            .as_ref()
+            .map(OldRequests::take)
+            .unwrap_or_default()
+            .into_iter();
         while orders > 0 && !*stop.borrow() {
             let (place, charge) = self.purchase(rng.random_range(0..orders));
             for request in [place, charge.notice()] {
@@ -129,7 +189,13 @@ impl Prefill {
     }
 
     async fn repeat(&self, requests: Sample) -> Result<(), HistoryClosed> {
-        let repeat = |(request, way)| async move { self.market.insist(Purpose::Duplicate, request, way).await.map(drop) };
-        stream::iter(requests).map(repeat).buffer_unordered(limits::OLD_REQUESTS_IN_FLIGHT_MAX).try_collect().await
+        let repeat = |(request, way)| async move {
+            self.market.insist(Purpose::Duplicate, request, way).await.map(drop)
+        };
+        stream::iter(requests)
+            .map(repeat)
+            .buffer_unordered(limits::OLD_REQUESTS_IN_FLIGHT_MAX)
+            .try_collect()
+            .await
     }
 }

@@ -42,9 +42,16 @@ impl Default for OldRequests {
 }
 
 impl OldRequests {
-    pub(in crate::traffic) fn note(&self, purpose: Purpose, request: &Request, way: Transport, outcome: &Outcome) {
+    pub(in crate::traffic) fn note(
+        &self,
+        purpose: Purpose,
+        request: &Request,
+        way: Transport,
+        outcome: &Outcome,
+    ) {
         // A wrong entry that is repeated after its correction would be a new one.
-        if purpose == Purpose::Mistake || !matches!(outcome, Outcome::Written(_) | Outcome::Read(_)) {
+        if purpose == Purpose::Mistake || !matches!(outcome, Outcome::Written(_) | Outcome::Read(_))
+        {
             return;
         }
         let mut kinds = self.kinds.lock();
@@ -55,7 +62,9 @@ impl OldRequests {
             kinds.len() - 1
         });
         let sample = &mut kinds[at].1;
-        if sample.len() < limits::OLD_REQUESTS_OF_A_KIND_MAX && sample.iter().all(|(there, _)| there != request) {
+        if sample.len() < limits::OLD_REQUESTS_OF_A_KIND_MAX
+            && sample.iter().all(|(there, _)| there != request)
+        {
             sample.push((request.clone(), way));
         }
     }
@@ -63,7 +72,8 @@ impl OldRequests {
     /// Ends the sampling. The kinds take turns, so that each is repeated during the faults.
     pub(super) fn take(&self) -> Sample {
         let kinds = self.kinds.lock().take().unwrap_or_default();
-        let turn = |nth: usize| kinds.iter().filter_map(move |(_, sample)| sample.get(nth).cloned());
+        let turn =
+            |nth: usize| kinds.iter().filter_map(move |(_, sample)| sample.get(nth).cloned());
         (0..limits::OLD_REQUESTS_OF_A_KIND_MAX).flat_map(turn).collect()
     }
 }

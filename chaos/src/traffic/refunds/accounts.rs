@@ -48,7 +48,10 @@ impl Account {
 
     /// The sum of the refunds that have not failed.
     pub(super) fn refunded_idr(&self) -> i64 {
-        self.refunds().filter(|refund| refund.stage <= Stage::Paid).map(|refund| refund.amount_idr).sum()
+        self.refunds()
+            .filter(|refund| refund.stage <= Stage::Paid)
+            .map(|refund| refund.amount_idr)
+            .sum()
     }
 
     /// The transfer that a request with this key has made, unless the key is forgotten.
@@ -64,7 +67,10 @@ impl Account {
         let order: &OrderId = &self.charge.order;
         let id: &str = &self.charge.payment.payment_id;
         let mut hasher = blake3::Hasher::new();
-        hasher.update(&seed.to_le_bytes()).update(&order[8..]).update(&id.as_bytes()[id.len() - 1..]);
+        hasher
+            .update(&seed.to_le_bytes())
+            .update(&order[8..])
+            .update(&id.as_bytes()[id.len() - 1..]);
         ChaCha8Rng::from_seed(hasher.update(&self.draws.to_le_bytes()).finalize().into())
     }
 }
@@ -106,7 +112,10 @@ impl Accounts {
         let accounts = self.0.lock().clone();
         let paid = accounts.into_iter().filter_map(|(id, account)| {
             let account = account.lock();
-            let link = account.transfers.iter().find(|it| it.is_link && it.reference == id && it.stage == Stage::Paid)?;
+            let link = account
+                .transfers
+                .iter()
+                .find(|it| it.is_link && it.reference == id && it.stage == Stage::Paid)?;
             Some((account.charge.payment.clone(), link.amount_idr, id))
         });
         paid.collect()

@@ -33,8 +33,13 @@ fn transaction(account: &Account) -> Value {
 pub(super) fn status(account: &Account, server_key: &str) -> Value {
     let mut body = transaction(account);
     let charge = &account.charge;
-    let digest = Sha512::digest(format!("{}200{}{server_key}", charge.payment.payment_id, decimal(charge.amount_idr)));
-    body["signature_key"] = digest.iter().map(|byte| format!("{byte:02x}")).collect::<String>().into();
+    let digest = Sha512::digest(format!(
+        "{}200{}{server_key}",
+        charge.payment.payment_id,
+        decimal(charge.amount_idr)
+    ));
+    body["signature_key"] =
+        digest.iter().map(|byte| format!("{byte:02x}")).collect::<String>().into();
     if account.refunded_idr() > 0 {
         body["refund_amount"] = decimal(account.refunded_idr()).into();
         body["refunds"] = account.refunds().map(refund).collect();
@@ -43,7 +48,8 @@ pub(super) fn status(account: &Account, server_key: &str) -> Value {
 }
 
 fn refund(transfer: &Transfer) -> Value {
-    let mut body = json!({ "refund_key": *transfer.key, "refund_amount": decimal(transfer.amount_idr) });
+    let mut body =
+        json!({ "refund_key": *transfer.key, "refund_amount": decimal(transfer.amount_idr) });
     if transfer.stage == Stage::Paid {
         body["bank_confirmed_at"] = CONFIRMED_AT.into();
     }
@@ -52,7 +58,8 @@ fn refund(transfer: &Transfer) -> Value {
 
 /// The HTTP status is always 200.
 pub(super) fn refunded(account: &Account, result: Result<Transfer, Refusal>) -> Reply {
-    let refused = |code: &str, message: &str| json!({ "status_code": code, "status_message": message });
+    let refused =
+        |code: &str, message: &str| json!({ "status_code": code, "status_message": message });
     let body = match result {
         Ok(transfer) => {
             let mut body = transaction(account);
@@ -61,8 +68,12 @@ pub(super) fn refunded(account: &Account, result: Result<Transfer, Refusal>) -> 
             body
         }
         Err(Refusal::Duplicate(_)) => refused("406", "the refund key is in use"),
-        Err(Refusal::Method | Refusal::OnlyInFull) => refused("412", "the transaction cannot be refunded"),
-        Err(Refusal::AboveWhatIsLeft | Refusal::LowBalance) => refused("414", "the amount is invalid or the funds are too low"),
+        Err(Refusal::Method | Refusal::OnlyInFull) => {
+            refused("412", "the transaction cannot be refunded")
+        }
+        Err(Refusal::AboveWhatIsLeft | Refusal::LowBalance) => {
+            refused("414", "the amount is invalid or the funds are too low")
+        }
     };
     (StatusCode::OK, body)
 }

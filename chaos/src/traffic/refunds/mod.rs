@@ -53,7 +53,12 @@ pub(crate) struct RefundProvider {
 }
 
 impl RefundProvider {
-    fn new(market: &Arc<Workload>, scenario: &Scenario, nodes: &[NodeAddress], seed: u64) -> Option<Arc<Self>> {
+    fn new(
+        market: &Arc<Workload>,
+        scenario: &Scenario,
+        nodes: &[NodeAddress],
+        seed: u64,
+    ) -> Option<Arc<Self>> {
         Some(Arc::new(Self {
             market: Arc::clone(market),
             terms: scenario.refunds?,
@@ -94,7 +99,8 @@ impl RefundProvider {
     /// # Errors
     /// A notification is still not acknowledged.
     pub(crate) async fn wait_paid(&self) -> anyhow::Result<()> {
-        let progress = || (self.paid.load(Ordering::SeqCst), self.unfinished.load(Ordering::SeqCst));
+        let progress =
+            || (self.paid.load(Ordering::SeqCst), self.unfinished.load(Ordering::SeqCst));
         let mut paid_before = progress().0;
         let mut since = Instant::now();
         while since.elapsed() < self.terms.stall_max.get() {
@@ -109,14 +115,18 @@ impl RefundProvider {
             tokio::time::sleep(limits::REFUND_INTERVAL).await;
         }
         let left = progress().1;
-        ensure!(left == 0, "{left} notifications of refunds were not acknowledged within refunds.stall_max");
+        ensure!(
+            left == 0,
+            "{left} notifications of refunds were not acknowledged within refunds.stall_max"
+        );
         Ok(())
     }
 
     /// Closes the books: nothing is served, paid or reported any more.
     pub(crate) async fn close(&self) {
         // A task may begin another at the moment of its cancellation.
-        while tokio::time::timeout(limits::REFUND_INTERVAL, self.tasks.send_away()).await.is_err() {}
+        while tokio::time::timeout(limits::REFUND_INTERVAL, self.tasks.send_away()).await.is_err() {
+        }
     }
 
     fn accounts(&self) -> &Accounts {

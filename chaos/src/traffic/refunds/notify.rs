@@ -48,21 +48,29 @@ impl Notifier {
                 .pool_idle_timeout(limits::WEBHOOK_IDLE_TIMEOUT)
                 .build(Connector(address.door.for_webhooks()))
         };
-        let nodes = nodes.iter().map(|address| (address.webhook.clone(), Renewing::new(address, connect))).collect();
+        let nodes = nodes
+            .iter()
+            .map(|address| (address.webhook.clone(), Renewing::new(address, connect)))
+            .collect();
         Self { nodes, slots: Semaphore::new(limits::REFUND_NOTICES_IN_FLIGHT_MAX) }
     }
 
     /// Returns whether the node whose turn it is acknowledged the notification.
     async fn post(&self, turn: usize, notice: &Notice, token: &str) -> bool {
         let (address, client) = &self.nodes[turn % self.nodes.len()];
-        let request = hyper::Request::post(format!("http://{address}/v1/webhooks/{}", notice.gateway.name()))
-            .header("content-type", "application/json")
-            .header("x-callback-token", token)
-            .body(Full::new(notice.body.clone()))
-            .expect("the tool creates valid addresses");
+        let request =
+            hyper::Request::post(format!("http://{address}/v1/webhooks/{}", notice.gateway.name()))
+                .header("content-type", "application/json")
+                .header("x-callback-token", token)
+                .body(Full::new(notice.body.clone()))
+                .expect("the tool creates valid addresses");
         let exchange = async {
             let (head, body) = client.get().request(request).await.ok()?.into_parts();
-            Limited::new(body, limits::WEBHOOK_RESPONSE_BYTES_MAX).collect().await.ok().map(|_| head.status)
+            Limited::new(body, limits::WEBHOOK_RESPONSE_BYTES_MAX)
+                .collect()
+                .await
+                .ok()
+                .map(|_| head.status)
         };
         let _slot = self.slots.acquire().await;
         matches!(timeout(limits::WEBHOOK_TIMEOUT, exchange).await, Ok(Some(status)) if status.is_success())
@@ -71,18 +79,32 @@ impl Notifier {
 
 impl RefundProvider {
     /// Reports the present stage of the account's transfer at `index`.
-    pub(super) fn notify(self: &Arc<Self>, shared: &SharedAccount, account: &mut Account, index: usize) {
+    pub(super) fn notify(
+        self: &Arc<Self>,
+        shared: &SharedAccount,
+        account: &mut Account,
+        index: usize,
+    ) {
         let mut random = account.next_random(self.seed);
         let transfer = &account.transfers[index];
         let charge = &account.charge;
         let (gateway, body) = match !transfer.is_link && charge.is_of(Gateway::Midtrans) {
-            true => (Gateway::Midtrans, midtrans::status(account, &self.secrets.midtrans_server_key)),
+            true => {
+                (Gateway::Midtrans, midtrans::status(account, &self.secrets.midtrans_server_key))
+            }
             false => (Gateway::Xendit, xendit::notification(account, transfer)),
         };
         // Only a restore can lose the payment of a refund.
-        let report = (gateway == Gateway::Midtrans && self.market.records.is_some()).then(|| charge.notice());
-        let notice =
-            Notice { account: shared.clone(), index, stage: transfer.stage, gateway, body: body.to_string().into(), report };
+        let report = (gateway == Gateway::Midtrans && self.market.records.is_some())
+            .then(|| charge.notice());
+        let notice = Notice {
+            account: shared.clone(),
+            index,
+            stage: transfer.stage,
+            gateway,
+            body: body.to_string().into(),
+            report,
+        };
         for _ in 0..=u8::from(self.befalls(account, Mishap::RepeatedNotice, &mut random)) {
             let delay = up_to(self.terms.notice_delay_max, &mut random);
             let first_node = random.random::<u8>().into();
@@ -96,9 +118,12 @@ impl RefundProvider {
         let mut pause = limits::REFUND_NOTICE_PAUSE_MIN;
         let mut recorded_by_node = None;
         for turn in first_node.. {
-            if let (Some(report), None) = (notice.report.as_ref().filter(|_| market.is_after_disaster()), &recorded_by_node) {
+            if let (Some(report), None) =
+                (notice.report.as_ref().filter(|_| market.is_after_disaster()), &recorded_by_node)
+            {
                 market.left_unknown.lock().push(report.clone());
-                recorded_by_node = market.client.expect_indirect(market.provider.session(), report.clone()).ok();
+                recorded_by_node =
+                    market.client.expect_indirect(market.provider.session(), report.clone()).ok();
             }
             if self.notifier.post(turn, &notice, &self.secrets.xendit_callback_token).await {
                 break;

@@ -14,14 +14,24 @@ use crate::traffic::method::QRIS;
 /// A provider with a charge of 20,000 at each gateway. It has no node, so nothing may be awaited.
 fn provider(shares: &str) -> Arc<RefundProvider> {
     let (mut scenario, _) = Scenario::load("refund-rush").unwrap();
-    scenario.refunds = scenario.refunds.map(|it| Refunds { shares: toml::from_str(shares).unwrap(), ..it });
+    scenario.refunds =
+        scenario.refunds.map(|it| Refunds { shares: toml::from_str(shares).unwrap(), ..it });
     let folder = tempfile::tempdir().unwrap();
-    let (_, recorder) = HistoryWriter::create(&folder.path().join("history.bin"), RunClock::start()).unwrap();
+    let (_, recorder) =
+        HistoryWriter::create(&folder.path().join("history.bin"), RunClock::start()).unwrap();
     let client = Client::new(&[], &GatewaySecrets::default(), &recorder, &scenario.clients);
-    let market = Workload::new(client, &scenario, Arc::default(), SerialCodes::from_hex(&"0".repeat(64)).unwrap());
+    let market = Workload::new(
+        client,
+        &scenario,
+        Arc::default(),
+        SerialCodes::from_hex(&"0".repeat(64)).unwrap(),
+    );
     for (gateway, id) in [(Gateway::Midtrans, "m-1"), (Gateway::Xendit, "py-2")] {
         let payment = PaymentName { gateway: gateway.name().into(), payment_id: id.into() };
-        market.provider.accounts.open(&Charge { method: Some(&QRIS), ..Charge::plain(payment, [1; 16], 20_000) });
+        market
+            .provider
+            .accounts
+            .open(&Charge { method: Some(&QRIS), ..Charge::plain(payment, [1; 16], 20_000) });
     }
     RefundProvider::new(&market, &scenario, &[], 1).unwrap()
 }
@@ -34,7 +44,12 @@ fn reply(ending: Ending) -> Option<Value> {
 }
 
 fn refund_half(provider: &Arc<RefundProvider>) -> Option<Value> {
-    reply(provider.route(&HttpMethod::POST, "/v2/m-1-second-id/refund", "", &json!({ "refund_key": "k-1", "amount": 10_000 })))
+    reply(provider.route(
+        &HttpMethod::POST,
+        "/v2/m-1-second-id/refund",
+        "",
+        &json!({ "refund_key": "k-1", "amount": 10_000 }),
+    ))
 }
 
 fn refunded_idr(provider: &RefundProvider) -> i64 {
@@ -43,9 +58,10 @@ fn refunded_idr(provider: &RefundProvider) -> i64 {
 
 #[tokio::test]
 async fn repeat_is_refused_only_while_its_key_is_remembered() {
-    for (shares, codes, total_idr) in
-        [("", ["200", "406", "406"], 10_000), ("forgotten_key = '100%'", ["200", "200", "414"], 20_000)]
-    {
+    for (shares, codes, total_idr) in [
+        ("", ["200", "406", "406"], 10_000),
+        ("forgotten_key = '100%'", ["200", "200", "414"], 20_000),
+    ] {
         let provider = provider(shares);
         assert_eq!([(); 3].map(|()| refund_half(&provider).unwrap()["status_code"].clone()), codes);
         assert_eq!(refunded_idr(&provider), total_idr);
@@ -70,10 +86,21 @@ async fn unanswered_request_may_or_may_not_have_paid() {
 #[tokio::test]
 async fn link_is_made_after_a_whole_refund_but_its_key_is_never_forgotten() {
     let provider = provider("forgotten_key = '100%'");
-    let post = |path, body: Value| reply(provider.route(&HttpMethod::POST, path, "", &body)).unwrap();
-    let refund = post("/v3/refunds", json!({ "reference_id": "k-1", "payment_id": "py-2", "amount": 20_000 }));
-    let link = || post("/payouts", json!({ "external_id": "link-1", "email": "py-2@buyer.example", "amount": 20_000 }));
+    let post =
+        |path, body: Value| reply(provider.route(&HttpMethod::POST, path, "", &body)).unwrap();
+    let refund = post(
+        "/v3/refunds",
+        json!({ "reference_id": "k-1", "payment_id": "py-2", "amount": 20_000 }),
+    );
+    let link = || {
+        post(
+            "/payouts",
+            json!({ "external_id": "link-1", "email": "py-2@buyer.example", "amount": 20_000 }),
+        )
+    };
     assert_eq!([&link()["status"], &link()["error_code"]], ["PENDING", "DUPLICATE_PAYOUT_ERROR"]);
-    let listed = reply(provider.route(&HttpMethod::GET, "/v3/refunds", "payment_id=py-2", &Value::Null)).unwrap();
+    let listed =
+        reply(provider.route(&HttpMethod::GET, "/v3/refunds", "payment_id=py-2", &Value::Null))
+            .unwrap();
     assert_eq!(listed["data"], json!([refund]));
 }

@@ -48,7 +48,12 @@ impl RefundProvider {
     }
 
     /// Draws whether the mishap happens, and enters it in the books if so.
-    pub(super) fn befalls(&self, account: &Account, mishap: Mishap, random: &mut ChaCha8Rng) -> bool {
+    pub(super) fn befalls(
+        &self,
+        account: &Account,
+        mishap: Mishap,
+        random: &mut ChaCha8Rng,
+    ) -> bool {
         let happens = draw(random, self.terms.share_of(mishap));
         if happens {
             self.note(account, mishap);
@@ -57,7 +62,10 @@ impl RefundProvider {
     }
 
     /// Begins the transfer, and returns it as the response shows it.
-    pub(super) fn carry_out(self: &Arc<Self>, instruction: &Instruction) -> Result<Transfer, Refusal> {
+    pub(super) fn carry_out(
+        self: &Arc<Self>,
+        instruction: &Instruction,
+    ) -> Result<Transfer, Refusal> {
         let Instruction { account: shared, key, is_link, amount_idr } = instruction.clone();
         let mut account = shared.lock();
         self.admit(&account, instruction)?;
@@ -65,18 +73,35 @@ impl RefundProvider {
         let id = uuid::Builder::from_random_bytes(random.random()).into_uuid();
         let reference = Text::from(if is_link { id.to_string() } else { format!("rfd-{id}") });
         // Xendit never forgets the key of a link.
-        let is_key_forgotten = !is_link && self.befalls(&account, Mishap::ForgottenKey, &mut random);
-        let accepted = ProviderStep::TransferAccepted { key: key.clone(), reference: reference.clone(), is_link };
+        let is_key_forgotten =
+            !is_link && self.befalls(&account, Mishap::ForgottenKey, &mut random);
+        let accepted = ProviderStep::TransferAccepted {
+            key: key.clone(),
+            reference: reference.clone(),
+            is_link,
+        };
         self.book(&account, amount_idr, accepted);
         if is_link {
             self.accounts().add_name(reference.clone(), &shared);
         }
         let index = account.transfers.len();
         let stage = Stage::Pending;
-        account.transfers.push(Transfer { key, reference, is_link, amount_idr, stage, is_key_forgotten, notified: stage });
+        account.transfers.push(Transfer {
+            key,
+            reference,
+            is_link,
+            amount_idr,
+            stage,
+            is_key_forgotten,
+            notified: stage,
+        });
         let mut steps = self.plan_steps(&account, is_link, &mut random);
         if !is_link && account.charge.is_of(Gateway::Midtrans) {
-            self.market.provider.statement.note_return(&account.charge, amount_idr, ReversalKind::Refund);
+            self.market.provider.statement.note_return(
+                &account.charge,
+                amount_idr,
+                ReversalKind::Refund,
+            );
             self.notify(&shared, &mut account, index);
         } else if !is_link && random.random() {
             self.advance(&shared, &mut account, index, steps.remove(0).1);
@@ -102,7 +127,10 @@ impl RefundProvider {
             if *account.method == VIRTUAL_ACCOUNT {
                 return Err(Refusal::Method);
             }
-            if *account.method == SHOPEEPAY && charge.is_of(Gateway::Midtrans) && amount_idr < charge.amount_idr {
+            if *account.method == SHOPEEPAY
+                && charge.is_of(Gateway::Midtrans)
+                && amount_idr < charge.amount_idr
+            {
                 return Err(Refusal::OnlyInFull);
             }
             if amount_idr > charge.amount_idr - account.refunded_idr() {
@@ -125,7 +153,12 @@ impl RefundProvider {
 
     /// The stages that a new transfer goes through, each after a delay. Midtrans' documents know no
     /// refund that fails.
-    fn plan_steps(&self, account: &Account, is_link: bool, random: &mut ChaCha8Rng) -> Vec<(Duration, Stage)> {
+    fn plan_steps(
+        &self,
+        account: &Account,
+        is_link: bool,
+        random: &mut ChaCha8Rng,
+    ) -> Vec<(Duration, Stage)> {
         let delay = up_to(self.terms.transfer_delay_max, random);
         let may_fail = !is_link && account.charge.is_of(Gateway::Xendit);
         if is_link && self.befalls(account, Mishap::ExpiredLink, random) {
@@ -141,7 +174,13 @@ impl RefundProvider {
         }
     }
 
-    fn advance(self: &Arc<Self>, shared: &SharedAccount, account: &mut Account, index: usize, stage: Stage) {
+    fn advance(
+        self: &Arc<Self>,
+        shared: &SharedAccount,
+        account: &mut Account,
+        index: usize,
+        stage: Stage,
+    ) {
         let transfer = &mut account.transfers[index];
         transfer.stage = stage;
         let reference = transfer.reference.clone();

@@ -67,7 +67,9 @@ fn refused(error_code: &str) -> Reply {
 /// A key that is still remembered returns its refund.
 pub(super) fn refunded(account: &Account, result: Result<Transfer, Refusal>) -> Reply {
     match result {
-        Ok(transfer) | Err(Refusal::Duplicate(transfer)) => (StatusCode::OK, refund(account, &transfer)),
+        Ok(transfer) | Err(Refusal::Duplicate(transfer)) => {
+            (StatusCode::OK, refund(account, &transfer))
+        }
         Err(Refusal::Method) => refused("REFUND_NOT_SUPPORTED"),
         Err(Refusal::OnlyInFull) => refused("PARTIAL_REFUND_NOT_SUPPORTED"),
         Err(Refusal::AboveWhatIsLeft) => refused("MAXIMUM_REFUND_AMOUNT_REACHED"),

@@ -15,11 +15,13 @@ use anyhow::{Context, ensure};
 use parking_lot::Mutex;
 
 use self::portal::{Journal, Payout};
-pub(crate) use self::recovery::{catch_up, close_recovery, redeem_receipts, write_payouts, write_statement};
+pub(crate) use self::recovery::{
+    catch_up, close_recovery, redeem_receipts, write_payouts, write_statement,
+};
 use super::{Workload, operator};
 use crate::history::{
-    Consistency, HistoryClosed, Outcome, PaymentName, Purpose, Request, SerialsSeen, SeriesCode, Text, WriteAnswer, Written,
-    series_code,
+    Consistency, HistoryClosed, Outcome, PaymentName, Purpose, Request, SerialsSeen, SeriesCode,
+    Text, WriteAnswer, Written, series_code,
 };
 use crate::limits;
 use crate::scenario::{Series, Span};
@@ -59,22 +61,37 @@ impl ClientRecords {
     }
 
     /// `receipt` is the recovery receipt that came with the response.
-    pub(super) fn note_response(&self, request: &Request, outcome: &Outcome, receipt: Option<Text>) {
+    pub(super) fn note_response(
+        &self,
+        request: &Request,
+        outcome: &Outcome,
+        receipt: Option<Text>,
+    ) {
         if !self.is_before_disaster() {
             return self.journal.lock().note_new_response(request, outcome);
         }
         self.journal.lock().note_old_response(request, outcome, receipt);
-        if let Outcome::Written(Written { receipt, answer: WriteAnswer::Recorded { serials: Some(serials), .. } }) = outcome {
+        if let Outcome::Written(Written {
+            receipt,
+            answer: WriteAnswer::Recorded { serials: Some(serials), .. },
+        }) = outcome
+        {
             self.issues.lock().push((receipt.place.log_index, serials.clone()));
         }
     }
 
     /// Enters a payout in the provider's books, and returns its reference. A further payout for the
     /// same payment gets one of its own.
-    pub(super) fn note_payout(&self, payment: &PaymentName, amount_idr: i64, reference: Text) -> Text {
+    pub(super) fn note_payout(
+        &self,
+        payment: &PaymentName,
+        amount_idr: i64,
+        reference: Text,
+    ) -> Text {
         let payouts = &mut self.journal.lock().payouts;
         let earlier = payouts.iter().filter(|earlier| earlier.payment == *payment).count();
-        let reference = if earlier == 0 { reference } else { format!("{reference}-{}", earlier + 1).into() };
+        let reference =
+            if earlier == 0 { reference } else { format!("{reference}-{}", earlier + 1).into() };
         payouts.push(Payout { payment: payment.clone(), amount_idr, reference: reference.clone() });
         reference
     }
@@ -87,24 +104,31 @@ impl ClientRecords {
     /// A deliberate conflict is refused only if the ledger has the original. If that was lost, the
     /// ledger would rightly accept money that the provider never moved.
     pub(super) fn forbids(&self, purpose: Purpose, request: &Request) -> bool {
-        let moves_money = matches!(request, Request::RecordPayment { .. } | Request::SettleRefund { .. });
+        let moves_money =
+            matches!(request, Request::RecordPayment { .. } | Request::SettleRefund { .. });
         purpose == Purpose::Conflict && moves_money && !self.is_before_disaster()
     }
 
     /// A number above all that the old cluster issued: it allocates consecutively, and no more
     /// stamps than were ordered.
     pub(crate) fn proven_floor(&self, series: &Series) -> u64 {
-        let ordered = series_code(&series.code).and_then(|code| self.ordered.lock().get(&code).copied());
+        let ordered =
+            series_code(&series.code).and_then(|code| self.ordered.lock().get(&code).copied());
         series.first_number + ordered.unwrap_or(0).min(series.capacity)
     }
 
     /// The first and the last serial of some issues after `kept_through`, spread evenly.
     fn sample_lost_serials(&self, kept_through: u64) -> Vec<(SeriesCode, u64)> {
         let issues = self.issues.lock();
-        let lost: Vec<&SerialsSeen> = issues.iter().filter(|(index, _)| *index > kept_through).map(|(_, seen)| seen).collect();
+        let lost: Vec<&SerialsSeen> = issues
+            .iter()
+            .filter(|(index, _)| *index > kept_through)
+            .map(|(_, seen)| seen)
+            .collect();
         let stride = lost.len().div_ceil(limits::LOST_ISSUES_VERIFIED_MAX).max(1);
         let ends = |seen: &SerialsSeen| {
-            [0, seen.quantity.saturating_sub(1)].map(|at| (seen.series, seen.first_number + u64::from(at)))
+            [0, seen.quantity.saturating_sub(1)]
+                .map(|at| (seen.series, seen.first_number + u64::from(at)))
         };
         lost.into_iter().step_by(stride).flat_map(ends).collect()
     }
@@ -115,18 +139,36 @@ impl ClientRecords {
 ///
 /// # Errors
 /// The series is not open afterwards.
-pub(crate) async fn open_successor(market: &Workload, sealed: &Series, code: &str, window: Span) -> anyhow::Result<()> {
-    let (old, series) = series_code(&sealed.code).zip(series_code(code)).context("a series code must have three characters")?;
+pub(crate) async fn open_successor(
+    market: &Workload,
+    sealed: &Series,
+    code: &str,
+    window: Span,
+) -> anyhow::Result<()> {
+    let (old, series) = series_code(&sealed.code)
+        .zip(series_code(code))
+        .context("a series code must have three characters")?;
     let Series { first_number, capacity, .. } = *sealed;
     let face_value_idr = i64::from(sealed.face_value_idr);
     let payment_window_ms = i64::try_from(window.ms())?;
-    let without_floor = Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms };
+    let without_floor =
+        Request::OpenSeries { series, first_number, capacity, face_value_idr, payment_window_ms };
     operator::send(market, Purpose::Conflict, without_floor).await?;
     // The old cluster never had this code.
     let floor = first_number;
-    let open = Request::OpenSeriesWithFloor { series, first_number, capacity, face_value_idr, payment_window_ms, floor };
+    let open = Request::OpenSeriesWithFloor {
+        series,
+        first_number,
+        capacity,
+        face_value_idr,
+        payment_window_ms,
+        floor,
+    };
     let outcome = operator::send(market, Purpose::Traffic, open).await?;
-    ensure!(matches!(outcome, Some(Outcome::Written(_))), "series {code} could not be opened: {outcome:?}");
+    ensure!(
+        matches!(outcome, Some(Outcome::Written(_))),
+        "series {code} could not be opened: {outcome:?}"
+    );
     if let Some(records) = &market.records {
         records.successors.lock().insert(old, series);
     }
@@ -137,11 +179,15 @@ pub(crate) async fn open_successor(market: &Workload, sealed: &Series, code: &st
 ///
 /// # Errors
 /// The history can no longer be written.
-pub(crate) async fn verify_lost_serials(market: &Workload, kept_through: u64) -> Result<(), HistoryClosed> {
+pub(crate) async fn verify_lost_serials(
+    market: &Workload,
+    kept_through: u64,
+) -> Result<(), HistoryClosed> {
     let lost = market.records.iter().flat_map(|records| records.sample_lost_serials(kept_through));
     for (series, number) in lost.chain([(UNKNOWN_SERIES, 1)]) {
         let code = market.codes.code(series, number).into();
-        let verify = Request::VerifySerial { code, consistency: Consistency::Linearizable, document: None };
+        let verify =
+            Request::VerifySerial { code, consistency: Consistency::Linearizable, document: None };
         operator::send(market, Purpose::Traffic, verify).await?;
     }
     Ok(())
@@ -154,12 +200,24 @@ mod tests {
 
     #[test]
     fn floor_is_above_every_ordered_stamp_and_within_the_series() {
-        let series = Series { code: "EM1".into(), first_number: 100, capacity: 10, face_value_idr: 1, share: Share::default() };
+        let series = Series {
+            code: "EM1".into(),
+            first_number: 100,
+            capacity: 10,
+            face_value_idr: 1,
+            share: Share::default(),
+        };
         let records = ClientRecords::default();
-        let floors = [(b"EM1", 3), (b"EM2", 5), (b"EM1", 4), (b"EM1", 4)].map(|(code, quantity)| {
-            records.note_request(&Request::PlaceOrder { order: [1; 16], account: "a".into(), series: *code, quantity });
-            records.proven_floor(&series)
-        });
+        let floors =
+            [(b"EM1", 3), (b"EM2", 5), (b"EM1", 4), (b"EM1", 4)].map(|(code, quantity)| {
+                records.note_request(&Request::PlaceOrder {
+                    order: [1; 16],
+                    account: "a".into(),
+                    series: *code,
+                    quantity,
+                });
+                records.proven_floor(&series)
+            });
         assert_eq!(floors, [103, 103, 107, 110]);
     }
 }

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::history::{
-    OrderId, OrderState, Outcome, PaymentName, PaymentOutcome, Read, ReadAnswer, Request, Text, WriteAnswer, Written,
+    OrderId, OrderState, Outcome, PaymentName, PaymentOutcome, Read, ReadAnswer, Request, Text,
+    WriteAnswer, Written,
 };
 use crate::util::hash::{Map, Set};
 
@@ -35,7 +36,9 @@ pub(super) struct Journal {
 impl Journal {
     pub(super) fn note_request(&mut self, request: &Request) {
         match request {
-            Request::PlaceOrder { order, account, .. } => _ = self.accounts.insert(*order, account.clone()),
+            Request::PlaceOrder { order, account, .. } => {
+                _ = self.accounts.insert(*order, account.clone())
+            }
             Request::RecordPayment { payment, order, .. } => {
                 self.reported.entry(*order).or_default().insert(payment.clone());
             }
@@ -44,21 +47,31 @@ impl Journal {
     }
 
     /// `receipt` is the recovery receipt that came with the response.
-    pub(super) fn note_old_response(&mut self, request: &Request, outcome: &Outcome, receipt: Option<Text>) {
+    pub(super) fn note_old_response(
+        &mut self,
+        request: &Request,
+        outcome: &Outcome,
+        receipt: Option<Text>,
+    ) {
         let (place, order, stamping) = match (request, outcome) {
-            (_, Outcome::Read(Read { answer: ReadAnswer::Order(seen), .. })) if seen.state == OrderState::Issued => {
+            (_, Outcome::Read(Read { answer: ReadAnswer::Order(seen), .. }))
+                if seen.state == OrderState::Issued =>
+            {
                 (seen.settled.unwrap_or_default(), seen.order, None)
             }
             (_, Outcome::Written(Written { receipt, answer })) => {
                 self.old.push((receipt.place.log_index, request.clone()));
                 match (request, answer) {
-                    (Request::StampDocument { order, document }, WriteAnswer::Stamped { series, number, .. }) => {
-                        (receipt.place, *order, Some(Box::new((*document, *series, *number))))
-                    }
+                    (
+                        Request::StampDocument { order, document },
+                        WriteAnswer::Stamped { series, number, .. },
+                    ) => (receipt.place, *order, Some(Box::new((*document, *series, *number)))),
                     (Request::RecordPayment { payment, order, .. }, _) => {
                         self.accepted.insert(payment.clone());
-                        self.applied
-                            .extend((answer.payment_outcome() == Some(PaymentOutcome::Applied)).then(|| payment.clone()));
+                        self.applied.extend(
+                            (answer.payment_outcome() == Some(PaymentOutcome::Applied))
+                                .then(|| payment.clone()),
+                        );
                         (receipt.place, *order, None)
                     }
                     _ => return,
@@ -67,7 +80,10 @@ impl Journal {
             _ => return,
         };
         if let Some((receipt, account)) = receipt.zip(self.accounts.get(&order).cloned()) {
-            self.old.push((place.log_index, Request::RedeemReceipt { order, stamping, account, receipt }));
+            self.old.push((
+                place.log_index,
+                Request::RedeemReceipt { order, stamping, account, receipt },
+            ));
         }
     }
 
@@ -112,12 +128,19 @@ impl Journal {
     /// Whether this is the order's only payment, and has its price. Reconciliation leaves others to
     /// an operator.
     pub(super) fn is_plain(&self, payment: &PaymentName, order: OrderId) -> bool {
-        self.applied.contains(payment) && self.reported.get(&order).is_some_and(|payments| payments.len() == 1)
+        self.applied.contains(payment)
+            && self.reported.get(&order).is_some_and(|payments| payments.len() == 1)
     }
 
     /// The payments that arrived ahead of an order with their price.
     pub(super) fn early_payments(&self) -> Vec<(PaymentName, OrderId)> {
-        let is_placed = |(_, order, amount_idr): &&(PaymentName, OrderId, i64)| self.prices.get(order) == Some(amount_idr);
-        self.early.iter().filter(is_placed).map(|(payment, order, _)| (payment.clone(), *order)).collect()
+        let is_placed = |(_, order, amount_idr): &&(PaymentName, OrderId, i64)| {
+            self.prices.get(order) == Some(amount_idr)
+        };
+        self.early
+            .iter()
+            .filter(is_placed)
+            .map(|(payment, order, _)| (payment.clone(), *order))
+            .collect()
     }
 }

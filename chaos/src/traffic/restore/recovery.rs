@@ -17,7 +17,9 @@ use tokio::time::{Instant, sleep};
 
 use super::{ClientRecords, Payout};
 use crate::client::{Gateway, SentCall, Transport};
-use crate::history::{Consistency, OrderId, OrderState, Outcome, PaymentOutcome, Purpose, Read, ReadAnswer, Request};
+use crate::history::{
+    Consistency, OrderId, OrderState, Outcome, PaymentOutcome, Purpose, Read, ReadAnswer, Request,
+};
 use crate::limits;
 use crate::traffic::Workload;
 use crate::traffic::retry::RetryableCall;
@@ -53,14 +55,20 @@ impl LostOrder {
 
     /// Repeats what was lost, and goes on using the stamps that are on lost documents.
     fn steps(mut self, market: &Workload, records: &ClientRecords) -> Vec<Request> {
-        let is_voided = self.requests.iter().any(|request| matches!(request, Request::VoidOrder { .. }));
+        let is_voided =
+            self.requests.iter().any(|request| matches!(request, Request::VoidOrder { .. }));
         let mut steps = Vec::new();
         for request in std::mem::take(&mut self.requests) {
             let is_chosen = self.random.random_ratio(1, 2);
             let document = self.random.random();
             match request {
                 Request::PlaceOrder { order, account, series, quantity } => {
-                    steps.push(Request::PlaceOrder { order, account, series: records.current_series(series), quantity });
+                    steps.push(Request::PlaceOrder {
+                        order,
+                        account,
+                        series: records.current_series(series),
+                        quantity,
+                    });
                 }
                 // A lost payout needs its payment, so that of a voided order is always retried.
                 Request::RecordPayment { ref payment, order, details: None, .. }
@@ -72,7 +80,10 @@ impl LostOrder {
                     records.left_to_reconcile.lock().push(request);
                 }
                 Request::StampDocument { order, .. } => {
-                    steps.extend([Request::VoidOrder { order }, Request::StampDocument { order, document }]);
+                    steps.extend([
+                        Request::VoidOrder { order },
+                        Request::StampDocument { order, document },
+                    ]);
                     steps.extend((is_chosen && self.random.random_ratio(1, 2)).then_some(request));
                 }
                 _ => steps.extend(verification(market, &request).into_iter().chain([request])),
@@ -91,7 +102,11 @@ fn verification(market: &Workload, request: &Request) -> Option<Request> {
     let Request::RedeemReceipt { stamping: Some(stamping), .. } = request else { return None };
     let (document, series, number) = **stamping;
     let code = market.codes.code(series, number).into();
-    Some(Request::VerifySerial { code, consistency: Consistency::Linearizable, document: Some(document) })
+    Some(Request::VerifySerial {
+        code,
+        consistency: Consistency::Linearizable,
+        document: Some(document),
+    })
 }
 
 fn records(market: &Workload) -> anyhow::Result<&ClientRecords> {
@@ -100,15 +115,23 @@ fn records(market: &Workload) -> anyhow::Result<&ClientRecords> {
 
 fn lost_orders(records: &ClientRecords, kept_through: u64, seed: u64) -> Vec<LostOrder> {
     let lost = records.journal.lock().lost(kept_through);
-    lost.into_iter().filter_map(|(order, requests)| Some(LostOrder::new(order?, requests, seed))).collect()
+    lost.into_iter()
+        .filter_map(|(order, requests)| Some(LostOrder::new(order?, requests, seed)))
+        .collect()
 }
 
 async fn send(market: &Workload, session: u32, request: Request) -> anyhow::Result<Outcome> {
     let intended_ns = market.client.recorder().now_ns();
     let first_node = usize::try_from(session)?;
     let way = Transport::Unary { deadline_on_wire: false };
-    let outcome =
-        market.until_known(RetryableCall { session, intended_ns, purpose: Purpose::Traffic, request, first_node, way });
+    let outcome = market.until_known(RetryableCall {
+        session,
+        intended_ns,
+        purpose: Purpose::Traffic,
+        request,
+        first_node,
+        way,
+    });
     outcome.await?.context("the restored cluster did not answer a portal")
 }
 
@@ -125,16 +148,28 @@ async fn send_all(market: &Workload, sequences: Vec<Vec<Request>>) -> anyhow::Re
         }
         anyhow::Ok(())
     };
-    futures_util::stream::iter(sequences).map(run).buffer_unordered(limits::LOST_ORDERS_IN_FLIGHT_MAX).try_collect().await
+    futures_util::stream::iter(sequences)
+        .map(run)
+        .buffer_unordered(limits::LOST_ORDERS_IN_FLIGHT_MAX)
+        .try_collect()
+        .await
 }
 
 /// Redeems the receipts of some lost orders. It works while the cluster holds traffic.
 ///
 /// # Errors
 /// A call got no definite response.
-pub(crate) async fn redeem_receipts(market: &Workload, kept_through: u64, seed: u64) -> anyhow::Result<()> {
-    let receipts = |mut order: LostOrder| order.shuffled(order.requests.iter().filter(|it| is_receipt(it)).cloned().collect());
-    let first = lost_orders(records(market)?, kept_through, seed).into_iter().filter(|order| order.has_receipts_first);
+pub(crate) async fn redeem_receipts(
+    market: &Workload,
+    kept_through: u64,
+    seed: u64,
+) -> anyhow::Result<()> {
+    let receipts = |mut order: LostOrder| {
+        order.shuffled(order.requests.iter().filter(|it| is_receipt(it)).cloned().collect())
+    };
+    let first = lost_orders(records(market)?, kept_through, seed)
+        .into_iter()
+        .filter(|order| order.has_receipts_first);
     send_all(market, first.map(receipts).collect()).await
 }
 
@@ -143,10 +178,15 @@ pub(crate) async fn redeem_receipts(market: &Workload, kept_through: u64, seed: 
 ///
 /// # Errors
 /// A call got no definite response.
-pub(crate) async fn catch_up(market: &Workload, kept_through: u64, seed: u64) -> anyhow::Result<()> {
+pub(crate) async fn catch_up(
+    market: &Workload,
+    kept_through: u64,
+    seed: u64,
+) -> anyhow::Result<()> {
     let records = records(market)?;
     let orders = lost_orders(records, kept_through, seed);
-    send_all(market, orders.into_iter().map(|order| order.steps(market, records)).collect()).await?;
+    send_all(market, orders.into_iter().map(|order| order.steps(market, records)).collect())
+        .await?;
     let settlements = records.journal.lock().lost(kept_through).remove(&None).unwrap_or_default();
     send_all(market, settlements.into_iter().map(|settle| vec![settle]).collect()).await?;
     await_early_payments(market, records).await
@@ -160,13 +200,19 @@ async fn await_early_payments(market: &Workload, records: &ClientRecords) -> any
     let consistency = Consistency::Linearizable;
     let read = |request| async move {
         let outcome = send(market, session, request).await?;
-        anyhow::Ok(if let Outcome::Read(Read { answer, .. }) = outcome { answer } else { ReadAnswer::Absent })
+        anyhow::Ok(if let Outcome::Read(Read { answer, .. }) = outcome {
+            answer
+        } else {
+            ReadAnswer::Absent
+        })
     };
     for (payment, order) in early {
         let is_waiting = |answer| matches!(answer, ReadAnswer::Payment(seen) if seen.outcome == PaymentOutcome::OrderUnknown);
         let is_unpaid = |answer| matches!(answer, ReadAnswer::Order(seen) if seen.state == OrderState::AwaitingPayment);
         while Instant::now() < until
-            && is_waiting(read(Request::GetPayment { payment: payment.clone(), consistency }).await?)
+            && is_waiting(
+                read(Request::GetPayment { payment: payment.clone(), consistency }).await?,
+            )
             && is_unpaid(read(Request::GetOrder { order, consistency }).await?)
         {
             sleep(limits::REFUND_INTERVAL).await;
@@ -180,10 +226,20 @@ async fn await_early_payments(market: &Workload, records: &ClientRecords) -> any
 ///
 /// # Errors
 /// The file or the history cannot be written.
-pub(crate) fn write_statement<'a>(market: &'a Workload, path: &Path, epoch_ms: u64) -> anyhow::Result<Vec<SentCall<'a>>> {
+pub(crate) fn write_statement<'a>(
+    market: &'a Workload,
+    path: &Path,
+    epoch_ms: u64,
+) -> anyhow::Result<Vec<SentCall<'a>>> {
     let records = records(market)?;
-    let accepted: Set<_> = records.journal.lock().accepted.iter().map(|name| name.payment_id.clone()).collect();
-    let write = |file| market.provider.statement.write_some(BufWriter::new(file), epoch_ms, |id| accepted.contains(id));
+    let accepted: Set<_> =
+        records.journal.lock().accepted.iter().map(|name| name.payment_id.clone()).collect();
+    let write = |file| {
+        market
+            .provider
+            .statement
+            .write_some(BufWriter::new(file), epoch_ms, |id| accepted.contains(id))
+    };
     File::create(path).and_then(write).with_context(|| format!("writing {}", path.display()))?;
     let left = std::mem::take(&mut *records.left_to_reconcile.lock());
     market.left_unknown.lock().extend(left.clone());
@@ -201,11 +257,19 @@ pub(crate) fn write_payouts(market: &Workload, path: &Path) -> anyhow::Result<bo
     let mut listed = Set::default();
     let mut payouts = records(market)?.journal.lock().payouts.clone();
     let links = market.provider.accounts.paid_links().into_iter();
-    payouts.extend(links.map(|(payment, amount_idr, reference)| Payout { payment, amount_idr, reference }));
+    payouts.extend(links.map(|(payment, amount_idr, reference)| Payout {
+        payment,
+        amount_idr,
+        reference,
+    }));
     for Payout { payment, amount_idr, reference } in payouts {
         // The command would refuse the whole file for a second payout, which V29 reports.
         if listed.insert(payment.clone()) {
-            writeln!(text, "{}/{},{amount_idr},{reference},success", payment.gateway, payment.payment_id)?;
+            writeln!(
+                text,
+                "{}/{},{amount_idr},{reference},success",
+                payment.gateway, payment.payment_id
+            )?;
         }
     }
     if !listed.is_empty() {
@@ -224,5 +288,11 @@ pub(crate) async fn close_recovery(market: &Workload, kept_through: u64) -> anyh
         _ => verification(market, &request),
     };
     let lost = records(market)?.journal.lock().lost(kept_through);
-    send_all(market, lost.into_values().map(|requests| requests.into_iter().filter_map(last_step).collect()).collect()).await
+    send_all(
+        market,
+        lost.into_values()
+            .map(|requests| requests.into_iter().filter_map(last_step).collect())
+            .collect(),
+    )
+    .await
 }

@@ -9,28 +9,40 @@ use super::*;
 fn is_void(outcome: &Outcome) -> bool {
     matches!(
         outcome,
-        Outcome::Written(Written { receipt: Receipt { replayed: false, .. }, answer: WriteAnswer::Voided { .. } })
+        Outcome::Written(Written {
+            receipt: Receipt { replayed: false, .. },
+            answer: WriteAnswer::Voided { .. }
+        })
     )
 }
 
 fn is_stamp(outcome: &Outcome) -> bool {
     matches!(
         outcome,
-        Outcome::Written(Written { receipt: Receipt { replayed: false, .. }, answer: WriteAnswer::Stamped { .. } })
+        Outcome::Written(Written {
+            receipt: Receipt { replayed: false, .. },
+            answer: WriteAnswer::Stamped { .. }
+        })
     )
 }
 
 pub(super) fn is_repeated_stamp(outcome: &Outcome) -> bool {
     matches!(
         outcome,
-        Outcome::Written(Written { receipt: Receipt { replayed: true, .. }, answer: WriteAnswer::Stamped { .. } })
+        Outcome::Written(Written {
+            receipt: Receipt { replayed: true, .. },
+            answer: WriteAnswer::Stamped { .. }
+        })
     )
 }
 
 fn is_settlement(outcome: &Outcome) -> bool {
     matches!(
         outcome,
-        Outcome::Written(Written { receipt: Receipt { replayed: false, .. }, answer: WriteAnswer::RefundSettled })
+        Outcome::Written(Written {
+            receipt: Receipt { replayed: false, .. },
+            answer: WriteAnswer::RefundSettled
+        })
     )
 }
 
@@ -48,9 +60,13 @@ fn clean_run_covers_voids_stamps_refunds_and_policies() {
         let outcomes: Vec<&Outcome> = run
             .records
             .iter()
-            .filter_map(|record| if let Record::Return(answer) = record { Some(&answer.outcome) } else { None })
+            .filter_map(|record| {
+                if let Record::Return(answer) = record { Some(&answer.outcome) } else { None }
+            })
             .collect();
-        let count = |wanted: &dyn Fn(&Outcome) -> bool| outcomes.iter().filter(|outcome| wanted(outcome)).count();
+        let count = |wanted: &dyn Fn(&Outcome) -> bool| {
+            outcomes.iter().filter(|outcome| wanted(outcome)).count()
+        };
         assert!(count(&is_void) > 50 && count(&is_stamp) > 100 && count(&is_repeated_stamp) > 20);
         assert!(count(&is_settlement) > 20 && count(&is_page) > 10);
         for reason in [
@@ -66,8 +82,12 @@ fn clean_run_covers_voids_stamps_refunds_and_policies() {
             assert!(count(&is_refused_for(reason)) > 0, "no call is refused for {reason}");
         }
     });
-    let failures: Vec<&str> = verdict.failures_2024.iter().map(|failure| failure.name.as_str()).collect();
-    assert_eq!(failures, ["paid-but-no-quota", "paid-twice", "burned-stamp", "unreachable", "unknown"]);
+    let failures: Vec<&str> =
+        verdict.failures_2024.iter().map(|failure| failure.name.as_str()).collect();
+    assert_eq!(
+        failures,
+        ["paid-but-no-quota", "paid-twice", "burned-stamp", "unreachable", "unknown"]
+    );
 }
 
 #[test]
@@ -79,7 +99,11 @@ fn v2_voided_serial_sold_again() {
         let answer = answer(run, 500, is_issue);
         let shown = serials(answer);
         shown.first_number = first;
-        shown.codes = stampede_chaos::model::serial_code::SerialCodes::new(KEY).fold(SERIES, first, shown.quantity);
+        shown.codes = stampede_chaos::model::serial_code::SerialCodes::new(KEY).fold(
+            SERIES,
+            first,
+            shown.quantity,
+        );
         Some(answer.op)
     });
 }
@@ -88,7 +112,9 @@ fn v2_voided_serial_sold_again() {
 fn issued_numbers(run: &Run, wanted: OrderId) -> u64 {
     let text = order_text(wanted);
     let found = run.scans[&1].iter().find_map(|item| match &item.item {
-        Some(Item::Order(order)) if order.order_id == text => order.serials.as_ref().map(|serials| serials.first_number),
+        Some(Item::Order(order)) if order.order_id == text => {
+            order.serials.as_ref().map(|serials| serials.first_number)
+        }
         _ => None,
     });
     found.unwrap()
@@ -98,9 +124,12 @@ fn issued_numbers(run: &Run, wanted: OrderId) -> u64 {
 fn v2_v8_document_with_two_stamps() {
     flags(&["V2", "V8", "V11"], |run| {
         let answer = answer(run, 10, is_repeated_stamp);
-        let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else { unreachable!() };
+        let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else {
+            unreachable!()
+        };
         *number += 1;
-        *code = stampede_chaos::model::serial_code::SerialCodes::new(KEY).code(SERIES, *number).into();
+        *code =
+            stampede_chaos::model::serial_code::SerialCodes::new(KEY).code(SERIES, *number).into();
         Some(answer.op)
     });
 }
@@ -123,8 +152,12 @@ fn v2_stamp_on_two_documents() {
 fn v3_stamp_with_wrong_printed_code() {
     flags(&["V3"], |run| {
         let answer = answer(run, 10, is_stamp);
-        let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else { unreachable!() };
-        *code = stampede_chaos::model::serial_code::SerialCodes::new(KEY).code(SERIES, *number + 1).into();
+        let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else {
+            unreachable!()
+        };
+        *code = stampede_chaos::model::serial_code::SerialCodes::new(KEY)
+            .code(SERIES, *number + 1)
+            .into();
         Some(answer.op)
     });
 }
@@ -133,9 +166,12 @@ fn v3_stamp_with_wrong_printed_code() {
 fn v3_stamp_outside_its_series() {
     flags(&["V3", "V11"], |run| {
         let answer = answer(run, 10, is_stamp);
-        let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else { unreachable!() };
+        let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else {
+            unreachable!()
+        };
         *number = 5;
-        *code = stampede_chaos::model::serial_code::SerialCodes::new(KEY).code(SERIES, *number).into();
+        *code =
+            stampede_chaos::model::serial_code::SerialCodes::new(KEY).code(SERIES, *number).into();
         Some(answer.op)
     });
 }
@@ -147,7 +183,9 @@ fn is_issued_serial(outcome: &Outcome) -> bool {
 #[test]
 fn v2_serial_verified_for_another_order() {
     flags(&["V2", "V11"], |run| {
-        let Outcome::Read(other) = answer(run, 0, is_issued_serial).outcome.clone() else { unreachable!() };
+        let Outcome::Read(other) = answer(run, 0, is_issued_serial).outcome.clone() else {
+            unreachable!()
+        };
         let answer = answer(run, 200, is_issued_serial);
         let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
         read.answer = other.answer;
@@ -196,7 +234,10 @@ fn v4_series_forgets_voided_serials() {
     });
 }
 
-pub(super) fn scanned_refund(items: &mut [admin::ScanLedgerResponse], reason: v1::RefundReason) -> &mut v1::Refund {
+pub(super) fn scanned_refund(
+    items: &mut [admin::ScanLedgerResponse],
+    reason: v1::RefundReason,
+) -> &mut v1::Refund {
     let refund = items.iter_mut().find_map(|item| match &mut item.item {
         Some(Item::Refund(refund)) if refund.reason() == reason => Some(refund),
         _ => None,
@@ -228,7 +269,9 @@ fn v5_acknowledged_void_lost() {
         let Request::VoidOrder { order } = request_of(run, op) else { unreachable!() };
         let id = order_text(order);
         in_scans(run, |items| {
-            items.retain(|item| !matches!(&item.item, Some(Item::Refund(refund)) if refund.order_id == id));
+            items.retain(
+                |item| !matches!(&item.item, Some(Item::Refund(refund)) if refund.order_id == id),
+            );
             for item in items {
                 if let Some(Item::Order(order)) = &mut item.item
                     && order.order_id == id
@@ -246,7 +289,9 @@ fn v5_unapplied_payment_without_refund() {
     flags(&["V5", "V1"], |run| {
         in_scans(run, |items| {
             let name = scanned_refund(items, v1::RefundReason::AlreadyPaid).payment.clone();
-            items.retain(|item| !matches!(&item.item, Some(Item::Refund(refund)) if refund.payment == name));
+            items.retain(
+                |item| !matches!(&item.item, Some(Item::Refund(refund)) if refund.payment == name),
+            );
         });
         None
     });
@@ -257,9 +302,14 @@ fn v5_v10_void_after_stamp() {
     flags(&["V5", "V10", "V11"], |run| {
         let refused = answer(run, 3, is_refused_for("ORDER_STAMPED"));
         let op = refused.op;
-        let Outcome::Refused { place: Some(place), term, .. } = refused.outcome else { unreachable!() };
+        let Outcome::Refused { place: Some(place), term, .. } = refused.outcome else {
+            unreachable!()
+        };
         let receipt = Receipt { place, replayed: false, term };
-        refused.outcome = Outcome::Written(Written { receipt, answer: WriteAnswer::Voided { refund_idr: 7_500 } });
+        refused.outcome = Outcome::Written(Written {
+            receipt,
+            answer: WriteAnswer::Voided { refund_idr: 7_500 },
+        });
         Some(op)
     });
 }
@@ -279,7 +329,9 @@ fn v6_held_money_lost() {
 /// The n-th payout in the provider's records.
 fn paid_out(run: &mut Run, n: usize) -> &mut ProviderEvent {
     let events = run.records.iter_mut().filter_map(|record| match record {
-        Record::Provider(event) if matches!(event.step, ProviderStep::PaidOut { .. }) => Some(event),
+        Record::Provider(event) if matches!(event.step, ProviderStep::PaidOut { .. }) => {
+            Some(event)
+        }
         _ => None,
     });
     events.into_iter().nth(n).unwrap()
@@ -327,7 +379,9 @@ fn v7_payout_of_wrong_amount() {
 fn v8_refund_settled_twice() {
     flags(&["V8", "V11"], |run| {
         let answer = answer(run, 7, is_refused_for("REFUND_REUSED"));
-        let Outcome::Refused { place: Some(place), term, .. } = answer.outcome else { unreachable!() };
+        let Outcome::Refused { place: Some(place), term, .. } = answer.outcome else {
+            unreachable!()
+        };
         let receipt = Receipt { place, replayed: false, term };
         answer.outcome = Outcome::Written(Written { receipt, answer: WriteAnswer::RefundSettled });
         Some(answer.op)
@@ -340,11 +394,16 @@ fn v8_v11_repeated_void_with_different_refund() {
         let is_replay = |outcome: &Outcome| {
             matches!(
                 outcome,
-                Outcome::Written(Written { receipt: Receipt { replayed: true, .. }, answer: WriteAnswer::Voided { .. } })
+                Outcome::Written(Written {
+                    receipt: Receipt { replayed: true, .. },
+                    answer: WriteAnswer::Voided { .. }
+                })
             )
         };
         let answer = answer(run, 3, is_replay);
-        let WriteAnswer::Voided { refund_idr } = &mut written(answer).answer else { unreachable!() };
+        let WriteAnswer::Voided { refund_idr } = &mut written(answer).answer else {
+            unreachable!()
+        };
         *refund_idr += 1;
         Some(answer.op)
     });
@@ -355,7 +414,12 @@ fn v9_refused_stamp_took_effect() {
     flags(&["V9"], |run| {
         let answer = answer(run, 20, is_stamp);
         let place = written(answer).receipt.place;
-        answer.outcome = Outcome::Refused { reason: "ORDER_EXHAUSTED".into(), field: "".into(), place: Some(place), term: 1 };
+        answer.outcome = Outcome::Refused {
+            reason: "ORDER_EXHAUSTED".into(),
+            field: "".into(),
+            place: Some(place),
+            term: 1,
+        };
         Some(answer.op)
     });
 }
@@ -374,7 +438,9 @@ fn v10_voided_order_issued_again() {
 fn v11_refund_page_omits_the_oldest() {
     flags(&["V11"], |run| {
         let answer = answer(run, 5, is_page);
-        let Outcome::Read(Read { answer: ReadAnswer::RefundsDue { refunds, .. }, .. }) = &mut answer.outcome else {
+        let Outcome::Read(Read { answer: ReadAnswer::RefundsDue { refunds, .. }, .. }) =
+            &mut answer.outcome
+        else {
             unreachable!()
         };
         refunds.remove(0);
@@ -385,11 +451,14 @@ fn v11_refund_page_omits_the_oldest() {
 #[test]
 fn v11_stamped_serial_reported_as_unused() {
     flags(&["V11"], |run| {
-        let is_stamped =
-            |outcome: &Outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::SerialStamped { .. }, .. }));
+        let is_stamped = |outcome: &Outcome| {
+            matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::SerialStamped { .. }, .. }))
+        };
         let answer = answer(run, 5, is_stamped);
         let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
-        let ReadAnswer::SerialStamped { order, issued_at_ms, .. } = read.answer else { unreachable!() };
+        let ReadAnswer::SerialStamped { order, issued_at_ms, .. } = read.answer else {
+            unreachable!()
+        };
         read.answer = ReadAnswer::SerialIssued { order, issued_at_ms };
         Some(answer.op)
     });
@@ -398,9 +467,14 @@ fn v11_stamped_serial_reported_as_unused() {
 #[test]
 fn v11_wrong_policy_returned() {
     flags(&["V11"], |run| {
-        let is_policy = |outcome: &Outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::Policy(_), .. }));
+        let is_policy = |outcome: &Outcome| {
+            matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::Policy(_), .. }))
+        };
         let answer = answer(run, 0, is_policy);
-        let Outcome::Read(Read { answer: ReadAnswer::Policy(policy), .. }) = &mut answer.outcome else { unreachable!() };
+        let Outcome::Read(Read { answer: ReadAnswer::Policy(policy), .. }) = &mut answer.outcome
+        else {
+            unreachable!()
+        };
         policy.void_refund_percent += 1;
         Some(answer.op)
     });

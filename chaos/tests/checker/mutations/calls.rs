@@ -20,7 +20,12 @@ fn v8_v17_accepted_notification_refused_on_repeat() {
     flags(&["V17", "V8", "V11"], |run| {
         let place = Some(Place { log_index: last_index(run), offset: 0 });
         let answer = answer(run, 30, is_repeated_issue);
-        answer.outcome = Outcome::Refused { reason: "PAYMENT_ID_REUSED".into(), field: "amount_idr".into(), place, term: 3 };
+        answer.outcome = Outcome::Refused {
+            reason: "PAYMENT_ID_REUSED".into(),
+            field: "amount_idr".into(),
+            place,
+            term: 3,
+        };
         Some(answer.op)
     });
 }
@@ -29,7 +34,12 @@ fn v8_v17_accepted_notification_refused_on_repeat() {
 fn v9_refused_call_took_effect() {
     flags(&["V9"], |run| {
         let answer = answer(run, 500, is_issue);
-        answer.outcome = Outcome::Refused { reason: "STOCK_EXHAUSTED".into(), field: "".into(), place: None, term: 1 };
+        answer.outcome = Outcome::Refused {
+            reason: "STOCK_EXHAUSTED".into(),
+            field: "".into(),
+            place: None,
+            term: 1,
+        };
         Some(answer.op)
     });
 }
@@ -105,7 +115,9 @@ fn v11_swapped_positions_within_an_entry() {
         let op = one.op;
         let mine = written(one).receipt.place;
         let is_beside = |outcome: &Outcome| match outcome {
-            Outcome::Written(there) => there.receipt.place.log_index == mine.log_index && there.receipt.place != mine,
+            Outcome::Written(there) => {
+                there.receipt.place.log_index == mine.log_index && there.receipt.place != mine
+            }
             _ => false,
         };
         let beside = written(answer(run, 0, |outcome| is_placed(outcome) && is_beside(outcome)));
@@ -118,7 +130,9 @@ fn v11_swapped_positions_within_an_entry() {
 #[test]
 fn v11_reordered_commands_within_an_entry() {
     flags(&["V11"], |run| {
-        let is_wanted = |entry: &&mut admin::ExportLogResponse| entry.log_index > 100 && entry.commands.len() > 1;
+        let is_wanted = |entry: &&mut admin::ExportLogResponse| {
+            entry.log_index > 100 && entry.commands.len() > 1
+        };
         run.log.iter_mut().find(is_wanted).unwrap().commands.swap(0, 1);
         None
     });
@@ -141,7 +155,9 @@ fn v11_read_at_an_uncommitted_index() {
     read.ledger_time_ms = time_ms;
     let verdict = verdict_of(&run);
     let v11 = verdict.invariants.iter().find(|finding| finding.id == "V11").unwrap();
-    let is_early = |shown: &Violation| shown.ops.contains(&op) && shown.text.contains("had been reported before it was sent");
+    let is_early = |shown: &Violation| {
+        shown.ops.contains(&op) && shown.text.contains("had been reported before it was sent")
+    };
     assert!(!v11.shown.is_empty() && v11.shown.iter().all(is_early), "{}", summary(&verdict));
 }
 
@@ -151,11 +167,19 @@ fn ops(run: &Run) -> Vec<Op> {
     for record in &run.records {
         match record {
             Record::Invoke(invoke) => {
-                ops.push(Op { nth: u32::try_from(ops.len()).unwrap(), invoke: invoke.clone(), answers: Default::default() });
+                ops.push(Op {
+                    nth: u32::try_from(ops.len()).unwrap(),
+                    invoke: invoke.clone(),
+                    answers: Default::default(),
+                });
             }
             Record::Return(Return { op, at_ns, outcome }) => {
                 let op = ops.iter_mut().rfind(|there| there.invoke.op == *op).unwrap();
-                op.answers.push(Answered { at_ns: *at_ns, outcome: outcome.clone(), is_late: false });
+                op.answers.push(Answered {
+                    at_ns: *at_ns,
+                    outcome: outcome.clone(),
+                    is_late: false,
+                });
             }
             _ => {}
         }
@@ -168,12 +192,15 @@ fn v11_search_alone_finds_an_impossible_response() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
     let sampled = |answer: &&mut Return| match &answer.outcome {
         Outcome::Read(Read { answer: ReadAnswer::Order(order), .. }) => {
-            order.state == OrderState::Issued && u16::from_be_bytes([order.order[14], order.order[15]]).is_multiple_of(100)
+            order.state == OrderState::Issued
+                && u16::from_be_bytes([order.order[14], order.order[15]]).is_multiple_of(100)
         }
         _ => false,
     };
-    let answers =
-        run.records.iter_mut().filter_map(|record| if let Record::Return(answer) = record { Some(answer) } else { None });
+    let answers = run
+        .records
+        .iter_mut()
+        .filter_map(|record| if let Record::Return(answer) = record { Some(answer) } else { None });
     let answer = answers.into_iter().find(sampled).unwrap();
     let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
     read.answer = ReadAnswer::Absent;
@@ -186,8 +213,10 @@ fn v11_search_alone_finds_an_impossible_response() {
 #[test]
 fn v12_call_without_response_stays_unknown() {
     cannot_confirm("V12", |run| {
-        let op =
-            answer(run, 0, |outcome| matches!(outcome, Outcome::Written(Written { answer: WriteAnswer::SeriesOpened, .. }))).op;
+        let op = answer(run, 0, |outcome| {
+            matches!(outcome, Outcome::Written(Written { answer: WriteAnswer::SeriesOpened, .. }))
+        })
+        .op;
         run.records.retain(|record| !matches!(record, Record::Return(answer) if answer.op == op));
     });
 }
@@ -224,11 +253,18 @@ fn v9_unlisted_refusal_reason() {
     flags(&["V9"], |run| {
         // A timeout that never reached the log is reported as a refusal.
         let op = run.records.iter().find_map(|record| match record {
-            Record::Return(answer) if matches!(answer.outcome, Outcome::NotDone { .. }) => Some(answer.op),
+            Record::Return(answer) if matches!(answer.outcome, Outcome::NotDone { .. }) => {
+                Some(answer.op)
+            }
             _ => None,
         });
         let answer = answer(run, 0, |outcome| matches!(outcome, Outcome::NotDone { .. }));
-        answer.outcome = Outcome::Refused { reason: "OUTCOME_UNKNOWN".into(), field: "".into(), place: None, term: 0 };
+        answer.outcome = Outcome::Refused {
+            reason: "OUTCOME_UNKNOWN".into(),
+            field: "".into(),
+            place: None,
+            term: 0,
+        };
         op
     });
 }
@@ -260,7 +296,12 @@ fn v11_reused_id_without_differing_field() {
 fn v9_refused_read() {
     flags(&["V9"], |run| {
         let answer = answer(run, 200, is_issued_order);
-        answer.outcome = Outcome::Refused { reason: "ORDER_EXPIRED".into(), field: "".into(), place: None, term: 1 };
+        answer.outcome = Outcome::Refused {
+            reason: "ORDER_EXPIRED".into(),
+            field: "".into(),
+            place: None,
+            term: 1,
+        };
         Some(answer.op)
     });
 }
@@ -300,7 +341,11 @@ fn v11_read_without_index() {
             let Outcome::Read(read) = &mut answer.outcome else { unreachable!() };
             read.read_index = None;
             for record in &mut run.records {
-                if let Record::Invoke(Invoke { op: other, request: Request::GetOrder { consistency, .. }, .. }) = record
+                if let Record::Invoke(Invoke {
+                    op: other,
+                    request: Request::GetOrder { consistency, .. },
+                    ..
+                }) = record
                     && *other == op
                     && is_stale
                 {
@@ -315,8 +360,9 @@ fn v11_read_without_index() {
 #[test]
 fn v11_first_execution_reported_as_replay() {
     flags(&["V11"], |run| {
-        let answer =
-            answer(run, 20, |outcome| matches!(outcome, Outcome::Written(Written { answer: WriteAnswer::Cancelled, .. })));
+        let answer = answer(run, 20, |outcome| {
+            matches!(outcome, Outcome::Written(Written { answer: WriteAnswer::Cancelled, .. }))
+        });
         written(answer).receipt.replayed = true;
         Some(answer.op)
     });
@@ -331,9 +377,12 @@ fn v11_times_differ_from_the_log() {
         Some(answer.op)
     });
     flags(&["V11"], |run| {
-        let answer =
-            answer(run, 200, |outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::SerialIssued { .. }, .. })));
-        let Outcome::Read(Read { answer: ReadAnswer::SerialIssued { issued_at_ms, .. }, .. }) = &mut answer.outcome else {
+        let answer = answer(run, 200, |outcome| {
+            matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::SerialIssued { .. }, .. }))
+        });
+        let Outcome::Read(Read { answer: ReadAnswer::SerialIssued { issued_at_ms, .. }, .. }) =
+            &mut answer.outcome
+        else {
             unreachable!()
         };
         *issued_at_ms += 1;
@@ -345,14 +394,30 @@ fn v11_times_differ_from_the_log() {
 fn unknown_order(run: &mut Run) -> (OpId, u64) {
     run.facts.bounds.known_within_ms = 500;
     let at_ns = heal_ns(run) + 1_000_000_000;
-    let place = Request::PlaceOrder { order: [7; 16], account: "buyer".into(), series: SERIES, quantity: 1 };
+    let place = Request::PlaceOrder {
+        order: [7; 16],
+        account: "buyer".into(),
+        series: SERIES,
+        quantity: 1,
+    };
     (append(run, at_ns, Purpose::Retry, place, at_ns + 1_000, unknown()), at_ns)
 }
 
 /// Appends a lookup that reports that order as absent.
 fn ask_for_it(run: &mut Run, purpose: Purpose, consistency: Consistency, asked_ns: u64) {
-    let absent = Outcome::Read(Read { read_index: Some(last_index(run)), ledger_time_ms: 0, answer: ReadAnswer::Absent });
-    append(run, asked_ns, purpose, Request::GetOrder { order: [7; 16], consistency }, asked_ns + 1_000, absent);
+    let absent = Outcome::Read(Read {
+        read_index: Some(last_index(run)),
+        ledger_time_ms: 0,
+        answer: ReadAnswer::Absent,
+    });
+    append(
+        run,
+        asked_ns,
+        purpose,
+        Request::GetOrder { order: [7; 16], consistency },
+        asked_ns + 1_000,
+        absent,
+    );
 }
 
 fn unknown_and_asked(run: &mut Run, consistency: Consistency, after_ms: u64) -> OpId {
@@ -378,7 +443,14 @@ fn v12_time_before_the_lookup_is_not_counted() {
     misses(&["V12"], |run| {
         let (op, at_ns) = unknown_order(run);
         let question = Request::GetOrder { order: [7; 16], consistency: Consistency::Linearizable };
-        append(run, at_ns + 9_000_000_000, Purpose::Ask, question, at_ns + 9_400_000_000, unknown());
+        append(
+            run,
+            at_ns + 9_000_000_000,
+            Purpose::Ask,
+            question,
+            at_ns + 9_400_000_000,
+            unknown(),
+        );
         ask_for_it(run, Purpose::Ask, Consistency::Linearizable, at_ns + 9_600_000_000);
         Some(op)
     });
@@ -395,12 +467,19 @@ fn v12_absent_write_takes_effect_later() {
             series_code: "A24".into(),
             quantity: 1,
         };
-        let command = admin::LoggedCommand { command: Some(admin::logged_command::Command::PlaceOrder(place)) };
+        let command = admin::LoggedCommand {
+            command: Some(admin::logged_command::Command::PlaceOrder(place)),
+        };
         let last = run.log.iter().max_by_key(|entry| entry.log_index).unwrap();
         let log_index = last.log_index + 1;
         let term = last.term;
         let proposed_at_ms = last.proposed_at_ms;
-        run.log.push(admin::ExportLogResponse { log_index, term, proposed_at_ms, commands: vec![command] });
+        run.log.push(admin::ExportLogResponse {
+            log_index,
+            term,
+            proposed_at_ms,
+            commands: vec![command],
+        });
         Some(op)
     });
 }
@@ -445,7 +524,10 @@ fn v22_surge_with_low_goodput_or_no_shedding() {
     });
     // Goodput is an objective. Safety is inconclusive, because nothing was shed and the order of
     // shedding went untested.
-    assert_eq!((verdict.safety, verdict.objectives), (Some(Ruling::Inconclusive), Some(Objectives::Missed)));
+    assert_eq!(
+        (verdict.safety, verdict.objectives),
+        (Some(Ruling::Inconclusive), Some(Objectives::Missed))
+    );
 }
 
 #[test]
@@ -453,7 +535,9 @@ fn v11_logged_order_has_another_account() {
     flags(&["V11"], |run| {
         let wanted = answer(run, 500, is_placed).op;
         for record in &mut run.records {
-            if let Record::Invoke(Invoke { op, request: Request::PlaceOrder { account, .. }, .. }) = record
+            if let Record::Invoke(Invoke {
+                op, request: Request::PlaceOrder { account, .. }, ..
+            }) = record
                 && *op == wanted
             {
                 *account = "another-account".into();

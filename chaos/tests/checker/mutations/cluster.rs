@@ -20,7 +20,9 @@ fn v13_different_digest() {
 #[test]
 fn v13_records_do_not_match_digest() {
     flags(&["V13"], |run| {
-        let Some(Item::Header(header)) = &mut run.scans.get_mut(&1).unwrap()[0].item else { unreachable!() };
+        let Some(Item::Header(header)) = &mut run.scans.get_mut(&1).unwrap()[0].item else {
+            unreachable!()
+        };
         header.scanned_digest = "00ff".into();
         None
     });
@@ -61,7 +63,9 @@ fn v13_replica_without_digests_is_inconclusive() {
                 sample.digest = "".into();
             }
         }
-        let Some(Item::Header(header)) = &mut run.scans.get_mut(&2).unwrap()[0].item else { unreachable!() };
+        let Some(Item::Header(header)) = &mut run.scans.get_mut(&2).unwrap()[0].item else {
+            unreachable!()
+        };
         header.digest = String::new();
         header.scanned_digest = String::new();
     });
@@ -115,7 +119,12 @@ fn v16_log_term_goes_back() {
     run.log.iter_mut().find(|entry| entry.log_index == 100).unwrap().term = 0;
     let verdict = verdict_of(&run);
     let v16 = verdict.invariants.iter().find(|finding| finding.id == "V16").unwrap();
-    assert_eq!(v16.shown.iter().map(|shown| shown.log_index).collect::<Vec<_>>(), [Some(100)], "{}", summary(&verdict));
+    assert_eq!(
+        v16.shown.iter().map(|shown| shown.log_index).collect::<Vec<_>>(),
+        [Some(100)],
+        "{}",
+        summary(&verdict)
+    );
 }
 
 #[test]
@@ -137,7 +146,11 @@ fn v20_no_effective_fault_is_inconclusive() {
 #[test]
 fn v20_kill_all_must_hit_every_node() {
     cannot_confirm("V20", |run| {
-        run.facts.required_faults = vec![RequiredFault { kind: "kill-all".into(), at_least: 1, ..RequiredFault::default() }];
+        run.facts.required_faults = vec![RequiredFault {
+            kind: "kill-all".into(),
+            at_least: 1,
+            ..RequiredFault::default()
+        }];
         for record in &mut run.records {
             if let Record::Fault(event) = record {
                 event.kind = "kill-all".into();
@@ -185,7 +198,11 @@ fn graceful_stop_is_no_leader_kill() {
     });
     assert_eq!(verdict.leader_kills, 0);
     let pause = serde_json::to_value(verdict.write_pause_ms).unwrap();
-    assert_eq!(pause, serde_json::json!({"median": null, "max": null, "count": 0}), "an object, whatever was counted");
+    assert_eq!(
+        pause,
+        serde_json::json!({"median": null, "max": null, "count": 0}),
+        "an object, whatever was counted"
+    );
 }
 
 #[test]
@@ -199,7 +216,10 @@ fn orders_per_second_counts_only_the_traffic_phase() {
         }
     });
     let in_traffic = verdict.orders_per_s * verdict.traffic_s;
-    assert!(in_traffic < 0.7 * f64::from(u32::try_from(verdict.orders_issued).unwrap()), "{verdict:?}");
+    assert!(
+        in_traffic < 0.7 * f64::from(u32::try_from(verdict.orders_issued).unwrap()),
+        "{verdict:?}"
+    );
 }
 
 #[test]
@@ -265,7 +285,9 @@ fn v19_node_rejects_intact_data() {
 
 #[test]
 fn v19_outranks_a_guard_only_if_an_exit_proves_it() {
-    for (refuses, has_key, exit) in [(true, true, Exit::Violated), (false, true, Exit::Guarded), (true, false, Exit::Guarded)] {
+    for (refuses, has_key, exit) in
+        [(true, true, Exit::Violated), (false, true, Exit::Guarded), (true, false, Exit::Guarded)]
+    {
         let mut run = clean(SEED, ORDERS, PER_ROUND);
         if refuses {
             set_exit_code(&mut run, 21);
@@ -283,7 +305,11 @@ fn v19_outranks_a_guard_only_if_an_exit_proves_it() {
         assert_eq!((result.exit, folder.verdict().exists()), (exit, exit == Exit::Violated));
         if exit == Exit::Violated {
             assert_eq!(result.violated, ["V19"]);
-            assert_eq!(recheck(&folder).unwrap().findings().len(), 1, "a recheck checks nothing more");
+            assert_eq!(
+                recheck(&folder).unwrap().findings().len(),
+                1,
+                "a recheck checks nothing more"
+            );
         }
     }
 }
@@ -332,12 +358,16 @@ fn v19_corrupted_node_forgets_its_vote_or_log() {
 /// changes.
 fn takes_part(run: &mut Run, node: u16, forget: impl Fn(&mut StatusSample)) {
     let damaged_ns = run.records.iter().find_map(|record| match record {
-        Record::Fault(event) if event.node == node && event.stage == FaultStage::Effective => Some(event.at_ns),
+        Record::Fault(event) if event.node == node && event.stage == FaultStage::Effective => {
+            Some(event.at_ns)
+        }
         _ => None,
     });
     let damaged_ns = damaged_ns.expect("the node was corrupted");
     let before = run.records.iter().rev().find_map(|record| match record {
-        Record::Status(sample) if sample.node == node && sample.at_ns < damaged_ns => Some(sample.clone()),
+        Record::Status(sample) if sample.node == node && sample.at_ns < damaged_ns => {
+            Some(sample.clone())
+        }
         _ => None,
     });
     let mut sample = before.expect("it was sampled before");
@@ -353,8 +383,14 @@ fn v13_compares_scans_across_the_clusters_own_entries() {
     let scan_later = |run: &mut Run| {
         let last = run.log.iter().max_by_key(|entry| entry.log_index).unwrap().clone();
         let log_index = last.log_index + 1;
-        run.log.push(stampede_chaos::proto::admin::ExportLogResponse { log_index, commands: Vec::new(), ..last });
-        let Some(Item::Header(header)) = &mut run.scans.get_mut(&3).unwrap()[0].item else { panic!("it has a header") };
+        run.log.push(stampede_chaos::proto::admin::ExportLogResponse {
+            log_index,
+            commands: Vec::new(),
+            ..last
+        });
+        let Some(Item::Header(header)) = &mut run.scans.get_mut(&3).unwrap()[0].item else {
+            panic!("it has a header")
+        };
         header.applied_index = log_index;
     };
     let mut run = clean(SEED, ORDERS, PER_ROUND);

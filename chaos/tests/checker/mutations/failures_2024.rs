@@ -30,10 +30,16 @@ fn happens(wanted: FailureOf2024, alter: impl FnOnce(&mut Run)) {
     assert!(found.violations > 0 && !found.shown.is_empty(), "{found:?}: {}", summary(&verdict));
     assert_eq!(verdict.exit(), Exit::Violated);
     let junit = std::fs::read_to_string(run.junit()).unwrap();
-    let case = junit.split("<testcase ").find(|case| case.contains(&format!("name=\"{} ", wanted.name()))).unwrap();
+    let case = junit
+        .split("<testcase ")
+        .find(|case| case.contains(&format!("name=\"{} ", wanted.name())))
+        .unwrap();
     assert!(case.contains("<failure "), "{case}");
     let page = std::fs::read_to_string(run.report()).unwrap();
-    assert!(page.contains(&format!("id=\"violations-{}\"", wanted.name())), "the page says what happened");
+    assert!(
+        page.contains(&format!("id=\"violations-{}\"", wanted.name())),
+        "the page says what happened"
+    );
 }
 
 #[test]
@@ -42,7 +48,10 @@ fn clean_run_provokes_every_failure_and_holds() {
     assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
     for one in FailureOf2024::ALL {
         let found = failure(&verdict, one);
-        assert!(found.checked > 0 && found.violations == 0 && found.inconclusive.is_empty(), "{found:?}");
+        assert!(
+            found.checked > 0 && found.violations == 0 && found.inconclusive.is_empty(),
+            "{found:?}"
+        );
     }
 }
 
@@ -51,7 +60,9 @@ fn paid_but_no_quota_refund_lost() {
     happens(FailureOf2024::PaidButNoQuota, |run| {
         in_scans(run, |items| {
             let name = scanned_refund(items, v1::RefundReason::AlreadyPaid).payment.clone();
-            items.retain(|item| !matches!(&item.item, Some(Item::Refund(refund)) if refund.payment == name));
+            items.retain(
+                |item| !matches!(&item.item, Some(Item::Refund(refund)) if refund.payment == name),
+            );
         });
     });
 }
@@ -68,7 +79,9 @@ fn burned_stamp_retry_gets_another_serial() {
     happens(FailureOf2024::BurnedStamp, |run| {
         let repeated = answer(run, 10, is_repeated_stamp);
         let op = repeated.op;
-        let WriteAnswer::Stamped { number, .. } = &mut written(repeated).answer else { unreachable!() };
+        let WriteAnswer::Stamped { number, .. } = &mut written(repeated).answer else {
+            unreachable!()
+        };
         *number += 1;
         let request = request_of(run, op);
         lose_the_first_answer(run, &request);
@@ -88,17 +101,23 @@ fn lose_the_first_answer(run: &mut Run, request: &Request) {
 fn paid_but_no_quota_unacknowledged_payment_lost() {
     happens(FailureOf2024::PaidButNoQuota, |run| {
         let payments = run.records.iter().filter_map(|record| match record {
-            Record::Invoke(Invoke { request: Request::RecordPayment { payment, .. }, .. }) => Some(payment.clone()),
+            Record::Invoke(Invoke { request: Request::RecordPayment { payment, .. }, .. }) => {
+                Some(payment.clone())
+            }
             _ => None,
         });
         let reported: Vec<PaymentName> = payments.collect();
-        let once = reported.iter().filter(|name| reported.iter().filter(|other| other == name).count() == 1).nth(300).unwrap();
+        let once = reported
+            .iter()
+            .filter(|name| reported.iter().filter(|other| other == name).count() == 1)
+            .nth(300)
+            .unwrap();
         let calls = run.records.iter().find_map(|record| match record {
-            Record::Invoke(Invoke { request: request @ Request::RecordPayment { payment, .. }, purpose, .. })
-                if payment == once && *purpose != Purpose::Forged =>
-            {
-                Some(request.clone())
-            }
+            Record::Invoke(Invoke {
+                request: request @ Request::RecordPayment { payment, .. },
+                purpose,
+                ..
+            }) if payment == once && *purpose != Purpose::Forged => Some(request.clone()),
             _ => None,
         });
         lose_the_first_answer(run, &calls.unwrap());
@@ -126,7 +145,9 @@ fn burned_stamp_lost_call_used_a_serial() {
         // The retry gets the next serial, and the replicas hold that one.
         let repeated = answer(run, 10, is_repeated_stamp);
         let op = repeated.op;
-        let WriteAnswer::Stamped { number, .. } = &mut written(repeated).answer else { unreachable!() };
+        let WriteAnswer::Stamped { number, .. } = &mut written(repeated).answer else {
+            unreachable!()
+        };
         *number += 1;
         let request = request_of(run, op);
         lose_the_first_answer(run, &request);
@@ -168,7 +189,9 @@ fn unreachable_no_write_within_the_bound() {
 fn unknown_refund_page_omits_the_oldest() {
     happens(FailureOf2024::Unknown, |run| {
         let answer = answer(run, 5, is_page);
-        let Outcome::Read(Read { answer: ReadAnswer::RefundsDue { refunds, .. }, .. }) = &mut answer.outcome else {
+        let Outcome::Read(Read { answer: ReadAnswer::RefundsDue { refunds, .. }, .. }) =
+            &mut answer.outcome
+        else {
             unreachable!()
         };
         refunds.remove(0);
@@ -177,17 +200,28 @@ fn unknown_refund_page_omits_the_oldest() {
 
 #[test]
 fn provoked_but_unreached_failure_is_inconclusive() {
-    let shape = Shape { orders: 600, per_round: 12, capacity: 1_000_000, plain_percent: 100, audit_rounds: 15 };
+    let shape = Shape {
+        orders: 600,
+        per_round: 12,
+        capacity: 1_000_000,
+        plain_percent: 100,
+        audit_rounds: 15,
+    };
     let folder = tempfile::tempdir().unwrap();
     let run = write_clean(SEED, shape, &folder.path().join("run"));
     // The state, and whether the JUnit file reports an error.
     let burned = || {
         let state = failure(&recheck(&run).unwrap(), FailureOf2024::BurnedStamp).state();
         let junit = std::fs::read_to_string(run.junit()).unwrap();
-        let case = junit.split("<testcase ").find(|case| case.contains("name=\"burned-stamp ")).unwrap();
+        let case =
+            junit.split("<testcase ").find(|case| case.contains("name=\"burned-stamp ")).unwrap();
         (state, case.contains("<error "))
     };
-    assert_eq!(burned(), ("not tried".to_owned(), false), "the run has no stamps, and the scenario expects none");
+    assert_eq!(
+        burned(),
+        ("not tried".to_owned(), false),
+        "the run has no stamps, and the scenario expects none"
+    );
     let mut facts = RunFacts::read(&run).unwrap();
     facts.provoked.push(FailureOf2024::BurnedStamp.name().to_owned());
     facts.write(&run).unwrap();

@@ -5,10 +5,9 @@ use super::*;
 #[test]
 fn missing_call_record_is_inconclusive() {
     cannot_confirm("V20", |run| {
-        let at = run
-            .records
-            .iter()
-            .position(|record| matches!(record, Record::Invoke(Invoke { request: Request::GetOrder { .. }, .. })));
+        let at = run.records.iter().position(|record| {
+            matches!(record, Record::Invoke(Invoke { request: Request::GetOrder { .. }, .. }))
+        });
         run.records.remove(at.unwrap());
     });
 }
@@ -88,7 +87,9 @@ fn write_without_call_record_is_inconclusive() {
 fn issued_order_without_its_first_call_is_inconclusive() {
     cannot_confirm("V3", |run| {
         let issue = answer(run, 400, is_issue).op;
-        let Request::RecordPayment { order: wanted, .. } = request_of(run, issue) else { unreachable!() };
+        let Request::RecordPayment { order: wanted, .. } = request_of(run, issue) else {
+            unreachable!()
+        };
         run.records.retain(|record| {
             !matches!(record, Record::Invoke(Invoke { request: Request::PlaceOrder { order, .. }, .. }) if *order == wanted)
         });
@@ -103,7 +104,12 @@ fn every_prefix_of_a_clean_history_is_inconclusive() {
         for cut in (0..length - 1).step_by(length / cuts).rev() {
             run.records.truncate(cut);
             let verdict = verdict_of(&run);
-            assert_eq!(verdict.exit(), Exit::Inconclusive, "{orders} orders, cut at {cut}: {}", summary(&verdict));
+            assert_eq!(
+                verdict.exit(),
+                Exit::Inconclusive,
+                "{orders} orders, cut at {cut}: {}",
+                summary(&verdict)
+            );
         }
     }
 }
@@ -115,7 +121,8 @@ fn replica_scanned_too_early_is_inconclusive() {
         items.truncate(1);
         let Some(Item::Header(header)) = &mut items[0].item else { unreachable!() };
         let totals = Some(stampede_chaos::proto::admin::Totals::default());
-        *header = stampede_chaos::proto::admin::ScanHeader { node_id: 3, totals, ..Default::default() };
+        *header =
+            stampede_chaos::proto::admin::ScanHeader { node_id: 3, totals, ..Default::default() };
     });
 }
 
@@ -126,7 +133,10 @@ fn log_exported_too_early_is_inconclusive() {
     let verdict = verdict_of(&run);
     assert_eq!(verdict.exit(), Exit::Inconclusive, "{}", summary(&verdict));
     let v11 = verdict.invariants.iter().find(|finding| finding.id == "V11").unwrap();
-    for why in ["responses name a position outside the exported log", "reads have an index beyond the exported log"] {
+    for why in [
+        "responses name a position outside the exported log",
+        "reads have an index beyond the exported log",
+    ] {
         assert!(v11.inconclusive.iter().any(|message| message.contains(why)), "{why}: {v11:?}");
     }
 }

@@ -18,7 +18,11 @@ pub(super) fn assert_violates(verdict: &Verdict, expected: &[(&str, &str)]) {
     assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Violated, "{}", summary(verdict));
     for (id, words) in expected {
         let finding = verdict.invariants.iter().find(|finding| finding.id == *id).unwrap();
-        assert!(finding.shown.iter().any(|shown| shown.text.contains(words)), "{id}, {words}: {}", summary(verdict));
+        assert!(
+            finding.shown.iter().any(|shown| shown.text.contains(words)),
+            "{id}, {words}: {}",
+            summary(verdict)
+        );
     }
 }
 
@@ -35,7 +39,9 @@ pub(super) fn in_records(run: &mut Run, case: u8, alter: impl Fn(&mut Item)) {
         | Item::Refund(v1::Refund { order_id, .. }) => *order_id == wanted,
         _ => false,
     };
-    in_scans(run, |items| items.iter_mut().filter_map(|item| item.item.as_mut()).filter(is_wanted).for_each(&alter));
+    in_scans(run, |items| {
+        items.iter_mut().filter_map(|item| item.item.as_mut()).filter(is_wanted).for_each(&alter)
+    });
 }
 
 pub(super) fn in_payment(run: &mut Run, case: u8, alter: impl Fn(&mut v1::Payment)) {
@@ -53,13 +59,22 @@ fn is_repeated_reversal(outcome: &Outcome) -> bool {
 #[test]
 fn run_with_every_incident_holds() {
     let verdict = altered(Reconciled::Twice, |_| {});
-    assert_eq!((verdict.exit(), verdict.payments_recovered), (Exit::Held, Some(1)), "{}", summary(&verdict));
+    assert_eq!(
+        (verdict.exit(), verdict.payments_recovered),
+        (Exit::Held, Some(1)),
+        "{}",
+        summary(&verdict)
+    );
 }
 
 #[test]
 fn v5_reversal_leaves_stamps_valid() {
     violates(
-        &[("V5", "pay for 1 unused stamps, but 0 are void"), ("V1", "revoked differs"), ("V4", "its orders sum to")],
+        &[
+            ("V5", "pay for 1 unused stamps, but 0 are void"),
+            ("V1", "revoked differs"),
+            ("V4", "its orders sum to"),
+        ],
         |run| {
             in_records(run, PARTLY_REFUNDED, |item| {
                 if let Item::Order(order) = item {
@@ -72,20 +87,27 @@ fn v5_reversal_leaves_stamps_valid() {
 
 #[test]
 fn v5_refund_is_still_owed_after_its_chargeback() {
-    violates(&[("V5", "10000 went back while its refund was due"), ("V6", "its records sum to")], |run| {
-        in_records(run, REFUND_CHARGED_BACK, |item| {
-            if let Item::Refund(refund) = item {
-                refund.amount_idr = PRICE_IDR;
-                refund.returned_idr = 0;
-            }
-        });
-    });
+    violates(
+        &[("V5", "10000 went back while its refund was due"), ("V6", "its records sum to")],
+        |run| {
+            in_records(run, REFUND_CHARGED_BACK, |item| {
+                if let Item::Refund(refund) = item {
+                    refund.amount_idr = PRICE_IDR;
+                    refund.returned_idr = 0;
+                }
+            });
+        },
+    );
 }
 
 #[test]
 fn v5_v7_fee_counted_as_price() {
     violates(
-        &[("V5", "without its fee it is 34440"), ("V7", "charged with a fee of 4440"), ("V6", "its records sum to")],
+        &[
+            ("V5", "without its fee it is 34440"),
+            ("V7", "charged with a fee of 4440"),
+            ("V6", "its records sum to"),
+        ],
         |run| {
             in_payment(run, WITH_FEE, |payment| payment.fee_idr = 0);
         },
@@ -94,7 +116,9 @@ fn v5_v7_fee_counted_as_price() {
 
 #[test]
 fn v5_loss_is_not_reported() {
-    violates(&[("V5", "but the loss is 0")], |run| in_payment(run, CHARGED_BACK, |payment| payment.lost_idr = 0));
+    violates(&[("V5", "but the loss is 0")], |run| {
+        in_payment(run, CHARGED_BACK, |payment| payment.lost_idr = 0)
+    });
 }
 
 #[test]
@@ -110,22 +134,34 @@ fn v5_seller_keeps_a_part() {
 
 #[test]
 fn v1_v7_acknowledged_reversal_is_lost() {
-    violates(&[("V1", "reversal r-1 of payment incident-3 is missing"), ("V7", "at the gateway, but has []")], |run| {
-        in_payment(run, CHARGED_BACK, |payment| payment.reversals.clear());
-    });
+    violates(
+        &[
+            ("V1", "reversal r-1 of payment incident-3 is missing"),
+            ("V7", "at the gateway, but has []"),
+        ],
+        |run| {
+            in_payment(run, CHARGED_BACK, |payment| payment.reversals.clear());
+        },
+    );
 }
 
 #[test]
 fn v7_reversal_that_the_gateway_never_made() {
     violates(&[("V7", "had the reversals [] at the gateway")], |run| {
-        run.records
-            .retain(|record| !matches!(record, Record::Provider(ProviderEvent { step: ProviderStep::Returned { .. }, .. })));
+        run.records.retain(|record| {
+            !matches!(
+                record,
+                Record::Provider(ProviderEvent { step: ProviderStep::Returned { .. }, .. })
+            )
+        });
     });
 }
 
 #[test]
 fn v1_alias_is_lost() {
-    violates(&[("V1", "aliases differs")], |run| in_payment(run, WITH_FEE, |payment| payment.aliases.clear()));
+    violates(&[("V1", "aliases differs")], |run| {
+        in_payment(run, WITH_FEE, |payment| payment.aliases.clear())
+    });
 }
 
 #[test]
@@ -145,11 +181,9 @@ fn v7_wrong_amount_survives_its_correction() {
 #[test]
 fn v6_loss_is_missing_from_the_totals() {
     violates(&[("V6", "received + lost does not equal")], |run| {
-        let last = run
-            .records
-            .iter_mut()
-            .rev()
-            .find_map(|record| if let Record::Status(sample) = record { sample.totals.as_mut() } else { None });
+        let last = run.records.iter_mut().rev().find_map(|record| {
+            if let Record::Status(sample) = record { sample.totals.as_mut() } else { None }
+        });
         last.unwrap().lost_idr = 0;
     });
 }
@@ -168,7 +202,9 @@ fn v11_revoked_stamp_verifies_as_valid() {
     violates(&[("V11", "but was reported as SerialIssued")], |run| {
         let is_revoked = |outcome: &Outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::SerialVoided { order: id, .. }, .. }) if *id == order(PARTLY_REFUNDED));
         let Outcome::Read(read) = &mut answer(run, 0, is_revoked).outcome else { unreachable!() };
-        let ReadAnswer::SerialVoided { order, issued_at_ms, .. } = read.answer else { unreachable!() };
+        let ReadAnswer::SerialVoided { order, issued_at_ms, .. } = read.answer else {
+            unreachable!()
+        };
         read.answer = ReadAnswer::SerialIssued { order, issued_at_ms };
     });
 }
@@ -185,13 +221,22 @@ fn v21_watcher_misses_a_reversal() {
 #[test]
 fn v25_reconciliation_is_skipped() {
     let verdict = altered(Reconciled::Never, |_| {});
-    assert_violates(&verdict, &[("V25", "incident-7 of 30000 was charged, but its buyer has neither stamps nor a refund")]);
+    assert_violates(
+        &verdict,
+        &[(
+            "V25",
+            "incident-7 of 30000 was charged, but its buyer has neither stamps nor a refund",
+        )],
+    );
     assert_eq!(verdict.payments_recovered, Some(0));
 }
 
 #[test]
 fn v25_second_reconciliation_writes() {
-    assert_violates(&altered(Reconciled::TwiceWithRepeat, |_| {}), &[("V25", "a repeated reconciliation wrote to the log")]);
+    assert_violates(
+        &altered(Reconciled::TwiceWithRepeat, |_| {}),
+        &[("V25", "a repeated reconciliation wrote to the log")],
+    );
 }
 
 #[test]

@@ -13,7 +13,9 @@ fn v1_acknowledged_order_lost_everywhere() {
         let first = serials(answer).first_number;
         for scan in run.scans.values_mut() {
             scan.retain(|item| match &item.item {
-                Some(Item::Order(order)) => order.serials.as_ref().is_none_or(|serials| serials.first_number != first),
+                Some(Item::Order(order)) => {
+                    order.serials.as_ref().is_none_or(|serials| serials.first_number != first)
+                }
                 _ => true,
             });
         }
@@ -24,12 +26,20 @@ fn v1_acknowledged_order_lost_everywhere() {
 /// Unlike a small run, this one is checked in several groups of shards.
 #[test]
 fn mutations_are_found_among_200_000_calls() {
-    let shape = Shape { orders: 68_000, per_round: 32, capacity: 10_000_000, plain_percent: 84, audit_rounds: 2_000 };
+    let shape = Shape {
+        orders: 68_000,
+        per_round: 32,
+        capacity: 10_000_000,
+        plain_percent: 84,
+        audit_rounds: 2_000,
+    };
     let mut run = clean_of(SEED, shape);
-    let [mut deleted, mut one, mut other] = [8_000, 16_000, 24_000].map(|nth| answer(&mut run, nth, is_issue).clone());
+    let [mut deleted, mut one, mut other] =
+        [8_000, 16_000, 24_000].map(|nth| answer(&mut run, nth, is_issue).clone());
     let first = serials(&mut deleted).first_number;
-    let is_deleted =
-        |order: &stampede_chaos::proto::v1::Order| order.serials.as_ref().is_some_and(|its| its.first_number == first);
+    let is_deleted = |order: &stampede_chaos::proto::v1::Order| {
+        order.serials.as_ref().is_some_and(|its| its.first_number == first)
+    };
     in_scans(&mut run, |items| {
         items.retain(|item| !matches!(&item.item, Some(Item::Order(order)) if is_deleted(order)));
         items.push(items[10_000].clone());
@@ -42,9 +52,20 @@ fn mutations_are_found_among_200_000_calls() {
 
     let verdict = verdict_of(&run);
     assert!(verdict.calls.total > 200_000, "{}", verdict.calls.total);
-    let shown = |id| verdict.invariants.iter().filter(move |finding| finding.id == id).flat_map(|finding| &finding.shown);
+    let shown = |id| {
+        verdict
+            .invariants
+            .iter()
+            .filter(move |finding| finding.id == id)
+            .flat_map(|finding| &finding.shown)
+    };
     for (id, guilty) in [("V1", deleted.op), ("V11", one.op), ("V11", other.op), ("V3", altered)] {
-        assert!(shown(id).any(|shown| shown.ops.contains(&guilty.0)), "{id}, {}: {}", guilty.0, summary(&verdict));
+        assert!(
+            shown(id).any(|shown| shown.ops.contains(&guilty.0)),
+            "{id}, {}: {}",
+            guilty.0,
+            summary(&verdict)
+        );
     }
     assert!(shown("V5").any(|shown| shown.text.contains("twice")), "{}", summary(&verdict));
 }
@@ -52,7 +73,10 @@ fn mutations_are_found_among_200_000_calls() {
 #[test]
 fn v1_v13_acknowledged_order_lost_on_one_replica() {
     flags(&["V1", "V13"], |run| {
-        run.scans.get_mut(&3).unwrap().retain(|item| !matches!(&item.item, Some(Item::Order(order)) if order.quantity == 3));
+        run.scans
+            .get_mut(&3)
+            .unwrap()
+            .retain(|item| !matches!(&item.item, Some(Item::Order(order)) if order.quantity == 3));
         None
     });
 }
@@ -70,12 +94,14 @@ fn v2_serial_for_two_orders() {
 #[test]
 fn v2_duplicate_serial_in_a_late_response() {
     flags(&["V2"], |run| {
-        let at_ns = run
-            .records
-            .iter()
-            .filter_map(|record| if let Record::Return(answer) = record { Some(answer.at_ns) } else { None })
-            .max()
-            .unwrap();
+        let at_ns =
+            run.records
+                .iter()
+                .filter_map(|record| {
+                    if let Record::Return(answer) = record { Some(answer.at_ns) } else { None }
+                })
+                .max()
+                .unwrap();
         let mut late = answer(run, 10, is_issue).clone();
         let other = answer(run, 400, is_issue);
         late.op = other.op;
@@ -101,7 +127,8 @@ fn v3_wrong_printed_code() {
 fn batch_without_codes(orders: u32) -> Run {
     let mut run = clean(SEED, orders, 24);
     for record in &mut run.records {
-        if let Record::Invoke(Invoke { batch, request: Request::RecordPayment { .. }, .. }) = record {
+        if let Record::Invoke(Invoke { batch, request: Request::RecordPayment { .. }, .. }) = record
+        {
             *batch = 1;
         }
     }
@@ -118,8 +145,12 @@ fn v3_v8_v17_batch_may_omit_codes_only_beyond_its_budget() {
     let verdict = verdict_of(&batch_without_codes(12_000));
     assert_eq!(verdict.exit(), Exit::Held, "{}", summary(&verdict));
     let verdict = verdict_of(&batch_without_codes(3_000));
-    let broken: Vec<&str> =
-        verdict.invariants.iter().filter(|finding| finding.violations > 0).map(|finding| finding.id.as_str()).collect();
+    let broken: Vec<&str> = verdict
+        .invariants
+        .iter()
+        .filter(|finding| finding.violations > 0)
+        .map(|finding| finding.id.as_str())
+        .collect();
     assert_eq!(broken, ["V3"], "{}", summary(&verdict));
 }
 
@@ -162,7 +193,8 @@ fn v4_series_counts_one_stamp_too_many() {
 fn v5_payment_both_issued_and_refunded() {
     flags(&["V5", "V8", "V17"], |run| {
         let answer = answer(run, 30, is_repeated_issue);
-        written(answer).answer = WriteAnswer::Recorded { outcome: PaymentOutcome::AlreadyPaid, serials: None };
+        written(answer).answer =
+            WriteAnswer::Recorded { outcome: PaymentOutcome::AlreadyPaid, serials: None };
         Some(answer.op)
     });
 }
@@ -253,7 +285,9 @@ fn v1_each_kind_of_record_is_compared_with_the_log() {
     ];
     for change in changes {
         flags(&["V1"], |run| {
-            in_scans(run, |items| assert!(items.iter_mut().filter_map(|item| item.item.as_mut()).any(change)));
+            in_scans(run, |items| {
+                assert!(items.iter_mut().filter_map(|item| item.item.as_mut()).any(change))
+            });
             None
         });
     }
@@ -293,7 +327,10 @@ fn v1_unacknowledged_payment_lost() {
         let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
         for record in &mut run.records {
             if let Record::Return(answer) = record
-                && matches!(&answer.outcome, Outcome::Written(Written { receipt: Receipt { .. }, .. }))
+                && matches!(
+                    &answer.outcome,
+                    Outcome::Written(Written { receipt: Receipt { .. }, .. })
+                )
                 && answer.op == op
             {
                 answer.outcome = unknown();
@@ -301,7 +338,9 @@ fn v1_unacknowledged_payment_lost() {
         }
         in_scans(run, |items| {
             items.retain(|item| match &item.item {
-                Some(Item::Payment(kept)) => kept.name.as_ref().unwrap().payment_id != *payment.payment_id,
+                Some(Item::Payment(kept)) => {
+                    kept.name.as_ref().unwrap().payment_id != *payment.payment_id
+                }
                 _ => true,
             });
         });
@@ -313,11 +352,16 @@ fn v1_unacknowledged_payment_lost() {
 fn v3_v9_order_that_no_client_placed() {
     flags(&["V9", "V3"], |run| {
         let issue = answer(run, 400, is_issue).op;
-        let Request::RecordPayment { order: wanted, .. } = request_of(run, issue) else { unreachable!() };
-        let placed = |record: &Record| match record {
-            Record::Invoke(Invoke { op, request: Request::PlaceOrder { order, .. }, .. }) if *order == wanted => Some(*op),
-            _ => None,
+        let Request::RecordPayment { order: wanted, .. } = request_of(run, issue) else {
+            unreachable!()
         };
+        let placed =
+            |record: &Record| match record {
+                Record::Invoke(Invoke {
+                    op, request: Request::PlaceOrder { order, .. }, ..
+                }) if *order == wanted => Some(*op),
+                _ => None,
+            };
         let ops: Vec<OpId> = run.records.iter().filter_map(placed).collect();
         run.records.retain(|record| match record {
             Record::Invoke(invoke) => !ops.contains(&invoke.op),
@@ -336,7 +380,8 @@ fn v5_scanned_issued_order_with_refund_due() {
                 Some(Item::Payment(payment)) if payment.outcome == 1 => Some(payment),
                 _ => None,
             });
-            payment.unwrap().outcome = stampede_chaos::proto::v1::PaymentOutcome::RefundDueAlreadyPaid.into();
+            payment.unwrap().outcome =
+                stampede_chaos::proto::v1::PaymentOutcome::RefundDueAlreadyPaid.into();
         });
         None
     });
@@ -354,7 +399,11 @@ fn v5_duplicate_key_in_a_scan() {
     for is_wanted in kinds {
         flags(&["V5"], |run| {
             in_scans(run, |items| {
-                let again = items.iter().find(|item| item.item.as_ref().is_some_and(is_wanted)).unwrap().clone();
+                let again = items
+                    .iter()
+                    .find(|item| item.item.as_ref().is_some_and(is_wanted))
+                    .unwrap()
+                    .clone();
                 items.push(again);
             });
             None
@@ -369,7 +418,9 @@ fn v7_accepted_charge_missing_from_the_ledger() {
         let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
         in_scans(run, |items| {
             items.retain(|item| match &item.item {
-                Some(Item::Payment(kept)) => kept.name.as_ref().unwrap().payment_id != *payment.payment_id,
+                Some(Item::Payment(kept)) => {
+                    kept.name.as_ref().unwrap().payment_id != *payment.payment_id
+                }
                 _ => true,
             });
         });
@@ -392,7 +443,12 @@ fn v7_charge_with_refused_notification() {
         let answer = answer(run, 600, is_issue);
         let op = answer.op;
         let place = Some(written(answer).receipt.place);
-        answer.outcome = Outcome::Refused { reason: "PAYMENT_ID_REUSED".into(), field: "".into(), place, term: 1 };
+        answer.outcome = Outcome::Refused {
+            reason: "PAYMENT_ID_REUSED".into(),
+            field: "".into(),
+            place,
+            term: 1,
+        };
         let Request::RecordPayment { payment, .. } = request_of(run, op) else { unreachable!() };
         in_scans(run, |items| items.retain(|item| !is_payment(item, &payment)));
         Some(op)
@@ -415,16 +471,25 @@ fn v7_payment_differs_from_its_charge() {
 fn v7_payment_without_charge() {
     flags(&["V7"], |run| {
         let payment = charged(run, 500).payment.clone();
-        run.records.retain(|record| !matches!(record, Record::Provider(event) if event.payment == payment));
+        run.records.retain(
+            |record| !matches!(record, Record::Provider(event) if event.payment == payment),
+        );
         None
     });
 }
 
 /// A payment for which the provider recorded only a charge and its notifications.
 fn unrefunded_payment(run: &Run) -> PaymentName {
-    let books =
-        || run.records.iter().filter_map(|record| if let Record::Provider(event) = record { Some(event) } else { None });
-    let is_paid_back = |name| books().any(|event| event.payment == name && matches!(event.step, ProviderStep::PaidOut { .. }));
+    let books = || {
+        run.records.iter().filter_map(|record| {
+            if let Record::Provider(event) = record { Some(event) } else { None }
+        })
+    };
+    let is_paid_back = |name| {
+        books().any(|event| {
+            event.payment == name && matches!(event.step, ProviderStep::PaidOut { .. })
+        })
+    };
     books().map(|event| &event.payment).find(|name| !is_paid_back((*name).clone())).unwrap().clone()
 }
 
@@ -442,7 +507,9 @@ fn v7_notification_without_charge_is_inconclusive() {
 fn v7_unanswered_notification_without_charge_is_inconclusive() {
     cannot_confirm("V7", |run| {
         let payment = unrefunded_payment(run);
-        let is_lost = |step: &ProviderStep| matches!(step, ProviderStep::ChargeAccepted | ProviderStep::NoticeAnswered { .. });
+        let is_lost = |step: &ProviderStep| {
+            matches!(step, ProviderStep::ChargeAccepted | ProviderStep::NoticeAnswered { .. })
+        };
         run.records
             .retain(|record| !matches!(record, Record::Provider(event) if event.payment == payment && is_lost(&event.step)));
     });
@@ -469,11 +536,15 @@ fn v18_clock_jump_expires_orders_early() {
     flags(&["V18"], |run| {
         // Replace the first payment after an entry of new orders, while all of them still await
         // payment.
-        let is_order = |command: &admin::LoggedCommand| matches!(command.command, Some(Logged::PlaceOrder(_)));
-        let has_orders = |entry: &admin::ExportLogResponse| entry.commands.len() > 1 && entry.commands.iter().all(is_order);
+        let is_order =
+            |command: &admin::LoggedCommand| matches!(command.command, Some(Logged::PlaceOrder(_)));
+        let has_orders = |entry: &admin::ExportLogResponse| {
+            entry.commands.len() > 1 && entry.commands.iter().all(is_order)
+        };
         let at = run.log.iter().position(has_orders).unwrap() + 1;
         run.log[at].proposed_at_ms += 3_600_000;
-        run.log[at].commands[0].command = Some(Logged::ExpireOrders(admin::ExpireOrders { limit: 1_000 }));
+        run.log[at].commands[0].command =
+            Some(Logged::ExpireOrders(admin::ExpireOrders { limit: 1_000 }));
         None
     });
 }
@@ -486,7 +557,12 @@ fn v18_overdue_order_keeps_its_stamps() {
     let last = run.log.iter().max_by_key(|entry| entry.log_index).unwrap().clone();
     let log_index = last.log_index + 1;
     let proposed_at_ms = last.proposed_at_ms + LATER_MS;
-    run.log.push(admin::ExportLogResponse { log_index, proposed_at_ms, commands: Vec::new(), ..last });
+    run.log.push(admin::ExportLogResponse {
+        log_index,
+        proposed_at_ms,
+        commands: Vec::new(),
+        ..last
+    });
     in_scans(&mut run, |items| {
         let Some(Item::Header(header)) = &mut items[0].item else { unreachable!() };
         header.applied_index = log_index;
@@ -498,8 +574,12 @@ fn v18_overdue_order_keeps_its_stamps() {
         }
     }
     let verdict = verdict_of(&run);
-    let broken: Vec<&str> =
-        verdict.invariants.iter().filter(|finding| finding.violations > 0).map(|finding| finding.id.as_str()).collect();
+    let broken: Vec<&str> = verdict
+        .invariants
+        .iter()
+        .filter(|finding| finding.violations > 0)
+        .map(|finding| finding.id.as_str())
+        .collect();
     assert_eq!(broken, ["V18"], "{}", summary(&verdict));
 }
 

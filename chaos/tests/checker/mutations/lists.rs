@@ -23,8 +23,7 @@ fn v11_list_shows_an_outdated_order() {
 #[test]
 fn v11_pages_have_different_indexes() {
     flags(&["V11"], |run| {
-        let is_second =
-            |request: &Request| matches!(request, Request::ListOrders(list) if list.as_of.is_some_and(|index| index > 10));
+        let is_second = |request: &Request| matches!(request, Request::ListOrders(list) if list.as_of.is_some_and(|index| index > 10));
         let second = run.records.iter().find_map(|record| match record {
             Record::Invoke(invoke) if is_second(&invoke.request) => Some(invoke.op),
             _ => None,
@@ -40,7 +39,9 @@ fn v11_pages_have_different_indexes() {
 fn v11_list_omits_a_payment() {
     flags(&["V11"], |run| {
         let answer = answer(run, 3, is_list_of_payments);
-        let Outcome::Read(Read { answer: ReadAnswer::Payments { payments, .. }, .. }) = &mut answer.outcome else {
+        let Outcome::Read(Read { answer: ReadAnswer::Payments { payments, .. }, .. }) =
+            &mut answer.outcome
+        else {
             unreachable!()
         };
         payments.remove(0);

@@ -6,7 +6,11 @@ use super::*;
 use crate::fixtures::live::{FIRST_INDEX, live};
 
 fn earlier_run() -> EarlierRun {
-    let retried = vec![Retried { request: "payment p".into(), first: "at 4.0".into(), again: "at 4.0".into() }];
+    let retried = vec![Retried {
+        request: "payment p".into(),
+        first: "at 4.0".into(),
+        again: "at 4.0".into(),
+    }];
     EarlierRun { drill_id: 7, registered: "ab".into(), found: "ab".into(), retried }
 }
 
@@ -25,7 +29,11 @@ fn check(earlier: Option<&[EarlierRun]>, alter: impl FnOnce(&mut Run)) -> (Verdi
 fn assert_violated(verdict: &Verdict, id: &str, text: &str) {
     assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Violated, "{}", summary(verdict));
     let finding = verdict.invariants.iter().find(|finding| finding.id == id).unwrap();
-    assert!(finding.shown.iter().any(|shown| shown.text.contains(text)), "{id} lacks {text:?}: {}", summary(verdict));
+    assert!(
+        finding.shown.iter().any(|shown| shown.text.contains(text)),
+        "{id} lacks {text:?}: {}",
+        summary(verdict)
+    );
 }
 
 fn violates(id: &str, text: &str, alter: impl FnOnce(&mut Run)) {
@@ -42,7 +50,9 @@ fn later_real_totals(run: &mut Run, alter: impl Fn(u16, &mut LedgerTotals)) {
     let middle = FIRST_INDEX.midpoint(last_index(run));
     for record in &mut run.records {
         match record {
-            Record::RealTotals(sample) if sample.log_index > middle => alter(sample.node, &mut sample.totals),
+            Record::RealTotals(sample) if sample.log_index > middle => {
+                alter(sample.node, &mut sample.totals)
+            }
             _ => {}
         }
     }
@@ -50,17 +60,24 @@ fn later_real_totals(run: &mut Run, alter: impl Fn(u16, &mut LedgerTotals)) {
 
 #[test]
 fn clean_live_drill_holds_and_names_its_narrowed_checks() {
-    let narrowed = |verdict: &Verdict| verdict.narrowed.iter().map(|it| it.checks.last().unwrap().clone()).collect::<Vec<_>>();
+    let narrowed = |verdict: &Verdict| {
+        verdict.narrowed.iter().map(|it| it.checks.last().unwrap().clone()).collect::<Vec<_>>()
+    };
     let (first, report) = check(Some(&[]), |_| ());
     assert_eq!((first.exit(), first.drill_id), (Exit::Held, Some(1 << 40)), "{}", summary(&first));
     assert_eq!(narrowed(&first), ["V21", "V13", "V16", "V19", "V26", "V27"]);
-    assert!(first.narrowed.iter().all(|it| report.contains(&it.why)), "the report gives every reason");
+    assert!(
+        first.narrowed.iter().all(|it| report.contains(&it.why)),
+        "the report gives every reason"
+    );
 
     let (second, _) = check(Some(&[earlier_run()]), |_| ());
     assert_eq!(second.exit(), Exit::Held, "{}", summary(&second));
     assert_eq!(narrowed(&second), ["V21", "V13", "V16", "V19", "V26"]);
     let local = verdict_of(&clean(SEED, ORDERS, PER_ROUND));
-    let checked = |verdict: &Verdict| verdict.invariants[..12].iter().map(|finding| finding.checked).collect::<Vec<_>>();
+    let checked = |verdict: &Verdict| {
+        verdict.invariants[..12].iter().map(|finding| finding.checked).collect::<Vec<_>>()
+    };
     assert_eq!(checked(&second), checked(&local), "V1 to V12 examine as much as in a local run");
     assert_eq!((local.narrowed, local.drill_id), (Vec::new(), None));
 }
@@ -69,7 +86,9 @@ fn clean_live_drill_holds_and_names_its_narrowed_checks() {
 fn v1_order_missing_from_the_earliest_scan() {
     violates("V1", "is missing", |run| {
         let items = run.scans.get_mut(&1).unwrap();
-        items.remove(items.iter().position(|item| matches!(item.item, Some(Item::Order(_)))).unwrap());
+        items.remove(
+            items.iter().position(|item| matches!(item.item, Some(Item::Order(_)))).unwrap(),
+        );
     });
 }
 
@@ -85,7 +104,9 @@ fn v11_write_went_to_another_ledger() {
 #[test]
 fn v13_scans_at_different_indexes_differ() {
     violates("V13", "hold different records", |run| {
-        let Some(Item::Header(header)) = &mut run.scans.get_mut(&3).unwrap()[0].item else { panic!("it has a header") };
+        let Some(Item::Header(header)) = &mut run.scans.get_mut(&3).unwrap()[0].item else {
+            panic!("it has a header")
+        };
         header.scanned_digest = "other".into();
     });
 }
@@ -96,7 +117,9 @@ fn v16_applied_index_goes_back_only_in_a_newer_process() {
         move |run: &mut Run| {
             let is_sample = |record: &Record| matches!(record, Record::Status(_));
             let at = run.records.iter().position(is_sample).unwrap();
-            let Record::Status(mut sample) = run.records[at].clone() else { unreachable!("it was found above") };
+            let Record::Status(mut sample) = run.records[at].clone() else {
+                unreachable!("it was found above")
+            };
             sample.at_ns = sample.at_ns + 1;
             sample.applied_index = sample.applied_index - 1;
             sample.digest = "".into();
@@ -117,7 +140,9 @@ fn log_that_begins_after_the_run_is_inconclusive() {
 
 #[test]
 fn v26_real_totals_do_not_balance() {
-    violates("V26", "do not balance", |run| later_real_totals(run, |_, totals| totals.received_idr += 1));
+    violates("V26", "do not balance", |run| {
+        later_real_totals(run, |_, totals| totals.received_idr += 1)
+    });
 }
 
 #[test]
@@ -136,13 +161,17 @@ fn v26_real_count_falls() {
 
 #[test]
 fn v26_drill_orders_count_as_real() {
-    violates("V26", "count of orders rose", |run| later_real_totals(run, |_, totals| totals.orders_expired += 1));
+    violates("V26", "count of orders rose", |run| {
+        later_real_totals(run, |_, totals| totals.orders_expired += 1)
+    });
 }
 
 #[test]
 fn v26_real_totals_change_while_only_the_drill_writes() {
     violates("V26", "without a real command", |run| {
-        run.log.iter_mut().for_each(|entry| entry.commands.retain(|logged| logged.command.is_some()));
+        run.log
+            .iter_mut()
+            .for_each(|entry| entry.commands.retain(|logged| logged.command.is_some()));
     });
 }
 
@@ -167,7 +196,9 @@ fn v26_received_money_falls_only_with_a_correction() {
 
 #[test]
 fn missing_real_totals_or_retries_are_inconclusive() {
-    let without_totals = check(Some(&[]), |run| run.records.retain(|record| !matches!(record, Record::RealTotals(_))));
+    let without_totals = check(Some(&[]), |run| {
+        run.records.retain(|record| !matches!(record, Record::RealTotals(_)))
+    });
     for ((verdict, _), id) in [(without_totals, "V26"), (check(None, |_| ()), "V27")] {
         assert_eq!(verdict.safety_text(), format!("inconclusive: {id}"));
     }

@@ -16,16 +16,25 @@ fn lose_disk(run: &mut Run) -> (u16, u64) {
     run.facts.required_faults.clear();
     let (_, node) = lost.expect("a node was killed");
     let started = run.records.iter().find_map(|record| match record {
-        Record::Process(ProcessEvent { at_ns, node: of, step: ProcessStep::Started { pid: 9 } }) if *of == node => Some(*at_ns),
+        Record::Process(ProcessEvent {
+            at_ns,
+            node: of,
+            step: ProcessStep::Started { pid: 9 },
+        }) if *of == node => Some(*at_ns),
         _ => None,
     });
     (node, started.expect("it was started again"))
 }
 
 /// The node's statuses from that time on.
-fn statuses_since(run: &mut Run, (node, from_ns): (u16, u64)) -> impl Iterator<Item = &mut StatusSample> {
+fn statuses_since(
+    run: &mut Run,
+    (node, from_ns): (u16, u64),
+) -> impl Iterator<Item = &mut StatusSample> {
     run.records.iter_mut().filter_map(move |record| match record {
-        Record::Status(sample) if sample.node == node && sample.at_ns >= from_ns => Some(&mut **sample),
+        Record::Status(sample) if sample.node == node && sample.at_ns >= from_ns => {
+            Some(&mut **sample)
+        }
         _ => None,
     })
 }

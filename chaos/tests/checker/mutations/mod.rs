@@ -40,8 +40,13 @@ fn verdict_of(run: &Run) -> Verdict {
 }
 
 fn summary(verdict: &Verdict) -> String {
-    let broken = verdict.invariants.iter().filter(|finding| finding.violations > 0 || !finding.inconclusive.is_empty());
-    broken.map(|finding| format!("{} {:?} {:?}\n", finding.id, finding.shown, finding.inconclusive)).collect()
+    let broken = verdict
+        .invariants
+        .iter()
+        .filter(|finding| finding.violations > 0 || !finding.inconclusive.is_empty());
+    broken
+        .map(|finding| format!("{} {:?} {:?}\n", finding.id, finding.shown, finding.inconclusive))
+        .collect()
 }
 
 /// Alters a clean run and expects each of `ids` to be violated. The first must name the call that
@@ -56,7 +61,12 @@ fn flags(ids: &[&str], alter: impl FnOnce(&mut Run) -> Option<OpId>) {
 /// As [`flags`], for a missed objective: safety must hold.
 fn misses(ids: &[&str], alter: impl FnOnce(&mut Run) -> Option<OpId>) {
     let verdict = violated(ids, alter);
-    assert_eq!((verdict.safety, verdict.objectives), (Some(Ruling::Held), Some(Objectives::Missed)), "{}", summary(&verdict));
+    assert_eq!(
+        (verdict.safety, verdict.objectives),
+        (Some(Ruling::Held), Some(Objectives::Missed)),
+        "{}",
+        summary(&verdict)
+    );
 }
 
 fn violated(ids: &[&str], alter: impl FnOnce(&mut Run) -> Option<OpId>) -> Verdict {
@@ -143,7 +153,10 @@ fn is_repeated_issue(outcome: &Outcome) -> bool {
 fn is_placed(outcome: &Outcome) -> bool {
     matches!(
         outcome,
-        Outcome::Written(Written { receipt: Receipt { replayed: false, .. }, answer: WriteAnswer::Placed { .. } })
+        Outcome::Written(Written {
+            receipt: Receipt { replayed: false, .. },
+            answer: WriteAnswer::Placed { .. }
+        })
     )
 }
 
@@ -179,7 +192,11 @@ fn clean_runs_are_held() {
         assert_eq!(verdict.verdict, Ruling::Held, "seed {seed}: {}", summary(&verdict));
         assert_eq!(verdict.leader_kills, 2);
         assert!(verdict.orders_issued > u64::from(ORDERS) * 2 / 3);
-        assert!(verdict.write_pause_ms.max.is_some_and(|max| (300.0..400.0).contains(&max)), "{:?}", verdict.write_pause_ms);
+        assert!(
+            verdict.write_pause_ms.max.is_some_and(|max| (300.0..400.0).contains(&max)),
+            "{:?}",
+            verdict.write_pause_ms
+        );
         // V15 needs a bound, and has tests of its own.
         assert!(
             verdict.invariants.iter().all(|finding| finding.checked > 0 || finding.id == "V15"),
@@ -221,8 +238,13 @@ const FAILURES_CHECKED: [u64; 5] = [1_030, 89, 0, 1, 40];
 #[test]
 fn each_check_examines_the_whole_clean_run() {
     let verdict = verdict_of(&clean(SEED, 1_000, 24));
-    assert!(verdict.invariants.iter().all(|finding| finding.violations == 0), "{}", summary(&verdict));
-    let checked: Vec<(&str, u64)> = verdict.invariants.iter().map(|finding| (finding.id.as_str(), finding.checked)).collect();
+    assert!(
+        verdict.invariants.iter().all(|finding| finding.violations == 0),
+        "{}",
+        summary(&verdict)
+    );
+    let checked: Vec<(&str, u64)> =
+        verdict.invariants.iter().map(|finding| (finding.id.as_str(), finding.checked)).collect();
     let failures: Vec<u64> = verdict.failures_2024.iter().map(|failure| failure.checked).collect();
     assert_eq!((checked.as_slice(), failures.as_slice()), (&CHECKED[..], &FAILURES_CHECKED[..]));
 }
@@ -237,25 +259,51 @@ fn reports_match_the_verdict() {
 
     let read: Verdict = serde_json::from_slice(&std::fs::read(run.verdict()).unwrap()).unwrap();
     assert_eq!(read, verdict);
-    let json: serde_json::Value = serde_json::from_slice(&std::fs::read(run.verdict()).unwrap()).unwrap();
-    assert_eq!((&json["schema"], &json["verdict"], &json["leader_kills"]), (&1.into(), &"violated".into(), &2.into()));
+    let json: serde_json::Value =
+        serde_json::from_slice(&std::fs::read(run.verdict()).unwrap()).unwrap();
+    assert_eq!(
+        (&json["schema"], &json["verdict"], &json["leader_kills"]),
+        (&1.into(), &"violated".into(), &2.into())
+    );
     assert_eq!(json["faults"]["kill-leader"], 2);
     assert!(
-        json["judged_in_ms"].as_u64().unwrap() > 0 && json["calls"]["total"].as_u64().unwrap() > 3 * u64::from(ORDERS),
+        json["judged_in_ms"].as_u64().unwrap() > 0
+            && json["calls"]["total"].as_u64().unwrap() > 3 * u64::from(ORDERS),
         "{json:#}"
     );
     let junit = std::fs::read_to_string(run.junit()).unwrap();
     assert!(junit.contains("tests=\"27\"") && junit.contains("failures=\"1\""), "{junit}");
     let page = std::fs::read_to_string(run.report()).unwrap();
-    assert!(page.contains("<h1 class=\"violated\">violated</h1>") && page.contains("the printed codes do not match"));
+    assert!(
+        page.contains("<h1 class=\"violated\">violated</h1>")
+            && page.contains("the printed codes do not match")
+    );
     assert!(!page.contains("http"), "the page needs no network");
 }
 
 /// Appends a call after all others, before the end mark.
-fn append(run: &mut Run, at_ns: u64, purpose: Purpose, request: Request, ended_ns: u64, outcome: Outcome) -> OpId {
-    let op = OpId(run.records.iter().filter(|record| matches!(record, Record::Invoke(_))).count() as u64 + 1);
-    let invoke =
-        Invoke { op, at_ns, intended_ns: at_ns, session: 5_000, node: 1, purpose, through_rest: false, batch: 0, request };
+fn append(
+    run: &mut Run,
+    at_ns: u64,
+    purpose: Purpose,
+    request: Request,
+    ended_ns: u64,
+    outcome: Outcome,
+) -> OpId {
+    let op = OpId(
+        run.records.iter().filter(|record| matches!(record, Record::Invoke(_))).count() as u64 + 1,
+    );
+    let invoke = Invoke {
+        op,
+        at_ns,
+        intended_ns: at_ns,
+        session: 5_000,
+        node: 1,
+        purpose,
+        through_rest: false,
+        batch: 0,
+        request,
+    };
     let end = run.records.len() - 1;
     run.records.insert(end, Record::Invoke(invoke));
     run.records.insert(end + 1, Record::Return(Return { op, at_ns: ended_ns, outcome }));

@@ -27,7 +27,12 @@ fn v9_forged_notification_processed() {
     flags(&["V9"], |run| {
         let answer = answer(run, 3, is_forged);
         let place = Some(Place { log_index: 7, offset: 0 });
-        answer.outcome = Outcome::Refused { reason: "PAYMENT_ID_REUSED".into(), field: "".into(), place, term: 1 };
+        answer.outcome = Outcome::Refused {
+            reason: "PAYMENT_ID_REUSED".into(),
+            field: "".into(),
+            place,
+            term: 1,
+        };
         Some(answer.op)
     });
 }
@@ -36,7 +41,8 @@ fn v9_forged_notification_processed() {
 fn v9_genuine_notification_refused_as_forged() {
     flags(&["V9"], |run| {
         let answer = answer(run, 50, is_noticed);
-        answer.outcome = Outcome::Refused { reason: "FORGED".into(), field: "".into(), place: None, term: 0 };
+        answer.outcome =
+            Outcome::Refused { reason: "FORGED".into(), field: "".into(), place: None, term: 0 };
         Some(answer.op)
     });
 }
@@ -56,7 +62,8 @@ fn v9_forged_notification_took_effect() {
 
 fn is_noticed(outcome: &Outcome) -> bool {
     let is_notice = |written: &Written| {
-        !written.receipt.replayed && written.answer == WriteAnswer::Noticed { outcome: PaymentOutcome::Applied }
+        !written.receipt.replayed
+            && written.answer == WriteAnswer::Noticed { outcome: PaymentOutcome::Applied }
     };
     matches!(outcome, Outcome::Written(written) if is_notice(written))
 }

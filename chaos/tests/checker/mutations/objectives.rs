@@ -1,4 +1,5 @@
-//! Safety and objectives as a user sees them: exit code, summary, `verdict.json`, report and `show`.
+//! Safety and objectives as a user sees them: exit code, summary, `verdict.json`, report and
+//! `show`.
 
 use std::fs;
 use std::path::Path;
@@ -11,7 +12,12 @@ use super::*;
 
 /// The exit code and standard output.
 fn tool(command: &str, run: &Path, flags: &[&str]) -> (i32, String) {
-    let output = Command::new(env!("CARGO_BIN_EXE_stampede-chaos")).arg(command).arg(run).args(flags).output().unwrap();
+    let output = Command::new(env!("CARGO_BIN_EXE_stampede-chaos"))
+        .arg(command)
+        .arg(run)
+        .args(flags)
+        .output()
+        .unwrap();
     (output.status.code().unwrap(), String::from_utf8(output.stdout).unwrap())
 }
 
@@ -39,13 +45,20 @@ fn slow_recovery_fails_by_default_and_passes_with_fail_on_safety() {
     assert_eq!(tool("recheck", &run, &["--fail-on", "any"]).0, 1);
     let (code, printed) = tool("recheck", &run, &["--fail-on", "safety"]);
     assert_eq!(code, 0, "{printed}");
-    for line in ["\nsafety      held", "\nobjectives  missed: V14", "\nverdict safety held, objectives missed"] {
+    for line in [
+        "\nsafety      held",
+        "\nobjectives  missed: V14",
+        "\nverdict safety held, objectives missed",
+    ] {
         assert!(printed.contains(line), "{printed}");
     }
     assert!(!printed.contains("VIOLATED"), "{printed}");
     assert_eq!(verdicts(&run), json!(["violated", "held", "missed"]));
     let page = fs::read_to_string(run.join("report.html")).unwrap();
-    assert!(page.contains(">safety held, objectives missed</h1>") && !page.contains("<header class=\"violated\""));
+    assert!(
+        page.contains(">safety held, objectives missed</h1>")
+            && !page.contains("<header class=\"violated\"")
+    );
     let (_, shown) = tool("show", &run, &[]);
     assert!(shown.contains("objectives missed: V14") && !shown.contains("VIOLATED"), "{shown}");
 }
@@ -58,9 +71,15 @@ fn safety_violation_in_a_slow_run_fails_with_fail_on_safety() {
     });
     let (code, printed) = tool("recheck", &run, &["--fail-on", "safety"]);
     assert_eq!(code, 1, "{printed}");
-    assert!(printed.contains("\nsafety      violated: V") && printed.contains("\nobjectives  missed: V14"), "{printed}");
+    assert!(
+        printed.contains("\nsafety      violated: V")
+            && printed.contains("\nobjectives  missed: V14"),
+        "{printed}"
+    );
     assert_eq!(verdicts(&run), json!(["violated", "violated", "missed"]));
-    assert!(fs::read_to_string(run.join("report.html")).unwrap().contains("<header class=\"violated\""));
+    assert!(
+        fs::read_to_string(run.join("report.html")).unwrap().contains("<header class=\"violated\"")
+    );
 }
 
 #[test]
@@ -78,8 +97,14 @@ fn older_verdict_without_the_two_parts_counts_as_a_whole() {
     let (_folder, run) = written_run(answer_late_after_the_last_kill);
     tool("recheck", &run, &[]);
     let mut older = verdict_json(&run);
-    older.as_object_mut().unwrap().retain(|key, _| !matches!(key.as_str(), "safety" | "objectives"));
+    older
+        .as_object_mut()
+        .unwrap()
+        .retain(|key, _| !matches!(key.as_str(), "safety" | "objectives"));
     let older: Verdict = serde_json::from_value(older).unwrap();
-    assert_eq!((older.exit_on(FailOn::Safety), older.headline().as_str()), (Exit::Violated, "violated"));
+    assert_eq!(
+        (older.exit_on(FailOn::Safety), older.headline().as_str()),
+        (Exit::Violated, "violated")
+    );
     assert!(older.safety_text().contains("recheck"));
 }

@@ -46,8 +46,12 @@ fn v1_v7_failed_transfers_leave_no_record() {
         ("V6", "its records sum to"),
         ("V7", "at the gateway, but has []"),
     ];
-    violates(&expected[..2], |run| in_payment(run, BOUNCED, |payment| payment.failed_transfers.clear()));
-    violates(&expected[2..], |run| in_payment(run, WON_BACK, |payment| payment.failed_transfers.clear()));
+    violates(&expected[..2], |run| {
+        in_payment(run, BOUNCED, |payment| payment.failed_transfers.clear())
+    });
+    violates(&expected[2..], |run| {
+        in_payment(run, WON_BACK, |payment| payment.failed_transfers.clear())
+    });
 }
 
 #[test]
@@ -59,7 +63,9 @@ fn v1_dispute_method_claim_and_attempt_are_lost() {
         ("V1", "incident-5: attempt differs"),
     ];
     violates(&expected, |run| {
-        in_payment(run, DISPUTED, |payment| (payment.open_disputes, payment.method) = Default::default());
+        in_payment(run, DISPUTED, |payment| {
+            (payment.open_disputes, payment.method) = Default::default()
+        });
         in_refund(run, CLAIMED, |refund| refund.claim = None);
         in_refund(run, AUTOMATIC, |refund| refund.attempt = None);
     });
@@ -67,9 +73,17 @@ fn v1_dispute_method_claim_and_attempt_are_lost() {
 
 #[test]
 fn v5_v7_bounced_refund_stays_settled() {
-    violates(&[("V5", "settled as back-1, which has failed"), ("V7", "paid out as back-2, but settled as back-1")], |run| {
-        in_refund(run, BOUNCED, |refund| refund.settled.as_mut().unwrap().reference = "back-1".into());
-    });
+    violates(
+        &[
+            ("V5", "settled as back-1, which has failed"),
+            ("V7", "paid out as back-2, but settled as back-1"),
+        ],
+        |run| {
+            in_refund(run, BOUNCED, |refund| {
+                refund.settled.as_mut().unwrap().reference = "back-1".into()
+            });
+        },
+    );
 }
 
 #[test]
@@ -91,29 +105,41 @@ fn v6_bounced_settlement_leaves_the_count() {
 
 #[test]
 fn v7_transfer_fails_only_in_the_ledger() {
-    violates(&[("V7", "has the failed transfer r-1 in the ledger, but not at the gateway")], |run| {
-        drop_from_books(run, |event| matches!(event.step, ProviderStep::TransferFailed { .. }));
-    });
+    violates(
+        &[("V7", "has the failed transfer r-1 in the ledger, but not at the gateway")],
+        |run| {
+            drop_from_books(run, |event| matches!(event.step, ProviderStep::TransferFailed { .. }));
+        },
+    );
 }
 
 #[test]
 fn v7_part_that_was_never_paid_out() {
     violates(&[("V7", "a part of the refund of payment incident-2 is settled as back-1")], |run| {
-        drop_from_books(run, |event| event.payment == payment(WON_BACK) && matches!(event.step, ProviderStep::PaidOut { .. }));
+        drop_from_books(run, |event| {
+            event.payment == payment(WON_BACK) && matches!(event.step, ProviderStep::PaidOut { .. })
+        });
     });
 }
 
 #[test]
 fn v7_v9_reversal_without_a_call_or_a_transfer() {
-    violates(&[("V9", "no client sent the command"), ("V7", "had the reversals [] at the gateway")], |run| {
-        drop_from_books(run, |event| matches!(event.step, ProviderStep::TransferAccepted { .. }));
-    });
+    violates(
+        &[("V9", "no client sent the command"), ("V7", "had the reversals [] at the gateway")],
+        |run| {
+            drop_from_books(run, |event| {
+                matches!(event.step, ProviderStep::TransferAccepted { .. })
+            });
+        },
+    );
 }
 
 #[test]
 fn v8_repeat_is_refused_for_another_reason_than_the_failure() {
     violates(&[("V8", "with REFUND_REUSED")], |run| {
-        let Outcome::Refused { reason, .. } = &mut answer(run, 0, |it| is_refused_with(it, "TRANSFER_FAILED")).outcome else {
+        let Outcome::Refused { reason, .. } =
+            &mut answer(run, 0, |it| is_refused_with(it, "TRANSFER_FAILED")).outcome
+        else {
             unreachable!()
         };
         *reason = "REFUND_REUSED".into();
@@ -149,7 +175,10 @@ fn v11_two_clerks_hold_one_claim() {
         let outcome = &mut answer(run, 0, |it| is_refused_with(it, "REFUND_CLAIMED")).outcome;
         let Outcome::Refused { place: Some(place), term, .. } = *outcome else { unreachable!() };
         let receipt = Receipt { place, replayed: false, term };
-        *outcome = Outcome::Written(Written { receipt, answer: WriteAnswer::Claimed { amount_idr: PRICE_IDR } });
+        *outcome = Outcome::Written(Written {
+            receipt,
+            answer: WriteAnswer::Claimed { amount_idr: PRICE_IDR },
+        });
     });
 }
 
@@ -157,7 +186,9 @@ fn v11_two_clerks_hold_one_claim() {
 fn v11_refund_in_flight_is_shown_as_due() {
     violates(&[("V11", "payment incident-5: state differs")], |run| {
         let is_it = |outcome: &Outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::Payment(seen), .. }) if seen.payment == payment(AUTOMATIC));
-        let Outcome::Read(Read { answer: ReadAnswer::Payment(seen), .. }) = &mut answer(run, 0, is_it).outcome else {
+        let Outcome::Read(Read { answer: ReadAnswer::Payment(seen), .. }) =
+            &mut answer(run, 0, is_it).outcome
+        else {
             unreachable!()
         };
         seen.refund.as_mut().unwrap().payout.as_mut().unwrap().state = v1::RefundState::Due;
@@ -166,7 +197,10 @@ fn v11_refund_in_flight_is_shown_as_due() {
 
 #[test]
 fn v21_watcher_misses_a_failure_or_a_step() {
-    for is_missed in [|it: &Event| matches!(it, Event::TransferFailed(_)), |it: &Event| matches!(it, Event::RefundStep(_))] {
+    for is_missed in [
+        |it: &Event| matches!(it, Event::TransferFailed(_)),
+        |it: &Event| matches!(it, Event::RefundStep(_)),
+    ] {
         violates(&[("V21", "differ from the log's")], |run| {
             for entry in run.events.iter_mut().filter_map(|response| response.entry.as_mut()) {
                 entry.events.retain(|event| !event.event.as_ref().is_some_and(is_missed));

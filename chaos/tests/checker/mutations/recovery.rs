@@ -43,8 +43,16 @@ fn v14_writes_stall_after_recovery() {
         }
     }
     let verdict = verdict_of(&run);
-    let mut shown = verdict.invariants.iter().filter(|finding| finding.id == "V14").flat_map(|finding| &finding.shown);
-    assert!(shown.any(|shown| shown.text.contains("although a majority was healthy")), "{}", summary(&verdict));
+    let mut shown = verdict
+        .invariants
+        .iter()
+        .filter(|finding| finding.id == "V14")
+        .flat_map(|finding| &finding.shown);
+    assert!(
+        shown.any(|shown| shown.text.contains("although a majority was healthy")),
+        "{}",
+        summary(&verdict)
+    );
 }
 
 pub(super) fn answer_late_after_the_last_kill(run: &mut Run) {

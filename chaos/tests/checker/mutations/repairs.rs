@@ -14,7 +14,9 @@ struct Hit {
 
 fn samples(run: &mut Run, node: u16, from_ns: u64) -> impl Iterator<Item = &mut StatusSample> {
     run.records.iter_mut().filter_map(move |record| match record {
-        Record::Status(sample) if sample.node == node && sample.at_ns >= from_ns => Some(&mut **sample),
+        Record::Status(sample) if sample.node == node && sample.at_ns >= from_ns => {
+            Some(&mut **sample)
+        }
         _ => None,
     })
 }
@@ -31,7 +33,9 @@ fn first_fault(run: &mut Run) -> impl Iterator<Item = &mut FaultEvent> {
 fn inject(run: &mut Run, kind: &str) -> Hit {
     run.facts.required_faults.clear();
     let started = run.records.iter().find_map(|record| match record {
-        Record::Process(ProcessEvent { at_ns, node, step: ProcessStep::Started { pid: 9 } }) => Some((*node, *at_ns)),
+        Record::Process(ProcessEvent { at_ns, node, step: ProcessStep::Started { pid: 9 } }) => {
+            Some((*node, *at_ns))
+        }
         _ => None,
     });
     let (node, started_ns) = started.expect("a node was killed");
@@ -46,8 +50,17 @@ fn inject(run: &mut Run, kind: &str) -> Hit {
 /// The node is in repair at its first sample from then on, and has finished at the next.
 fn report(run: &mut Run, node: u16, from_ns: u64, cause: &str) {
     for (nth, sample) in samples(run, node, from_ns).enumerate() {
-        let listed = vec![ListedRepair { number: 1, started_at_ms: 7, cause: cause.into(), is_finished: nth > 0 }];
-        sample.repair = RepairSample { cause: if nth == 0 { cause } else { "" }.into(), listed, ..RepairSample::default() };
+        let listed = vec![ListedRepair {
+            number: 1,
+            started_at_ms: 7,
+            cause: cause.into(),
+            is_finished: nth > 0,
+        }];
+        sample.repair = RepairSample {
+            cause: if nth == 0 { cause } else { "" }.into(),
+            listed,
+            ..RepairSample::default()
+        };
     }
 }
 
@@ -61,7 +74,15 @@ fn repaired(run: &mut Run, kind: &str, cause: &str) -> Hit {
 fn forget(run: &mut Run, node: u16, from_ns: u64) -> &mut StatusSample {
     let sample = samples(run, node, from_ns).next().unwrap();
     let StatusSample { at_ns, member, uptime_ms, repair, .. } = sample.clone();
-    *sample = StatusSample { at_ns, node, role: NodeRole::Follower, member, uptime_ms, repair, ..StatusSample::default() };
+    *sample = StatusSample {
+        at_ns,
+        node,
+        role: NodeRole::Follower,
+        member,
+        uptime_ms,
+        repair,
+        ..StatusSample::default()
+    };
     sample
 }
 
@@ -72,14 +93,20 @@ fn flags_with(id: &str, text: &str, alter: impl FnOnce(&mut Run)) {
         None
     });
     assert_eq!(verdict.safety, Some(Ruling::Violated));
-    assert!(summary(&verdict).lines().any(|line| line.starts_with(id) && line.contains(text)), "{}", summary(&verdict));
+    assert!(
+        summary(&verdict).lines().any(|line| line.starts_with(id) && line.contains(text)),
+        "{}",
+        summary(&verdict)
+    );
 }
 
 #[test]
 fn node_that_reports_its_loss_may_have_lost_its_state() {
-    for (kind, cause) in
-        [("lose-tail-follower", "lost_writes"), ("old-disk-follower", "old_copy"), ("flip-log-follower", "corruption")]
-    {
+    for (kind, cause) in [
+        ("lose-tail-follower", "lost_writes"),
+        ("old-disk-follower", "old_copy"),
+        ("flip-log-follower", "corruption"),
+    ] {
         holds(|run| {
             let hit = repaired(run, kind, cause);
             forget(run, hit.node, hit.started_ns);
@@ -135,7 +162,8 @@ fn old_copy_needs_a_report_only_with_distrust_or_under_the_same_leader() {
 fn v19_repair_never_finishes() {
     flags_with("V19", "never finished", |run| {
         let hit = repaired(run, "lose-tail-follower", "lost_writes");
-        samples(run, hit.node, hit.started_ns).for_each(|sample| sample.repair.listed[0].is_finished = false);
+        samples(run, hit.node, hit.started_ns)
+            .for_each(|sample| sample.repair.listed[0].is_finished = false);
     });
 }
 
@@ -152,9 +180,11 @@ fn kill_explains_a_torn_write_and_nothing_else() {
     holds(|run| {
         repaired(run, "kill-leader", "torn_write");
     });
-    for (kind, cause) in
-        [("kill-leader", "lost_writes"), ("tear-page-follower", "corruption"), ("old-disk-follower", "lost_writes")]
-    {
+    for (kind, cause) in [
+        ("kill-leader", "lost_writes"),
+        ("tear-page-follower", "corruption"),
+        ("old-disk-follower", "lost_writes"),
+    ] {
         flags_with("V19", "no fault explains", |run| {
             repaired(run, kind, cause);
         });
@@ -184,16 +214,24 @@ fn v19_node_reports_a_fork_or_lost_history() {
     flags_with("V19", "a fork between members 3 and 1 at index 40", |run| {
         samples(run, 3, 0).last().unwrap().repair.fork = Some((3, 1, 40));
     });
-    flags_with("V19", "no voter has the entries", |run| samples(run, 3, 0).nth(2).unwrap().repair.is_history_lost = true);
+    flags_with("V19", "no voter has the entries", |run| {
+        samples(run, 3, 0).nth(2).unwrap().repair.is_history_lost = true
+    });
 }
 
 #[test]
 fn node_in_an_outage_names_the_node_that_it_needs() {
     let outage = |run: &mut Run, waits_for: u64| {
-        let Hit { node, started_ns, sampled_ns } = repaired(run, "lose-tail-in-outage", "lost_writes");
+        let Hit { node, started_ns, sampled_ns } =
+            repaired(run, "lose-tail-in-outage", "lost_writes");
         samples(run, node, started_ns).next().unwrap().repair.waits_for = vec![waits_for];
-        let planned = FaultEvent { stage: FaultStage::Planned, node: 3, ..first_fault(run).next().unwrap().clone() };
-        let back = ProcessEvent { at_ns: sampled_ns[1], node: 3, step: ProcessStep::Started { pid: 10 } };
+        let planned = FaultEvent {
+            stage: FaultStage::Planned,
+            node: 3,
+            ..first_fault(run).next().unwrap().clone()
+        };
+        let back =
+            ProcessEvent { at_ns: sampled_ns[1], node: 3, step: ProcessStep::Started { pid: 10 } };
         run.records.extend([Record::Fault(planned), Record::Process(back)]);
     };
     holds(|run| outage(run, 3));

@@ -7,7 +7,17 @@ use super::*;
 use crate::fixtures::{Rehearsal, restored};
 
 fn run_of(rehearsal: Rehearsal) -> Run {
-    restored(SEED, Shape { orders: ORDERS, per_round: PER_ROUND, capacity: 0, plain_percent: 0, audit_rounds: 15 }, rehearsal)
+    restored(
+        SEED,
+        Shape {
+            orders: ORDERS,
+            per_round: PER_ROUND,
+            capacity: 0,
+            plain_percent: 0,
+            audit_rounds: 15,
+        },
+        rehearsal,
+    )
 }
 
 fn facts(run: &mut Run) -> &mut RestoreFacts {
@@ -23,14 +33,22 @@ fn finding<'a>(verdict: &'a Verdict, id: &str) -> &'a Finding {
 fn assert_violated(run: &Run, id: &str, words: &str) {
     let verdict = verdict_of(run);
     assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Violated, "{}", summary(&verdict));
-    assert!(finding(&verdict, id).shown.iter().any(|shown| shown.text.contains(words)), "{words}: {}", summary(&verdict));
+    assert!(
+        finding(&verdict, id).shown.iter().any(|shown| shown.text.contains(words)),
+        "{words}: {}",
+        summary(&verdict)
+    );
 }
 
 #[track_caller]
 fn assert_inconclusive(run: &Run, words: &str) {
     let verdict = verdict_of(run);
     assert_eq!(verdict.exit_on(FailOn::Safety), Exit::Inconclusive, "{}", summary(&verdict));
-    assert!(finding(&verdict, "V24").inconclusive.iter().any(|why| why.contains(words)), "{words}: {}", summary(&verdict));
+    assert!(
+        finding(&verdict, "V24").inconclusive.iter().any(|why| why.contains(words)),
+        "{words}: {}",
+        summary(&verdict)
+    );
 }
 
 fn altered(alter: impl FnOnce(&mut Run)) -> Run {
@@ -47,7 +65,9 @@ fn lost_issue(run: &mut Run) -> &mut Return {
 }
 
 fn verification(run: &mut Run) -> &mut Return {
-    answer(run, 0, |outcome| matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::SerialInGap, .. })))
+    answer(run, 0, |outcome| {
+        matches!(outcome, Outcome::Read(Read { answer: ReadAnswer::SerialInGap, .. }))
+    })
 }
 
 #[test]
@@ -81,7 +101,10 @@ fn v24_announcement_contradicts_the_evidence() {
     let alterations: [(Alteration, &str); 10] = [
         (|facts| facts.announced.gaps[0].first_number -= 1, "were announced"),
         (|facts| facts.floors.clear(), "but had to skip to"),
-        (|facts| *facts.floors.values_mut().next().unwrap() += 500, "can still issue numbers that it had to skip"),
+        (
+            |facts| *facts.floors.values_mut().next().unwrap() += 500,
+            "can still issue numbers that it had to skip",
+        ),
         (|facts| facts.announced.restored_at_index += 1, "is not followed by the restore's mark"),
         (|facts| facts.announced.cluster_id = "old".into(), "has the old id"),
         (|facts| facts.kept_at_least += 1, "but its source had"),
@@ -98,7 +121,11 @@ fn v24_announcement_contradicts_the_evidence() {
 #[test]
 fn v24_more_is_lost_than_announced() {
     // Through the entries that have the lost orders and their payments.
-    assert_violated(&altered(|run| facts(run).announced.kept_through += 4), "V24", "beyond the announced loss");
+    assert_violated(
+        &altered(|run| facts(run).announced.kept_through += 4),
+        "V24",
+        "beyond the announced loss",
+    );
 }
 
 #[test]
@@ -136,7 +163,9 @@ fn v24_lost_serial_verifies_as_unknown() {
 fn v24_stale_read_may_lack_the_gap_only_before_the_restore() {
     let stale_unknown = |is_of_empty_node: bool| {
         altered(|run| {
-            let Return { op, outcome: Outcome::Read(read), .. } = verification(run) else { unreachable!() };
+            let Return { op, outcome: Outcome::Read(read), .. } = verification(run) else {
+                unreachable!()
+            };
             read.answer = ReadAnswer::SerialUnknown;
             if is_of_empty_node {
                 read.read_index = Some(0);
@@ -144,7 +173,11 @@ fn v24_stale_read_may_lack_the_gap_only_before_the_restore() {
             }
             let op = *op;
             for record in &mut run.records {
-                if let Record::Invoke(Invoke { op: its, request: Request::VerifySerial { consistency, .. }, .. }) = record
+                if let Record::Invoke(Invoke {
+                    op: its,
+                    request: Request::VerifySerial { consistency, .. },
+                    ..
+                }) = record
                     && *its == op
                 {
                     *consistency = Consistency::Stale;
@@ -159,7 +192,10 @@ fn v24_stale_read_may_lack_the_gap_only_before_the_restore() {
 #[test]
 fn v24_restore_commands_without_a_restore() {
     let mut run = clean(SEED, ORDERS, PER_ROUND);
-    let skip = admin::logged_command::Command::SkipSerials(admin::SkipSerials { series_code: "A24".into(), floor: 0 });
+    let skip = admin::logged_command::Command::SkipSerials(admin::SkipSerials {
+        series_code: "A24".into(),
+        floor: 0,
+    });
     run.log[0].commands.push(admin::LoggedCommand { command: Some(skip) });
     assert_violated(&run, "V24", "there was no restore");
 }
@@ -185,8 +221,12 @@ fn lost_response_is_still_checked_against_the_old_log() {
 #[test]
 fn response_of_the_new_cluster_is_never_excused() {
     let run = altered(|run| {
-        let last =
-            run.records.iter().filter(|record| matches!(record, Record::Return(one) if is_issue(&one.outcome))).count() - 1;
+        let last = run
+            .records
+            .iter()
+            .filter(|record| matches!(record, Record::Return(one) if is_issue(&one.outcome)))
+            .count()
+            - 1;
         written(answer(run, last, is_issue)).receipt.place.log_index -= 1;
     });
     assert_violated(&run, "V1", "differs from the response");
@@ -194,10 +234,25 @@ fn response_of_the_new_cluster_is_never_excused() {
 
 #[test]
 fn restore_without_coverage_is_inconclusive() {
-    assert_inconclusive(&run_of(Rehearsal { lost: 0, ..Rehearsal::FLOOR }), "no acknowledged issue was lost");
-    assert_inconclusive(&run_of(Rehearsal { new: 0, ..Rehearsal::FLOOR }), "no issue was acknowledged after the restore");
-    assert_inconclusive(&altered(|run| verification(run).outcome = unknown()), "no lost serial was verified");
-    assert_inconclusive(&altered(|run| facts(run).lost_cursor = None), "no cursor from the lost history");
+    assert_inconclusive(
+        &run_of(Rehearsal { lost: 0, ..Rehearsal::FLOOR }),
+        "no acknowledged issue was lost",
+    );
+    assert_inconclusive(
+        &run_of(Rehearsal { new: 0, ..Rehearsal::FLOOR }),
+        "no issue was acknowledged after the restore",
+    );
+    assert_inconclusive(
+        &altered(|run| verification(run).outcome = unknown()),
+        "no lost serial was verified",
+    );
+    assert_inconclusive(
+        &altered(|run| facts(run).lost_cursor = None),
+        "no cursor from the lost history",
+    );
     assert_inconclusive(&altered(|run| facts(run).old_audit_head = None), "was not exported");
-    assert_inconclusive(&altered(|run| drop(run.old.as_mut().unwrap().log.remove(300))), "in the old cluster");
+    assert_inconclusive(
+        &altered(|run| drop(run.old.as_mut().unwrap().log.remove(300))),
+        "in the old cluster",
+    );
 }

@@ -16,7 +16,9 @@ fn watchdog_cleans_up_after_a_killed_doctor() {
     }
     let folder = tempfile::tempdir().unwrap();
     let drills = folder.path().canonicalize().unwrap().join("target/drills");
-    let mut doctor = Killed::spawn(Command::new(TOOL).arg("doctor").current_dir(folder.path()).stdout(Stdio::null()));
+    let mut doctor = Killed::spawn(
+        Command::new(TOOL).arg("doctor").current_dir(folder.path()).stdout(Stdio::null()),
+    );
     let probed = || std::fs::read_dir(&drills).ok()?.flatten().map(|entry| entry.path()).next();
     let has_begun = |run: &PathBuf| pending(run).is_ok_and(|left| !left.is_empty());
     let run = until_some("it has begun to make a disk", || probed().filter(has_begun));

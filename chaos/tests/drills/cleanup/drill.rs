@@ -48,10 +48,16 @@ impl Drill {
         if let Some(program) = program {
             let node = root.join("program");
             std::fs::write(&node, program).unwrap();
-            std::fs::set_permissions(&node, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+            std::fs::set_permissions(&node, std::os::unix::fs::PermissionsExt::from_mode(0o755))
+                .unwrap();
             command.arg("--node-binary").arg(node);
         }
-        Self { tool: Killed::spawn(&mut command), _healed: HealedAtTheEnd(run.clone()), run, _folder: folder }
+        Self {
+            tool: Killed::spawn(&mut command),
+            _healed: HealedAtTheEnd(run.clone()),
+            run,
+            _folder: folder,
+        }
     }
 
     /// Polls the condition, and panics if the tool exits first.
@@ -77,7 +83,9 @@ impl Drill {
     /// The node processes that were started and have not exited.
     pub fn nodes(&self) -> Vec<ProcessIdentity> {
         let begun = pending(&self.run).unwrap_or_default().into_iter();
-        begun.filter_map(|undo| if let Undo::Kill(node) = undo { Some(node) } else { None }).collect()
+        begun
+            .filter_map(|undo| if let Undo::Kill(node) = undo { Some(node) } else { None })
+            .collect()
     }
 
     pub fn is_up(&self) -> bool {
@@ -85,7 +93,9 @@ impl Drill {
     }
 
     pub fn is_paused(&self) -> bool {
-        let stat = |node: &ProcessIdentity| std::fs::read_to_string(format!("/proc/{}/stat", node.pid)).unwrap_or_default();
+        let stat = |node: &ProcessIdentity| {
+            std::fs::read_to_string(format!("/proc/{}/stat", node.pid)).unwrap_or_default()
+        };
         self.nodes().iter().any(|node| stat(node).contains(") T "))
     }
 
@@ -95,7 +105,11 @@ impl Drill {
         kill(watchdog_of(&self.run).expect("the drill has a watchdog"), Signal::SIGKILL).unwrap();
         self.tool.kill().unwrap();
         // Leave the tool as a zombie, because its parent might never reap it.
-        waitid(Id::Pid(Pid::from_raw(self.tool.id() as i32)), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT).unwrap();
+        waitid(
+            Id::Pid(Pid::from_raw(self.tool.id() as i32)),
+            WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT,
+        )
+        .unwrap();
     }
 
     pub fn heal(&self) {

@@ -54,7 +54,8 @@ fn heal_removes_control_groups() {
     let mut delays = KillDelays::from_printed_seed();
     // Kill once when everything is up, and then while groups are created and nodes start.
     for after_ms in [None, Some(0..2), Some(2..5), Some(5..10), Some(10..20)] {
-        let mut drill = Drill::with_groups(if after_ms.is_none() { STUBBORN_NODE } else { OBEDIENT_NODE });
+        let mut drill =
+            Drill::with_groups(if after_ms.is_none() { STUBBORN_NODE } else { OBEDIENT_NODE });
         match after_ms.clone() {
             None => drill.until("three nodes were in their groups", Drill::is_up),
             Some(after_ms) => {

@@ -7,14 +7,18 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use stampede_chaos::host::undo::{ConfirmedCommands, Journal, ProcessIdentity, Undo, heal, pending, scan};
+use stampede_chaos::host::undo::{
+    ConfirmedCommands, Journal, ProcessIdentity, Undo, heal, pending, scan,
+};
 
 use crate::support::requires::has_disks;
 use crate::support::{HealedAtTheEnd, Killed, TOOL, exclusive, shared, until};
 
 /// Starts a watchdog and waits until it is armed.
 fn watchdog(run: &Path) -> Killed {
-    let mut watchdog = Killed::spawn(Command::new(TOOL).arg("watchdog").arg(run).stdin(Stdio::piped()).stdout(Stdio::piped()));
+    let mut watchdog = Killed::spawn(
+        Command::new(TOOL).arg("watchdog").arg(run).stdin(Stdio::piped()).stdout(Stdio::piped()),
+    );
     read_ack(&mut watchdog);
     watchdog
 }
@@ -114,7 +118,11 @@ fn heal_undoes_the_readable_part_of_a_corrupt_journal() {
     let before = std::fs::read_to_string(&path).unwrap();
     journal.will(&Undo::Kill(ProcessIdentity::of(orphan.id()).unwrap())).unwrap();
     let text = std::fs::read_to_string(&path).unwrap();
-    std::fs::write(&path, format!("{before}{{\"will\":{{\"thaw\":{{\"at\n{}", &text[before.len()..])).unwrap();
+    std::fs::write(
+        &path,
+        format!("{before}{{\"will\":{{\"thaw\":{{\"at\n{}", &text[before.len()..]),
+    )
+    .unwrap();
     let healed = heal(&run, Duration::ZERO, &ConfirmedCommands::default()).unwrap();
     assert_eq!(scan(&run).unwrap(), Vec::<String>::new());
     assert_eq!(std::os::unix::process::ExitStatusExt::signal(&orphan.wait().unwrap()), Some(9));

@@ -12,8 +12,8 @@ pub struct KillDelays(ChaCha8Rng);
 
 impl KillDelays {
     pub fn from_printed_seed() -> Self {
-        let seed: u64 =
-            std::env::var("DRILL_KILL_SEED").map_or_else(|_| RandomState::new().hash_one(0), |seed| seed.parse().unwrap());
+        let seed: u64 = std::env::var("DRILL_KILL_SEED")
+            .map_or_else(|_| RandomState::new().hash_one(0), |seed| seed.parse().unwrap());
         eprintln!("to repeat these kill times: DRILL_KILL_SEED={seed}");
         Self(ChaCha8Rng::seed_from_u64(seed))
     }

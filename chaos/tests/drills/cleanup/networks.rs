@@ -46,8 +46,16 @@ fn watchdog_removes_namespaces() {
     for back_end in networks() {
         let mut drill = Drill::with_namespaces(back_end, STUBBORN_NODE);
         drill.until("three nodes were in their namespaces", Drill::is_up);
-        let in_namespaces = scan(&drill.run).unwrap().iter().filter(|left| left.contains("network namespace")).count();
-        assert_eq!((in_namespaces, drill_links()), (3, Vec::new()), "the machine's own network is left alone");
+        let in_namespaces = scan(&drill.run)
+            .unwrap()
+            .iter()
+            .filter(|left| left.contains("network namespace"))
+            .count();
+        assert_eq!(
+            (in_namespaces, drill_links()),
+            (3, Vec::new()),
+            "the machine's own network is left alone"
+        );
         drill.tool.kill().unwrap();
         drill.tool.wait().unwrap();
         until("the watchdog is done", || watchdog_of(&drill.run).is_none());
@@ -91,7 +99,8 @@ fn paused_node_and_partition_are_cleaned_up() {
     let mut delays = KillDelays::from_printed_seed();
     // Prefer nftables, whose rules are in the kernel. The other back ends' partitions end with the
     // tool.
-    let back_end = networks().max_by_key(|back_end| *back_end == BackEnd::Nftables).unwrap_or_default();
+    let back_end =
+        networks().max_by_key(|back_end| *back_end == BackEnd::Nftables).unwrap_or_default();
     let scenario = SWITCHED.replace("BACK_END", back_end.name()) + CUT_AND_PAUSE;
     for has_watchdog in [true, false] {
         let mut drill = Drill::start(&scenario, None);

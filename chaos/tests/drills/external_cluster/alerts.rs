@@ -9,16 +9,23 @@ use super::*;
 use crate::support::prometheus::Prometheus;
 
 const DOWN: &str = "StampedeMembersDown";
-const EXPECTING: &str = "[faults]\nat = [{ kind = 'kill-follower', at = '100ms', lasts = '6s' }]\n\
-                         [alerts]\nfire = ['StampedeMembersDown']\nquiet = ['StampedeLedgersDisagree']\n";
+const EXPECTING: &str = "[faults]\nat = [{ kind = 'kill-follower', at = '100ms', lasts = '6s' \
+                         }]\n[alerts]\nfire = ['StampedeMembersDown']\nquiet = \
+                         ['StampedeLedgersDisagree']\n";
 
 fn watched_cluster() -> Option<(ExternalCluster, Prometheus)> {
     let found = ExternalCluster::start();
-    let config = |node| std::fs::read_to_string(found.root.join(format!("node-{node}.toml"))).unwrap();
-    let targets = [1, 2, 3].map(|node| config(node).parse::<toml::Table>().unwrap()["listen"]["metrics"].to_string());
+    let config =
+        |node| std::fs::read_to_string(found.root.join(format!("node-{node}.toml"))).unwrap();
+    let targets = [1, 2, 3]
+        .map(|node| config(node).parse::<toml::Table>().unwrap()["listen"]["metrics"].to_string());
     let prometheus = Prometheus::with_shipped_alerts(&targets.join(", "))?;
     prometheus.wait_for("all nodes are scraped", "up == 1", |series| series.len() == 3);
-    prometheus.wait_for("none is reported down", &format!("ALERTS{{alertname='{DOWN}'}}"), <[_]>::is_empty);
+    prometheus.wait_for(
+        "none is reported down",
+        &format!("ALERTS{{alertname='{DOWN}'}}"),
+        <[_]>::is_empty,
+    );
     Some((found, prometheus))
 }
 
@@ -28,8 +35,18 @@ fn pushgateway() -> (String, std::thread::JoinHandle<(String, String)>) {
     let address = listener.local_addr().unwrap().to_string();
     let serve = move || {
         let mut stream = BufReader::new(listener.accept().unwrap().0);
-        let head: Vec<String> = stream.by_ref().lines().map(Result::unwrap).take_while(|line| !line.is_empty()).collect();
-        let length = head.iter().find_map(|line| line.strip_prefix("content-length: ")).unwrap().parse().unwrap();
+        let head: Vec<String> = stream
+            .by_ref()
+            .lines()
+            .map(Result::unwrap)
+            .take_while(|line| !line.is_empty())
+            .collect();
+        let length = head
+            .iter()
+            .find_map(|line| line.strip_prefix("content-length: "))
+            .unwrap()
+            .parse()
+            .unwrap();
         let body = std::io::read_to_string(stream.by_ref().take(length)).unwrap();
         stream.get_mut().write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n").unwrap();
         (head[0].clone(), body)
@@ -43,14 +60,24 @@ fn expected_alert_is_seen_beside_its_fault_and_a_wrong_one_fails_the_run() {
     let Some((found, prometheus)) = watched_cluster() else { return };
     let run = found.root.join("run");
     let url = format!("http://sre:hunter2@{}", prometheus.address());
-    let output = found.run_scenario(&scenario("7s", EXPECTING), "run").args(["--prometheus", &url]).output().unwrap();
+    let output = found
+        .run_scenario(&scenario("7s", EXPECTING), "run")
+        .args(["--prometheus", &url])
+        .output()
+        .unwrap();
     assert_eq!(verdict::broken(&run), Vec::<String>::new(), "{}", text(&output));
     let verdict = verdict_of(&run);
     let check = verdict.invariants.iter().find(|finding| finding.id == "A1").unwrap();
-    assert!(check.checked == 2 && check.violations == 0 && check.inconclusive.is_empty(), "{check:?}");
+    assert!(
+        check.checked == 2 && check.violations == 0 && check.inconclusive.is_empty(),
+        "{check:?}"
+    );
     let down = verdict.alerts.iter().flatten().find(|span| span.name == DOWN).unwrap();
     let fault = &verdict.fault_times[0];
-    assert!(fault.injected_ms < Some(down.fired_ms) && fault.healed_ms < down.cleared_ms, "{down:?} {fault:?}");
+    assert!(
+        fault.injected_ms < Some(down.fired_ms) && fault.healed_ms < down.cleared_ms,
+        "{down:?} {fault:?}"
+    );
     let report = std::fs::read_to_string(run.join("report.html")).unwrap();
     let table = report.split_once("id=\"alerts\"").unwrap().1.split_once("</table>").unwrap().0;
     assert!(table.find("kill-follower").unwrap() < table.find(DOWN).unwrap(), "{table}");
@@ -71,20 +98,39 @@ fn expected_alert_is_seen_beside_its_fault_and_a_wrong_one_fails_the_run() {
 fn named_alert_stops_the_run_and_the_result_is_pushed() {
     let _machine = shared();
     let Some((found, prometheus)) = watched_cluster() else { return };
-    let long_kill = scenario("100s", "[faults]\nat = [{ kind = 'kill-follower', at = '100ms', lasts = '90s' }]");
+    let long_kill = scenario(
+        "100s",
+        "[faults]\nat = [{ kind = 'kill-follower', at = '100ms', lasts = '90s' }]",
+    );
     let run = |scenario: &str, flags: &[&str], code: i32, expected: &str| {
         let output = found.run_scenario(scenario, "run").args(flags).output().unwrap();
-        assert!(output.status.code() == Some(code) && text(&output).contains(expected), "{}", text(&output));
+        assert!(
+            output.status.code() == Some(code) && text(&output).contains(expected),
+            "{}",
+            text(&output)
+        );
     };
     let address = prometheus.address();
     let watch = |alert| ["--prometheus", &address, "--abort-on-alert", alert];
     run(&scenario("7s", EXPECTING), &[], 2, "pass --prometheus URL");
-    run(&long_kill, &watch("StampedeMemberDown"), 64, "no alerting rule named \"StampedeMemberDown\"");
-    prometheus.wait_for("the watchdog fires", "ALERTS{alertname='StampedeWatchdog'}", |series| !series.is_empty());
+    run(
+        &long_kill,
+        &watch("StampedeMemberDown"),
+        64,
+        "no alerting rule named \"StampedeMemberDown\"",
+    );
+    prometheus.wait_for("the watchdog fires", "ALERTS{alertname='StampedeWatchdog'}", |series| {
+        !series.is_empty()
+    });
     run(&long_kill, &watch("StampedeWatchdog"), 4, "is already firing");
 
     let (gateway, pushed) = pushgateway();
-    run(&long_kill, &[&watch(DOWN)[..], &["--pushgateway", &gateway, "--confirm", "found"]].concat(), 4, "MembersDown fired");
+    run(
+        &long_kill,
+        &[&watch(DOWN)[..], &["--pushgateway", &gateway, "--confirm", "found"]].concat(),
+        4,
+        "MembersDown fired",
+    );
     assert!(found.runs(), "the node was started again");
     let (request, page) = pushed.join().unwrap();
     assert_eq!(request, "PUT /metrics/job/stampede-drill/cluster/found/scenario/found HTTP/1.1");

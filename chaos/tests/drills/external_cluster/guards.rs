@@ -6,12 +6,16 @@ use super::live::{LiveCluster, scenario};
 use super::*;
 use crate::support::until_some;
 
-const MAJORITY: &str = "[faults]\nat = [{ kind = 'kill-majority', at = '100ms', lasts = '50s' }]\n\
-                        [guards]\nreal_traffic = { lasts = '3s' }\n";
+const MAJORITY: &str = "[faults]\nat = [{ kind = 'kill-majority', at = '100ms', lasts = '50s' \
+                        }]\n[guards]\nreal_traffic = { lasts = '3s' }\n";
 
 #[track_caller]
 fn assert_ends(output: &Output, code: i32, expected: &str) {
-    assert!(output.status.code() == Some(code) && text(output).contains(expected), "{}", text(output));
+    assert!(
+        output.status.code() == Some(code) && text(output).contains(expected),
+        "{}",
+        text(output)
+    );
 }
 
 /// Runs the command on a terminal, at which the user types `answer`.
@@ -36,40 +40,75 @@ fn run_starts_only_on_a_healthy_cluster_whose_name_was_given() {
     assert_ends(&unconfirmed, 64, "3 nodes of the live cluster \"found\"");
     assert_ends(&unconfirmed, 64, "the nodes keep running, and keep all their data");
     assert!(!text(&unconfirmed).contains("remove"), "{}", text(&unconfirmed));
-    assert_ends(&run(&["--confirm", "staging"]).output().unwrap(), 64, "is named \"found\", not \"staging\"");
+    assert_ends(
+        &run(&["--confirm", "staging"]).output().unwrap(),
+        64,
+        "is named \"found\", not \"staging\"",
+    );
     assert_ends(&at_a_terminal(run(&[]), "y"), 64, "not \"y\"");
     live.cli("drain 2");
     assert_ends(&run(&["--confirm", "found"]).output().unwrap(), 4, "node 2 is drained");
     assert!(!live.0.root.join("run").exists());
 
     let output = at_a_terminal(run(&["--allow-unhealthy"]), " found ");
-    assert_eq!(verdict::broken(&live.0.root.join("run")), Vec::<String>::new(), "{}", text(&output));
+    assert_eq!(
+        verdict::broken(&live.0.root.join("run")),
+        Vec::<String>::new(),
+        "{}",
+        text(&output)
+    );
 
     let drain = without_faults("1s").required_fault("drain-leader", "100ms", "100ms").to_string();
-    let output = live.0.run_scenario(&drain, "drain").args(["--confirm", "found", "--allow-unhealthy"]).output().unwrap();
-    assert!(!output.status.success() && text(&output).contains("node 2 is draining"), "{}", text(&output));
+    let output = live
+        .0
+        .run_scenario(&drain, "drain")
+        .args(["--confirm", "found", "--allow-unhealthy"])
+        .output()
+        .unwrap();
+    assert!(
+        !output.status.success() && text(&output).contains("node 2 is draining"),
+        "{}",
+        text(&output)
+    );
     assert!(live.has_drained_node(), "the clean-up keeps the operator's drain");
     live.cli("undrain 2");
     assert_one_of_two_drills_runs_and_its_lease_and_drain_end_when_it_is_killed(&live);
 }
 
 fn assert_one_of_two_drills_runs_and_its_lease_and_drain_end_when_it_is_killed(live: &LiveCluster) {
-    let long_drain = without_faults("100s").required_fault("drain-leader", "100ms", "90s").to_string();
+    let long_drain =
+        without_faults("100s").required_fault("drain-leader", "100ms", "90s").to_string();
     let names = ["one", "other"];
     let root = &live.0.root;
     let commands = names.map(|name| live.0.run_scenario(&long_drain, name));
-    let mut tools = commands.map(|mut command| Killed::spawn(command.args(["--confirm", "found"]).stdout(Stdio::piped())));
-    let refused = until_some("one is refused", || tools.iter_mut().position(|tool| tool.try_wait().unwrap().is_some()));
+    let mut tools = commands.map(|mut command| {
+        Killed::spawn(command.args(["--confirm", "found"]).stdout(Stdio::piped()))
+    });
+    let refused = until_some("one is refused", || {
+        tools.iter_mut().position(|tool| tool.try_wait().unwrap().is_some())
+    });
     let run = root.join(names[1 - refused]);
     let holder = format!("process {} on ", tools[1 - refused].id());
     let mut said = String::new();
     tools[refused].stdout.take().unwrap().read_to_string(&mut said).unwrap();
     assert_eq!(tools[refused].wait().unwrap().code(), Some(4), "{said}");
-    assert!(said.contains(&holder) && said.contains("Wait for it to end") && !root.join(names[refused]).exists(), "{said}");
+    assert!(
+        said.contains(&holder)
+            && said.contains("Wait for it to end")
+            && !root.join(names[refused]).exists(),
+        "{said}"
+    );
 
     until("the leader is drained", || live.has_drained_node());
     let heal = |flags: &[&str]| {
-        Command::new(TOOL).arg("heal").arg(&run).arg("--cluster").arg(root.join("cluster.toml")).args(flags).output().unwrap()
+        Command::new(TOOL)
+            .arg("heal")
+            .arg(&run)
+            .arg("--cluster")
+            .arg(root.join("cluster.toml"))
+            .args(flags)
+            .output()
+            .unwrap()
     };
     let declined = heal(&[]);
     assert_ends(&declined, 2, "nothing was undone");
@@ -92,7 +131,12 @@ fn majority_is_taken_only_if_allowed_and_is_given_back_when_customers_suffer() {
     let _machine = shared();
     let live = LiveCluster::start(node_program().to_str().unwrap());
     let run = |name: &str, flags: &[&str]| {
-        live.0.run_scenario(&scenario("55s", MAJORITY), name).args(["--confirm", "found"]).args(flags).output().unwrap()
+        live.0
+            .run_scenario(&scenario("55s", MAJORITY), name)
+            .args(["--confirm", "found"])
+            .args(flags)
+            .output()
+            .unwrap()
     };
     assert_ends(&run("refused", &[]), 4, "would leave 1 of 3 nodes");
     assert!(!live.0.root.join("refused/commands.log").exists(), "no fault was injected");

@@ -109,34 +109,43 @@ impl ExternalCluster {
             let [client, peer, admin] = [client, peer, admin].map(|what| at(node, what));
             let dial = (caller != node).then(|| relays.dial(caller, node, peer.parse().unwrap()));
             let dial = dial.map(|address| format!(", dial = \"{address}\"")).unwrap_or_default();
-            format!("{{ id = {node}, client = \"{client}\", peer = \"{peer}\", admin = \"{admin}\"{dial} }}")
+            format!(
+                "{{ id = {node}, client = \"{client}\", peer = \"{peer}\", admin = \
+                 \"{admin}\"{dial} }}"
+            )
         };
-        let mut cluster = "serial_key_file = \"serial.key\"\nmidtrans_keys_file = \"midtrans.keys\"\n\
-             xendit_tokens_file = \"xendit.tokens\"\n\n[commands]\n"
+        let mut cluster = "serial_key_file = \"serial.key\"\nmidtrans_keys_file = \
+                           \"midtrans.keys\"\nxendit_tokens_file = \
+                           \"xendit.tokens\"\n\n[commands]\n"
             .to_owned();
         for name in ["kill", "stop", "start", "pause", "resume"] {
             cluster += &format!("{name} = [\"sh\", \"{{control}}\", \"{name}\", \"{{id}}\"]\n");
         }
         for name in ["cut", "heal"] {
-            cluster += &format!("{name} = [\"sh\", \"{{to.control}}\", \"{name}\", \"{{from}}\", \"{{to}}\"]\n");
+            cluster += &format!(
+                "{name} = [\"sh\", \"{{to.control}}\", \"{name}\", \"{{from}}\", \"{{to}}\"]\n"
+            );
         }
         for node in 1..=3 {
             let members = [1, 2, 3].map(|other| member(node, other)).join(", ");
-            let [client, peer, admin, metrics, webhook] = [client, peer, admin, metrics, webhook].map(|what| at(node, what));
+            let [client, peer, admin, metrics, webhook] =
+                [client, peer, admin, metrics, webhook].map(|what| at(node, what));
             write(
                 &format!("node-{node}.toml"),
                 &format!(
-                    "[node]\nid = {node}\ndata_dir = \"data-{node}\"\n\n[cluster]\nname = \"found\"\nmembers = [{members}]\n\n\
-                     [listen]\nclient = \"{client}\"\npeer = \"{peer}\"\nadmin = \"{admin}\"\nmetrics = \"{metrics}\"\n\
-                     webhook = \"{webhook}\"\n\n[serials]\nkey_file = \"serial.key\"\n\n[gateways]\n\
-                     midtrans_keys_file = \"midtrans.keys\"\nxendit_tokens_file = \"xendit.tokens\"\n\
-                     [raft]{LONG_ELECTION_TIMEOUTS}{settings}"
+                    "[node]\nid = {node}\ndata_dir = \"data-{node}\"\n\n[cluster]\nname = \
+                     \"found\"\nmembers = [{members}]\n\n[listen]\nclient = \"{client}\"\npeer = \
+                     \"{peer}\"\nadmin = \"{admin}\"\nmetrics = \"{metrics}\"\nwebhook = \
+                     \"{webhook}\"\n\n[serials]\nkey_file = \
+                     \"serial.key\"\n\n[gateways]\nmidtrans_keys_file = \
+                     \"midtrans.keys\"\nxendit_tokens_file = \
+                     \"xendit.tokens\"\n[raft]{LONG_ELECTION_TIMEOUTS}{settings}"
                 ),
             );
             let control = root.join("control");
             cluster += &format!(
-                "\n[[nodes]]\nid = {node}\nclient = \"{client}\"\nadmin = \"{admin}\"\nwebhook = \"{webhook}\"\n\
-                 variables = {{ control = \"{}\" }}\n",
+                "\n[[nodes]]\nid = {node}\nclient = \"{client}\"\nadmin = \"{admin}\"\nwebhook = \
+                 \"{webhook}\"\nvariables = {{ control = \"{}\" }}\n",
                 control.display()
             );
         }
@@ -145,14 +154,20 @@ impl ExternalCluster {
     }
 
     fn control(&self, what: &str, node: u16) {
-        let status = Command::new("sh").arg(self.root.join("control")).arg(what).arg(node.to_string()).status().unwrap();
+        let status = Command::new("sh")
+            .arg(self.root.join("control"))
+            .arg(what)
+            .arg(node.to_string())
+            .status()
+            .unwrap();
         assert!(status.success(), "{what} {node}");
     }
 
     /// The process state, as in proc(5). `Z` means that it has exited.
     fn state(&self, node: u16) -> char {
         let pid = std::fs::read_to_string(self.root.join(format!("node-{node}.pid"))).unwrap();
-        let stat = std::fs::read_to_string(format!("/proc/{}/stat", pid.trim())).unwrap_or_default();
+        let stat =
+            std::fs::read_to_string(format!("/proc/{}/stat", pid.trim())).unwrap_or_default();
         stat.rsplit(") ").next().and_then(|behind| behind.chars().next()).unwrap_or('Z')
     }
 
@@ -172,7 +187,11 @@ impl ExternalCluster {
         let scenario = self.root.join("found.toml");
         std::fs::write(&scenario, text).unwrap();
         let mut command = Command::new(TOOL);
-        command.args(["run", "--seed", "1"]).arg(&scenario).arg("--cluster").arg(self.root.join("cluster.toml"));
+        command
+            .args(["run", "--seed", "1"])
+            .arg(&scenario)
+            .arg("--cluster")
+            .arg(self.root.join("cluster.toml"));
         command.arg("--out").arg(self.root.join(name));
         command
     }
@@ -199,24 +218,37 @@ fn free_ports() -> Vec<u16> {
     /// No port is handed out twice in this process, whose tests run concurrently.
     static TRIED: AtomicU16 = AtomicU16::new(0);
     let first = 10_000 + (std::process::id() % 8_000) as u16;
-    let candidates = std::iter::repeat_with(|| first + TRIED.fetch_add(1, Ordering::Relaxed)).take_while(|port| *port < 20_000);
-    let ports: Vec<u16> = candidates.filter(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok()).take(15).collect();
+    let candidates = std::iter::repeat_with(|| first + TRIED.fetch_add(1, Ordering::Relaxed))
+        .take_while(|port| *port < 20_000);
+    let ports: Vec<u16> = candidates
+        .filter(|port| TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok())
+        .take(15)
+        .collect();
     assert_eq!(ports.len(), 15, "there are free ports");
     ports
 }
 
 fn text(output: &Output) -> String {
-    format!("{}{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr))
+    format!(
+        "{}{}",
+        String::from_utf8_lossy(&output.stdout),
+        String::from_utf8_lossy(&output.stderr)
+    )
 }
 
 #[test]
 fn external_cluster_is_drilled_and_keeps_running() {
     let _machine = shared();
     let found = ExternalCluster::start();
-    let gentle =
-        without_faults("6s").required_fault("drain-leader", "100ms", "500ms").required_fault("stop-leader", "2s", "200ms");
+    let gentle = without_faults("6s")
+        .required_fault("drain-leader", "100ms", "500ms")
+        .required_fault("stop-leader", "2s", "200ms");
     let unformed = found.run_scenario(&gentle.to_string(), "unformed").output().unwrap();
-    assert!(text(&unformed).contains("a drain needs a cluster with drill ledgers"), "{}", text(&unformed));
+    assert!(
+        text(&unformed).contains("a drain needs a cluster with drill ledgers"),
+        "{}",
+        text(&unformed)
+    );
 
     let output = found.run(["6s", "2s"], "run").output().unwrap();
     assert!(text(&output).contains("the orders go to the real ledger"), "{}", text(&output));
@@ -224,14 +256,21 @@ fn external_cluster_is_drilled_and_keeps_running() {
     assert_eq!(verdict::broken(&run), Vec::<String>::new(), "{}", text(&output));
     assert!(found.runs(), "the tool leaves external nodes running");
 
-    let verdict: serde_json::Value = serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
+    let verdict: serde_json::Value =
+        serde_json::from_slice(&std::fs::read(run.join("verdict.json")).unwrap()).unwrap();
     assert_eq!(verdict["faults"], serde_json::json!({"kill-leader": 1, "pause-leader": 1}));
     assert!(verdict["orders_issued"].as_u64().unwrap() > 0, "{verdict:#}");
     assert!(pending(&run).unwrap().is_empty(), "all was taken back");
     let facts = RunFacts::read(&RunFolder::open(&run).unwrap()).unwrap();
-    assert!(facts.versions["stampede"].starts_with(char::is_numeric), "as the nodes say: {:?}", facts.versions);
-    let steps =
-        HistoryReader::open(&run.join("history.bin")).unwrap().map_while(Result::ok).filter_map(|record| match record {
+    assert!(
+        facts.versions["stampede"].starts_with(char::is_numeric),
+        "as the nodes say: {:?}",
+        facts.versions
+    );
+    let steps = HistoryReader::open(&run.join("history.bin"))
+        .unwrap()
+        .map_while(Result::ok)
+        .filter_map(|record| match record {
             Record::Process(event) => Some(event.step),
             _ => None,
         });
@@ -245,13 +284,32 @@ fn external_cluster_is_drilled_and_keeps_running() {
             ProcessStep::Exited { .. } => exited += 1,
         }
     }
-    assert_eq!((started, ready, exited), (4, 4, 1), "three were found, and one was killed and started again");
+    assert_eq!(
+        (started, ready, exited),
+        (4, 4, 1),
+        "three were found, and one was killed and started again"
+    );
 
-    let again = found.run_scenario(&gentle.to_string(), "again").args(["--confirm", "drill"]).output().unwrap();
-    assert_eq!(verdict::broken(&found.root.join("again")), Vec::<String>::new(), "{}", text(&again));
+    let again = found
+        .run_scenario(&gentle.to_string(), "again")
+        .args(["--confirm", "drill"])
+        .output()
+        .unwrap();
+    assert_eq!(
+        verdict::broken(&found.root.join("again")),
+        Vec::<String>::new(),
+        "{}",
+        text(&again)
+    );
     let live = RunFacts::read(&RunFolder::open(&found.root.join("again")).unwrap()).unwrap();
-    assert!(facts.live.is_none() && facts.serial_key == "5a".repeat(32), "an unformed cluster is drilled in its real ledger");
-    assert!(live.live.is_some() && live.serial_key != facts.serial_key, "a formed one gets a live drill");
+    assert!(
+        facts.live.is_none() && facts.serial_key == "5a".repeat(32),
+        "an unformed cluster is drilled in its real ledger"
+    );
+    assert!(
+        live.live.is_some() && live.serial_key != facts.serial_key,
+        "a formed one gets a live drill"
+    );
     assert!(found.runs());
 }
 
@@ -277,8 +335,12 @@ fn watchdog_or_heal_resumes_a_paused_external_node() {
     for has_watchdog in [false, true] {
         let found = ExternalCluster::start();
         let run = found.root.join("run");
-        let mut tool = Killed::spawn(found.run(["40s", "30s"], "run").stdout(Stdio::null()).stderr(Stdio::null()));
-        let is_paused = || pending(&run).is_ok_and(|left| left.iter().any(|undo| matches!(undo, Undo::Recall(_))));
+        let mut tool = Killed::spawn(
+            found.run(["40s", "30s"], "run").stdout(Stdio::null()).stderr(Stdio::null()),
+        );
+        let is_paused = || {
+            pending(&run).is_ok_and(|left| left.iter().any(|undo| matches!(undo, Undo::Recall(_))))
+        };
         until("a node is paused", || {
             assert!(tool.try_wait().unwrap().is_none(), "it ended before its pause");
             found.paused() == 1 && is_paused()
@@ -291,7 +353,11 @@ fn watchdog_or_heal_resumes_a_paused_external_node() {
         if !has_watchdog {
             let refused = found.heal(&[]);
             assert_eq!(refused.status.code(), Some(5), "{}", text(&refused));
-            assert!(text(&refused).contains("is run only if `heal --cluster FILE` names"), "{}", text(&refused));
+            assert!(
+                text(&refused).contains("is run only if `heal --cluster FILE` names"),
+                "{}",
+                text(&refused)
+            );
             assert_eq!(found.paused(), 1, "no command is run because a journal says so");
             let healed = found.heal(&[Path::new("--cluster"), &found.root.join("cluster.toml")]);
             assert_eq!(healed.status.code(), Some(0), "{}", text(&healed));
@@ -300,6 +366,11 @@ fn watchdog_or_heal_resumes_a_paused_external_node() {
         until("the watchdog is done", || watchdog_of(&run).is_none());
         assert!(found.runs() && pending(&run).unwrap().is_empty());
         let nothing = found.heal(&[]);
-        assert_eq!(nothing.status.code(), Some(0), "it is not taken back twice: {}", text(&nothing));
+        assert_eq!(
+            nothing.status.code(),
+            Some(0),
+            "it is not taken back twice: {}",
+            text(&nothing)
+        );
     }
 }

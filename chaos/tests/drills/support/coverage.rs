@@ -1,7 +1,9 @@
-//! Coverage of the protocol: every method of the client API, every read of the console and every command is in a scenario.
+//! Coverage of the protocol: every method of the client API, every read of the console and every
+//! command is in a scenario.
 //!
-//! The names come from the proto files. The default drill must send each, unless [`ELSEWHERE`] names
-//! another scenario. The test of each scenario then looks for them in its run's history and log.
+//! The names come from the proto files. The default drill must send each, unless [`ELSEWHERE`]
+//! names another scenario. The test of each scenario then looks for them in its run's history and
+//! log.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -17,9 +19,25 @@ pub const DEFAULT_DRILL: &str = "casn2024-leader-kill";
 
 /// What needs more than three nodes: a restore, a gateway that pays, sealers, roles or endpoints.
 const ELSEWHERE: [(&str, &[&str]); 8] = [
-    ("lose-majority", &["RecordRestore", "SkipSerials", "Recovery.Begin", "Recovery.Resume", "Recovery.Finish"]),
-    ("restore-from-backup", &["Recovery.SetLeases", "Recovery.ReapplyPayment", "Recovery.RecordLostPayout"]),
-    ("refund-rush", &["RequestPayoutLink()", "Refund.Start", "Refund.Accept", "Refund.Resend", "Refund.Defer", "Refund.Fail"]),
+    (
+        "lose-majority",
+        &["RecordRestore", "SkipSerials", "Recovery.Begin", "Recovery.Resume", "Recovery.Finish"],
+    ),
+    (
+        "restore-from-backup",
+        &["Recovery.SetLeases", "Recovery.ReapplyPayment", "Recovery.RecordLostPayout"],
+    ),
+    (
+        "refund-rush",
+        &[
+            "RequestPayoutLink()",
+            "Refund.Start",
+            "Refund.Accept",
+            "Refund.Resend",
+            "Refund.Defer",
+            "Refund.Fail",
+        ],
+    ),
     ("refund-restore", &["Refund.RecordPayout"]),
     ("stamp-documents", &["CheckSealing()"]),
     ("certificate-rotation", &["Refund.Approve"]),
@@ -35,22 +53,44 @@ fn camel_case(name: &str) -> String {
 /// Each method as `Name()`, each command as `Name`, and each step of a command as `Name.Step`.
 fn names_in_the_protocol() -> BTreeSet<String> {
     let read_all = |folder: &str| {
-        let files = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../proto/stampede").join(folder)).unwrap();
+        let files = fs::read_dir(
+            Path::new(env!("CARGO_MANIFEST_DIR")).join("../proto/stampede").join(folder),
+        )
+        .unwrap();
         files.map(|file| fs::read_to_string(file.unwrap().path()).unwrap()).collect::<String>()
     };
     let client = read_all("v1");
     let admin = read_all("admin/v1");
-    let service = |name: &str| admin.split_once(&format!("service {name} {{")).unwrap().1.split_once("\n}").unwrap().0;
+    let service = |name: &str| {
+        admin.split_once(&format!("service {name} {{")).unwrap().1.split_once("\n}").unwrap().0
+    };
     let services = [&client, service("ConsoleService"), service("ReportService")].concat();
-    let methods = services.lines().filter_map(|line| Some(format!("{}()", line.strip_prefix("  rpc ")?.split_once('(')?.0)));
+    let methods = services
+        .lines()
+        .filter_map(|line| Some(format!("{}()", line.strip_prefix("  rpc ")?.split_once('(')?.0)));
     let mut names: BTreeSet<String> = methods.collect();
-    for (message, prefix) in [("LoggedCommand", ""), ("RefundCommand", "Refund."), ("RecoveryCommand", "Recovery.")] {
-        let body = admin.split_once(&format!("message {message} {{")).unwrap().1.split_once("oneof command {").unwrap().1;
-        let fields = body.split_once('}').unwrap().0.lines().filter_map(|line| line.split_once(" = ")?.0.rsplit(' ').next());
+    for (message, prefix) in
+        [("LoggedCommand", ""), ("RefundCommand", "Refund."), ("RecoveryCommand", "Recovery.")]
+    {
+        let body = admin
+            .split_once(&format!("message {message} {{"))
+            .unwrap()
+            .1
+            .split_once("oneof command {")
+            .unwrap()
+            .1;
+        let fields = body
+            .split_once('}')
+            .unwrap()
+            .0
+            .lines()
+            .filter_map(|line| line.split_once(" = ")?.0.rsplit(' ').next());
         names.extend(fields.map(|field| format!("{prefix}{}", camel_case(field))));
     }
     // The two methods describe nodes, not the ledger.
-    names.retain(|name| !["Refund", "Recovery", "GetCluster()", "GetNodes()"].contains(&name.as_str()));
+    names.retain(|name| {
+        !["Refund", "Recovery", "GetCluster()", "GetNodes()"].contains(&name.as_str())
+    });
     names
 }
 
@@ -63,20 +103,27 @@ fn names_in_the_run(run: &RunFolder) -> BTreeSet<String> {
     for record in HistoryReader::open(&run.history()).unwrap() {
         let Record::Invoke(invoke) = record.unwrap() else { continue };
         let request: Value = serde_json::to_value(&invoke.request).unwrap();
-        let kind = [&request["call"], &request["query"], &request].into_iter().find_map(|it| it["type"].as_str());
+        let kind = [&request["call"], &request["query"], &request]
+            .into_iter()
+            .find_map(|it| it["type"].as_str());
         names.insert(format!("{}()", camel_case(kind.unwrap())));
         // The first op of a batch numbers it. The batches of streams have higher numbers.
         names.extend((invoke.batch == invoke.op.0).then(|| "SubmitBatch()".to_owned()));
         names.extend((invoke.batch > invoke.op.0).then(|| "SubmitStream()".to_owned()));
     }
     let entries = DelimitedReader::<ExportLogResponse>::open(&run.log()).unwrap();
-    for command in entries.flat_map(|entry| entry.unwrap().commands).filter_map(|logged| logged.command) {
+    for command in
+        entries.flat_map(|entry| entry.unwrap().commands).filter_map(|logged| logged.command)
+    {
         // The history has no calls of these two methods, but their effects prove them.
         match &command {
-            Command::Refund(it) if matches!(&it.command, Some(RefundStep::Start(start)) if start.link > 0) => {
+            Command::Refund(it) if matches!(&it.command, Some(RefundStep::Start(start)) if start.link > 0) =>
+            {
                 names.insert("RequestPayoutLink()".to_owned());
             }
-            Command::RecordSeal(_) if run.root().join("uploads.bin").exists() => _ = names.insert("CheckSealing()".to_owned()),
+            Command::RecordSeal(_) if run.root().join("uploads.bin").exists() => {
+                _ = names.insert("CheckSealing()".to_owned())
+            }
             _ => {}
         }
         names.insert(match command {
@@ -85,7 +132,8 @@ fn names_in_the_run(run: &RunFolder) -> BTreeSet<String> {
             other => variant(&other),
         });
     }
-    let facts: Value = serde_json::from_slice(&fs::read(run.root().join("run.json")).unwrap()).unwrap();
+    let facts: Value =
+        serde_json::from_slice(&fs::read(run.root().join("run.json")).unwrap()).unwrap();
     names.extend(facts["live"].is_object().then(|| "Drill".to_owned()));
     names
 }
@@ -94,16 +142,25 @@ fn names_in_the_run(run: &RunFolder) -> BTreeSet<String> {
 pub fn assert_covers(scenario: &str, run: &Path) {
     let mut wanted = names_in_the_protocol();
     for (other, names) in ELSEWHERE {
-        assert!(names.iter().all(|name| wanted.contains(*name)), "the protocol lacks one of {names:?}");
+        assert!(
+            names.iter().all(|name| wanted.contains(*name)),
+            "the protocol lacks one of {names:?}"
+        );
         if other != scenario {
             wanted.retain(|name| !names.contains(&name.as_str()));
         }
     }
     if scenario != DEFAULT_DRILL {
-        let own = ELSEWHERE.iter().find(|(other, _)| *other == scenario).map_or(&[][..], |(_, names)| names);
+        let own = ELSEWHERE
+            .iter()
+            .find(|(other, _)| *other == scenario)
+            .map_or(&[][..], |(_, names)| names);
         wanted.retain(|name| own.contains(&name.as_str()));
     }
     let sent = names_in_the_run(&RunFolder::open(run).unwrap());
     let missing: Vec<_> = wanted.difference(&sent).collect();
-    assert!(missing.is_empty(), "{scenario} did not send {missing:?}: make the drill send each, and its model know it");
+    assert!(
+        missing.is_empty(),
+        "{scenario} did not send {missing:?}: make the drill send each, and its model know it"
+    );
 }

@@ -29,7 +29,11 @@ const POLL: Duration = Duration::from_millis(5);
 /// The `stampede` program, where the tool looks for it.
 pub fn node_program() -> PathBuf {
     let node = Path::new(TOOL).with_file_name("stampede");
-    assert!(node.is_file(), "{} is missing: `cargo build --workspace --bins` first, as `make test` does", node.display());
+    assert!(
+        node.is_file(),
+        "{} is missing: `cargo build --workspace --bins` first, as `make test` does",
+        node.display()
+    );
     node
 }
 
@@ -55,9 +59,13 @@ pub fn watchdog_of(run: &Path) -> Option<Pid> {
     let names_run = |pid: &i32| {
         let line = std::fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
         let mut arguments = line.split(|byte| *byte == 0).skip(1);
-        arguments.next() == Some(b"watchdog") && arguments.next() == Some(run.as_os_str().as_encoded_bytes())
+        arguments.next() == Some(b"watchdog")
+            && arguments.next() == Some(run.as_os_str().as_encoded_bytes())
     };
-    let pids = std::fs::read_dir("/proc").unwrap().flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    let pids = std::fs::read_dir("/proc")
+        .unwrap()
+        .flatten()
+        .filter_map(|entry| entry.file_name().to_str()?.parse().ok());
     pids.into_iter().find(names_run).map(Pid::from_raw)
 }
 
@@ -65,5 +73,7 @@ pub fn watchdog_of(run: &Path) -> Option<Pid> {
 pub fn drill_links() -> Vec<String> {
     let table = std::fs::read_to_string("/proc/self/net/dev").unwrap();
     let names = table.lines().filter_map(|line| Some(line.split_once(':')?.0.trim().to_owned()));
-    names.filter(|name| ["drill-", "node-", "bridge"].iter().any(|ours| name.starts_with(ours))).collect()
+    names
+        .filter(|name| ["drill-", "node-", "bridge"].iter().any(|ours| name.starts_with(ours)))
+        .collect()
 }

@@ -24,7 +24,8 @@ pub fn free_port() -> u16 {
 
 /// The query of the dashboard annotation with this name.
 pub fn annotation(name: &str) -> String {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster-config/monitoring/dashboards/stampede-drill.json");
+    let path = Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../cluster-config/monitoring/dashboards/stampede-drill.json");
     let board: Value = serde_json::from_str(&fs::read_to_string(path).unwrap()).unwrap();
     let all = board["annotations"]["list"].as_array().unwrap();
     all.iter().find(|one| one["name"] == name).unwrap()["expr"].as_str().unwrap().to_owned()
@@ -35,8 +36,9 @@ impl Prometheus {
     /// which is a failure with `CI=true`.
     pub fn start(scraped: u16) -> Option<Self> {
         let config = format!(
-            "global: {{scrape_interval: 200ms, scrape_timeout: 200ms}}\n\
-             scrape_configs: [{{job_name: stampede-drill, static_configs: [{{targets: [\"127.0.0.1:{scraped}\"]}}]}}]\n"
+            "global: {{scrape_interval: 200ms, scrape_timeout: 200ms}}\nscrape_configs: \
+             [{{job_name: stampede-drill, static_configs: [{{targets: \
+             [\"127.0.0.1:{scraped}\"]}}]}}]\n"
         );
         Self::launch(tempfile::tempdir().unwrap(), &config)
     }
@@ -45,17 +47,25 @@ impl Prometheus {
     pub fn with_shipped_alerts(targets: &str) -> Option<Self> {
         let folder = tempfile::tempdir().unwrap();
         for name in ["rules.yml", "alerts.yml"] {
-            let shipped = Path::new(env!("CARGO_MANIFEST_DIR")).join("../cluster-config/monitoring").join(name);
+            let shipped = Path::new(env!("CARGO_MANIFEST_DIR"))
+                .join("../cluster-config/monitoring")
+                .join(name);
             let shorten = |line: &str| match line.split_once(": ") {
-                Some((key, _)) if ["for", "interval", "keep_firing_for"].contains(&key.trim()) => format!("{key}: 2s\n"),
+                Some((key, _)) if ["for", "interval", "keep_firing_for"].contains(&key.trim()) => {
+                    format!("{key}: 2s\n")
+                }
                 _ => format!("{line}\n"),
             };
-            fs::write(folder.path().join(name), fs::read_to_string(shipped).unwrap().lines().map(shorten).collect::<String>())
-                .unwrap();
+            fs::write(
+                folder.path().join(name),
+                fs::read_to_string(shipped).unwrap().lines().map(shorten).collect::<String>(),
+            )
+            .unwrap();
         }
         let config = format!(
-            "global: {{scrape_interval: 1s, evaluation_interval: 1s}}\nrule_files: [rules.yml, alerts.yml]\n\
-             scrape_configs: [{{job_name: stampede, static_configs: [{{targets: [{targets}], labels: {{cluster: found}}}}]}}]\n"
+            "global: {{scrape_interval: 1s, evaluation_interval: 1s}}\nrule_files: [rules.yml, \
+             alerts.yml]\nscrape_configs: [{{job_name: stampede, static_configs: [{{targets: \
+             [{targets}], labels: {{cluster: found}}}}]}}]\n"
         );
         Self::launch(folder, &config)
     }
@@ -85,7 +95,10 @@ impl Prometheus {
             if series.as_deref().is_some_and(&is_so) {
                 return;
             }
-            assert!(Instant::now() < deadline, "not within {HANG_TIMEOUT:?}: {what}: {query}: {series:?}");
+            assert!(
+                Instant::now() < deadline,
+                "not within {HANG_TIMEOUT:?}: {what}: {query}: {series:?}"
+            );
             std::thread::sleep(Duration::from_millis(50));
         }
     }
@@ -94,10 +107,17 @@ impl Prometheus {
         let query: String = query.bytes().map(|byte| format!("%{byte:02x}")).collect();
         let mut stream = TcpStream::connect(("127.0.0.1", self.port)).ok()?;
         // HTTP/1.0 avoids a chunked response.
-        write!(stream, "GET /api/v1/query?query={query} HTTP/1.0\r\nHost: localhost\r\n\r\n").ok()?;
+        write!(stream, "GET /api/v1/query?query={query} HTTP/1.0\r\nHost: localhost\r\n\r\n")
+            .ok()?;
         let mut answer = String::new();
         stream.read_to_string(&mut answer).ok()?;
         let answer: Value = serde_json::from_str(answer.split_once("\r\n\r\n")?.1).ok()?;
-        Some(answer["data"]["result"].as_array()?.iter().map(|series| series["metric"].clone()).collect())
+        Some(
+            answer["data"]["result"]
+                .as_array()?
+                .iter()
+                .map(|series| series["metric"].clone())
+                .collect(),
+        )
     }
 }

@@ -28,7 +28,8 @@ impl Relays {
     pub fn dial(&self, from: usize, to: usize, peer: SocketAddr) -> SocketAddr {
         let listener = self.runtime.block_on(TcpListener::bind((Ipv4Addr::LOCALHOST, 0))).unwrap();
         let address = listener.local_addr().unwrap();
-        let cuts = [format!("cut-{from}-{to}"), format!("cut-{to}-{from}")].map(|name| self.folder.join(name));
+        let cuts = [format!("cut-{from}-{to}"), format!("cut-{to}-{from}")]
+            .map(|name| self.folder.join(name));
         self.runtime.spawn(async move {
             while let Ok((caller, _)) = listener.accept().await {
                 tokio::spawn(relay(caller, peer, cuts.clone()));
@@ -38,7 +39,11 @@ impl Relays {
     }
 }
 
-async fn relay(mut caller: TcpStream, peer: SocketAddr, [forth, back]: [PathBuf; 2]) -> io::Result<()> {
+async fn relay(
+    mut caller: TcpStream,
+    peer: SocketAddr,
+    [forth, back]: [PathBuf; 2],
+) -> io::Result<()> {
     let mut node = TcpStream::connect(peer).await?;
     caller.set_nodelay(true)?;
     node.set_nodelay(true)?;

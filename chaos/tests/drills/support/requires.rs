@@ -30,15 +30,23 @@ pub fn has_network(back_end: BackEnd) -> bool {
 }
 
 pub fn has_prometheus() -> bool {
-    has("prometheus (`make prometheus` installs it)", |_| Ok(Command::new("prometheus").arg("--version").output().map(drop)?))
+    has("prometheus (`make prometheus` installs it)", |_| {
+        Ok(Command::new("prometheus").arg("--version").output().map(drop)?)
+    })
 }
 
 /// Returns the Compose command, which is Docker's plugin or the older program, if an engine runs.
 pub fn compose_command() -> Option<Vec<&'static str>> {
-    let works =
-        |words: &[&str], last| Command::new(words[0]).args(&words[1..]).arg(last).output().is_ok_and(|it| it.status.success());
+    let works = |words: &[&str], last| {
+        Command::new(words[0])
+            .args(&words[1..])
+            .arg(last)
+            .output()
+            .is_ok_and(|it| it.status.success())
+    };
     let commands = [vec!["docker", "compose"], vec!["docker-compose"]];
-    let found = commands.into_iter().find(|words| works(&["docker"], "info") && works(words, "version"));
+    let found =
+        commands.into_iter().find(|words| works(&["docker"], "info") && works(words, "version"));
     if found.is_none() {
         skip("a running Docker engine with Compose");
     }

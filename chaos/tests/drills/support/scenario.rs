@@ -33,7 +33,8 @@ pub struct ScenarioBuilder(Table);
 impl ScenarioBuilder {
     /// Starts a scenario for three nodes.
     pub fn new(name: &str, hypothesis: &str) -> Self {
-        Self(Table::new()).with(&format!("name = {name:?}\nhypothesis = {hypothesis:?}\ncluster.nodes = 3"))
+        Self(Table::new())
+            .with(&format!("name = {name:?}\nhypothesis = {hypothesis:?}\ncluster.nodes = 3"))
     }
 
     /// Merges in more TOML. Tables are merged key by key, and any other value is replaced.
@@ -43,7 +44,9 @@ impl ScenarioBuilder {
     }
 
     pub fn phases(self, warm_up: &str, faults: &str, settle: &str) -> Self {
-        self.with(&format!("phases = {{ warm_up = {warm_up:?}, faults = {faults:?}, settle = {settle:?} }}"))
+        self.with(&format!(
+            "phases = {{ warm_up = {warm_up:?}, faults = {faults:?}, settle = {settle:?} }}"
+        ))
     }
 
     pub fn long_election_timeouts(self) -> Self {
@@ -68,9 +71,15 @@ impl ScenarioBuilder {
 
     /// Appends a fault, and requires one of its kind to take effect.
     pub fn required_fault(mut self, kind: &str, at: &str, lasts: &str) -> Self {
-        let fault: Table = format!("kind = {kind:?}\nat = {at:?}\nlasts = {lasts:?}").parse().unwrap();
+        let fault: Table =
+            format!("kind = {kind:?}\nat = {at:?}\nlasts = {lasts:?}").parse().unwrap();
         let faults = self.0.entry("faults").or_insert(Table::new().into()).as_table_mut().unwrap();
-        faults.entry("at").or_insert(Value::Array(Vec::new())).as_array_mut().unwrap().push(fault.into());
+        faults
+            .entry("at")
+            .or_insert(Value::Array(Vec::new()))
+            .as_array_mut()
+            .unwrap()
+            .push(fault.into());
         self.with(&format!("required.{kind} = 1"))
     }
 }

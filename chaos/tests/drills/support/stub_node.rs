@@ -12,7 +12,11 @@ use super::TOOL;
 /// Writes the script to `folder`.
 pub fn program(folder: &Path) -> PathBuf {
     let program = folder.join("deaf");
-    std::fs::write(&program, "#!/bin/sh\n[ $1 = node ] || exit\ntrap '' TERM\necho deaf\nexec sleep 600\n").unwrap();
+    std::fs::write(
+        &program,
+        "#!/bin/sh\n[ $1 = node ] || exit\ntrap '' TERM\necho deaf\nexec sleep 600\n",
+    )
+    .unwrap();
     std::fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).unwrap();
     program
 }

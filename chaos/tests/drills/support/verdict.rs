@@ -12,9 +12,14 @@ pub fn broken(run: &Path) -> Vec<String> {
     let folder = RunFolder::open(run).unwrap();
     let exit = RunFacts::read(&folder).unwrap().exit.and_then(Exit::of);
     if !matches!(exit, Some(Exit::Held | Exit::Violated | Exit::Inconclusive)) {
-        return vec![format!("{}: {}", run.display(), exit.map_or("it did not end", Exit::meaning))];
+        return vec![format!(
+            "{}: {}",
+            run.display(),
+            exit.map_or("it did not end", Exit::meaning)
+        )];
     }
-    let verdict: Verdict = serde_json::from_slice(&std::fs::read(folder.verdict()).unwrap()).unwrap();
+    let verdict: Verdict =
+        serde_json::from_slice(&std::fs::read(folder.verdict()).unwrap()).unwrap();
     assert_eq!(verdict.schema, VERDICT_SCHEMA);
     let mut broken = scan(run).unwrap();
     let name = format!("{} seed {}", verdict.scenario, verdict.seed);
@@ -22,7 +27,8 @@ pub fn broken(run: &Path) -> Vec<String> {
     if verdict.safety != Some(Ruling::Held) {
         broken.push(format!("{name}: safety {}", verdict.safety_text()));
         for finding in verdict.findings() {
-            let texts = finding.shown.iter().map(|violation| &violation.text).chain(&finding.inconclusive);
+            let texts =
+                finding.shown.iter().map(|violation| &violation.text).chain(&finding.inconclusive);
             broken.extend(texts.map(|text| format!("{}: {text}", finding.id)));
         }
     }

@@ -21,7 +21,8 @@ use crate::cli::values;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::member_service_client::MemberServiceClient as Client;
 use crate::proto::admin::{
-    CreateJoinTokenRequest, ListMembersRequest, ListMembersResponse, Member, PromoteMemberRequest, RemoveMemberRequest,
+    CreateJoinTokenRequest, ListMembersRequest, ListMembersResponse, Member, PromoteMemberRequest,
+    RemoveMemberRequest,
 };
 use crate::proto::raft::JoinToken;
 use crate::transport::peers::token;
@@ -96,10 +97,17 @@ async fn list(servers: &Servers) -> Result<ListMembersResponse, Failure> {
 async fn show(global: &Global) -> Result<(), Failure> {
     let members = list(&global.admins()).await?;
     let rows = members.members.iter().map(|member| describe(member, &members)).collect();
-    output::print_records(global.output, &["node", "role", "reachable", "lag", "matched", "peer", "client"], rows);
+    output::print_records(
+        global.output,
+        &["node", "role", "reachable", "lag", "matched", "peer", "client"],
+        rows,
+    );
     note!("{}", plan::describe_quorum(members.quorum.as_ref()));
     if members.joint {
-        note!("a change of voters is in progress or was left unfinished: repeat the command that started it to complete it");
+        note!(
+            "a change of voters is in progress or was left unfinished: repeat the command that \
+             started it to complete it"
+        );
     }
     for token in members.tokens.iter().filter(|token| token.node_id == 0) {
         let expires = u64::try_from(token.expires_at_ms).unwrap_or(0);
@@ -130,11 +138,15 @@ fn describe(member: &Member, all: &ListMembersResponse) -> Record {
 
 async fn add(global: &Global, args: &AddArgs) -> Result<(), Failure> {
     let (text, expires_at_ms) = create_token(&global.admins(), args.valid_for).await?;
-    output::print_record(global.output, vec![("token", json!(text)), ("expires_at_ms", json!(expires_at_ms))]);
+    output::print_record(
+        global.output,
+        vec![("token", json!(text)), ("expires_at_ms", json!(expires_at_ms))],
+    );
     output::note_lines(
-        "start the new node with an empty data directory and no node.id in its configuration:\n  stampede node --config FILE \
-         --join TOKEN\nor, under systemd, install the folder from `stampede generate machine HOST --join TOKEN`\n\
-         watch it catch up with `stampede member list`, then make it a voter with `stampede member promote ID`",
+        "start the new node with an empty data directory and no node.id in its configuration:\n  \
+         stampede node --config FILE --join TOKEN\nor, under systemd, install the folder from \
+         `stampede generate machine HOST --join TOKEN`\nwatch it catch up with `stampede member \
+         list`, then make it a voter with `stampede member promote ID`",
     );
     Ok(())
 }
@@ -145,7 +157,11 @@ async fn create_token(servers: &Servers, valid_for: Duration) -> Result<(String,
     let mut secret = [0; token::SECRET_BYTES];
     for bytes in [&mut id[..], &mut secret[..]] {
         getrandom::fill(bytes).map_err(|error| {
-            Failure::new(Code::Failed, format!("cannot get random bytes: {error}"), "check the system's random source")
+            Failure::new(
+                Code::Failed,
+                format!("cannot get random bytes: {error}"),
+                "check the system's random source",
+            )
         })?;
     }
     let message = CreateJoinTokenRequest {
@@ -189,7 +205,10 @@ async fn remove(global: &Global, args: &RemoveArgs) -> Result<(), Failure> {
         plan::print(global, node_id, planned.as_ref(), args.confirmation.dry_run);
         return Ok(());
     }
-    output::note_lines(&plan::describe_change(&format!("permanently removing node {node_id}"), planned.as_ref()));
+    output::note_lines(&plan::describe_change(
+        &format!("permanently removing node {node_id}"),
+        planned.as_ref(),
+    ));
     args.confirmation.require(&list(&servers).await?.cluster_name)?;
     plan::print(global, node_id, send(false).await?.plan.as_ref(), false);
     Ok(())

@@ -25,9 +25,13 @@ impl Confirmation {
     /// # Errors
     /// Fails if the name is wrong, or if none was given and there is no terminal to prompt on.
     pub(super) fn require(&self, cluster_name: &str) -> Result<(), Failure> {
-        let Some(typed) = self.confirm.clone().or_else(|| output::prompt("type the cluster's name to continue:")) else {
-            let message =
-                format!("this change to cluster {cluster_name} cannot be undone, and there is no terminal to confirm it on");
+        let Some(typed) =
+            self.confirm.clone().or_else(|| output::prompt("type the cluster's name to continue:"))
+        else {
+            let message = format!(
+                "this change to cluster {cluster_name} cannot be undone, and there is no terminal \
+                 to confirm it on"
+            );
             return Err(Failure::new(
                 Code::Usage,
                 message,
@@ -38,7 +42,11 @@ impl Confirmation {
             return Ok(());
         }
         let message = format!("the cluster is {cluster_name}, not {typed}: nothing was changed");
-        Err(Failure::new(Code::RefusedForSafety, message, "check that --admin points to the intended cluster"))
+        Err(Failure::new(
+            Code::RefusedForSafety,
+            message,
+            "check that --admin points to the intended cluster",
+        ))
     }
 }
 
@@ -56,7 +64,9 @@ impl FromStr for NodeOrAddress {
         match text.parse::<u64>() {
             Ok(0) => Err("node ids start at 1".to_owned()),
             Ok(id) => Ok(Self::Node(id)),
-            Err(_) if crate::transport::wire::validate::is_host_port(text) => Ok(Self::PeerAddress(text.to_owned())),
+            Err(_) if crate::transport::wire::validate::is_host_port(text) => {
+                Ok(Self::PeerAddress(text.to_owned()))
+            }
             Err(_) => Err("must be a node id, or the host:port of its peer listener".to_owned()),
         }
     }
@@ -131,7 +141,8 @@ mod tests {
 
     #[test]
     fn confirmation_requires_the_cluster_name() {
-        let given = |confirm: &str| Confirmation { dry_run: false, confirm: Some(confirm.to_owned()) };
+        let given =
+            |confirm: &str| Confirmation { dry_run: false, confirm: Some(confirm.to_owned()) };
         assert!(given("rush").require("rush").is_ok());
         assert_eq!(given("rush").require("other").unwrap_err().code, Code::RefusedForSafety);
     }

@@ -41,8 +41,16 @@ pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failu
     let members = list(&servers).await?;
     let found = new_member(&members, args).await;
     if found.is_none() && !is_member(&members, args.old) {
-        let message = format!("node {} is not a member, and neither is {}", args.old, describe_target(&args.with));
-        return Err(Failure::new(Code::NotFound, message, "list the members with `stampede member list`"));
+        let message = format!(
+            "node {} is not a member, and neither is {}",
+            args.old,
+            describe_target(&args.with)
+        );
+        return Err(Failure::new(
+            Code::NotFound,
+            message,
+            "list the members with `stampede member list`",
+        ));
     }
     if args.confirmation.dry_run {
         return print_dry_run(global, &servers, args, &members, found).await;
@@ -51,7 +59,8 @@ pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failu
     // an older member is more likely a mistake than the replacement.
     if let Some(new) = found.filter(|new| new.node_id > args.old && !is_member(&members, args.old))
         && args.confirmation.confirm.is_none()
-        && let Some(done) = swap(&servers, args.old, new.node_id, true).await?.filter(|plan| plan.was_done)
+        && let Some(done) =
+            swap(&servers, args.old, new.node_id, true).await?.filter(|plan| plan.was_done)
     {
         plan::print(global, new.node_id, Some(&done), false);
         note_unchanged(&members, args.old, new.node_id);
@@ -74,7 +83,10 @@ pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failu
     let made = swap(&servers, args.old, new, false).await?;
     plan::print(global, new, made.as_ref(), false);
     if is_member(&members, args.old) {
-        note!("node {} was removed: its process exits by itself, and its id is never reused", args.old);
+        note!(
+            "node {} was removed: its process exits by itself, and its id is never reused",
+            args.old
+        );
     } else if made.is_some_and(|made| made.was_done) {
         note_unchanged(&members, args.old, new);
     }
@@ -83,7 +95,10 @@ pub(super) async fn run(global: &Global, args: &ReplaceArgs) -> Result<(), Failu
 
 fn note_unchanged(members: &ListMembersResponse, old: u64, new: u64) {
     let quorum = plan::describe_quorum(members.quorum.as_ref());
-    note!("nothing was changed: node {old} is already removed, and node {new} already votes; {quorum}");
+    note!(
+        "nothing was changed: node {old} is already removed, and node {new} already votes; \
+         {quorum}"
+    );
 }
 
 fn describe_target(with: &NodeOrAddress) -> String {
@@ -99,11 +114,16 @@ fn is_member(members: &ListMembersResponse, node_id: u64) -> bool {
 
 /// Finds the new member. An address matches the newest member there, and may be the old member's
 /// address: a node that lost its disk rejoins under a new id.
-async fn new_member<'a>(members: &'a ListMembersResponse, args: &ReplaceArgs) -> Option<&'a Member> {
+async fn new_member<'a>(
+    members: &'a ListMembersResponse,
+    args: &ReplaceArgs,
+) -> Option<&'a Member> {
     let others = members.members.iter().filter(|member| member.node_id != args.old);
     let addresses = match &args.with {
         NodeOrAddress::Node(_) => Vec::new(),
-        NodeOrAddress::PeerAddress(typed) => recognize(typed, others.clone().map(|member| member.peer_address.as_str())).await,
+        NodeOrAddress::PeerAddress(typed) => {
+            recognize(typed, others.clone().map(|member| member.peer_address.as_str())).await
+        }
     };
     let fits = |member: &&Member| match &args.with {
         NodeOrAddress::Node(id) => member.node_id == *id,
@@ -113,35 +133,55 @@ async fn new_member<'a>(members: &'a ListMembersResponse, args: &ReplaceArgs) ->
 }
 
 /// Step 1: prints a join token, and waits for a node to join with it.
-async fn wait_for_join(servers: &Servers, args: &ReplaceArgs, deadline: Instant) -> Result<u64, Failure> {
+async fn wait_for_join(
+    servers: &Servers,
+    args: &ReplaceArgs,
+    deadline: Instant,
+) -> Result<u64, Failure> {
     if let NodeOrAddress::Node(id) = args.with {
         let message = format!("node {id} is not a member");
-        return Err(Failure::new(Code::NotFound, message, "if it has not joined yet, pass its host:port to --with"));
+        return Err(Failure::new(
+            Code::NotFound,
+            message,
+            "if it has not joined yet, pass its host:port to --with",
+        ));
     }
     let least = limits::JOIN_TOKEN_VALID_MS_MIN;
     let most = limits::JOIN_TOKEN_VALID_MS_MAX;
     let valid_for = args.wait.clamp(Duration::from_millis(least), Duration::from_millis(most));
     let (token, _) = create_token(servers, valid_for).await?;
     output::note_lines(&format!(
-        "step 1 of 3: start the new node with an empty data directory and no node.id in its configuration:\n  stampede node \
-         --config FILE --join {token}"
+        "step 1 of 3: start the new node with an empty data directory and no node.id in its \
+         configuration:\n  stampede node --config FILE --join {token}"
     ));
     loop {
         if let Some(new) = new_member(&list(servers).await?, args).await {
             return Ok(new.node_id);
         }
-        pause(deadline, args, || format!("{} has not joined within {}", describe_target(&args.with), wait_limit(args))).await?;
+        pause(deadline, args, || {
+            format!("{} has not joined within {}", describe_target(&args.with), wait_limit(args))
+        })
+        .await?;
     }
 }
 
 /// Step 2: waits for the new node to catch up. A lagging voter would delay every write that needs
 /// its acknowledgement.
-async fn wait_for_catch_up(servers: &Servers, args: &ReplaceArgs, new: u64, deadline: Instant) -> Result<(), Failure> {
+async fn wait_for_catch_up(
+    servers: &Servers,
+    args: &ReplaceArgs,
+    new: u64,
+    deadline: Instant,
+) -> Result<(), Failure> {
     loop {
         let members = list(servers).await?;
         let Some(member) = members.members.iter().find(|member| member.node_id == new) else {
             let message = format!("node {new} is no longer a member");
-            return Err(Failure::new(Code::NotFound, message, "list the members with `stampede member list`"));
+            return Err(Failure::new(
+                Code::NotFound,
+                message,
+                "list the members with `stampede member list`",
+            ));
         };
         if member.voter || (member.heard && member.lag_entries <= members.promote_lag_entries_max) {
             return Ok(());
@@ -153,7 +193,9 @@ async fn wait_for_catch_up(servers: &Servers, args: &ReplaceArgs, new: u64, dead
                 if member.lag_entries == 1 { "entry" } else { "entries" },
                 wait_limit(args)
             ),
-            false => format!("node {new} did not respond to the leader within {}", wait_limit(args)),
+            false => {
+                format!("node {new} did not respond to the leader within {}", wait_limit(args))
+            }
         };
         pause(deadline, args, lacks).await?;
     }
@@ -163,13 +205,20 @@ fn wait_limit(args: &ReplaceArgs) -> humantime::FormattedDuration {
     humantime::format_duration(args.wait)
 }
 
-async fn pause(deadline: Instant, args: &ReplaceArgs, late: impl FnOnce() -> String) -> Result<(), Failure> {
+async fn pause(
+    deadline: Instant,
+    args: &ReplaceArgs,
+    late: impl FnOnce() -> String,
+) -> Result<(), Failure> {
     if Instant::now() + MEMBER_POLL_INTERVAL > deadline {
         let with = match &args.with {
             NodeOrAddress::Node(id) => id.to_string(),
             NodeOrAddress::PeerAddress(address) => address.clone(),
         };
-        let again = format!("run the command again to resume: stampede member replace {} --with {with}", args.old);
+        let again = format!(
+            "run the command again to resume: stampede member replace {} --with {with}",
+            args.old
+        );
         return Err(Failure::new(Code::TimedOut, late(), again));
     }
     sleep(MEMBER_POLL_INTERVAL).await;
@@ -177,7 +226,12 @@ async fn pause(deadline: Instant, args: &ReplaceArgs, late: impl FnOnce() -> Str
 }
 
 /// Step 3: swaps the members.
-async fn swap(servers: &Servers, old: u64, new: u64, dry_run: bool) -> Result<Option<MemberPlan>, Failure> {
+async fn swap(
+    servers: &Servers,
+    old: u64,
+    new: u64,
+    dry_run: bool,
+) -> Result<Option<MemberPlan>, Failure> {
     let again = format!("stampede member replace {old} --with {new}");
     let call = Call::write("swapping the nodes", "stampede member list", again);
     let message = ReplaceMemberRequest { old_node_id: old, new_node_id: new, dry_run };
@@ -194,7 +248,8 @@ async fn print_dry_run(
 ) -> Result<(), Failure> {
     let Some(new) = found else {
         note!(
-            "would create a token, wait for {} to join and catch up, and swap it with node {} in one change; currently {}",
+            "would create a token, wait for {} to join and catch up, and swap it with node {} in \
+             one change; currently {}",
             describe_target(&args.with),
             args.old,
             plan::describe_quorum(members.quorum.as_ref())

@@ -34,10 +34,14 @@ pub(crate) struct SetAddressArgs {
 
 pub(super) async fn run(global: &Global, args: SetAddressArgs) -> Result<(), Failure> {
     let Some(node_id) = args.node_id else { return set_offline(global, &args.config) };
-    let flag =
-        |name, address: &Option<String>| address.as_ref().map_or_else(String::new, |address| format!(" {name} {address}"));
-    let again =
-        format!("stampede member set-address {node_id}{}{}", flag("--peer", &args.peer), flag("--client", &args.client));
+    let flag = |name, address: &Option<String>| {
+        address.as_ref().map_or_else(String::new, |address| format!(" {name} {address}"))
+    };
+    let again = format!(
+        "stampede member set-address {node_id}{}{}",
+        flag("--peer", &args.peer),
+        flag("--client", &args.client)
+    );
     let call = Call::write("changing the address", "stampede member list", again);
     let moves = args.peer.is_some();
     let peer_address = args.peer.unwrap_or_default();
@@ -54,8 +58,8 @@ pub(super) async fn run(global: &Global, args: SetAddressArgs) -> Result<(), Fai
     output::print_record(global.output, record);
     if moves && !set.was_done {
         note!(
-            "start node {node_id} at its new address, and update cluster.members on every node; a node that has a `dial` for it \
-             calls that address until it restarts with another"
+            "start node {node_id} at its new address, and update cluster.members on every node; a \
+             node that has a `dial` for it calls that address until it restarts with another"
         );
     }
     Ok(())
@@ -74,13 +78,27 @@ fn set_offline(global: &Global, args: &ConfigArgs) -> Result<(), Failure> {
         ]
     };
     let rows = before.iter().zip(&after).map(row).collect();
-    output::print_records(global.output, &["node", "peer_before", "peer", "client_before", "client"], rows);
+    output::print_records(
+        global.output,
+        &["node", "peer_before", "peer", "client_before", "client"],
+        rows,
+    );
     for node_id in unlisted {
-        note!("warning: node {node_id} keeps its addresses; if it moves, add it to cluster.members and repeat this command");
+        note!(
+            "warning: node {node_id} keeps its addresses; if it moves, add it to cluster.members \
+             and repeat this command"
+        );
     }
-    for (node_id, dial) in config.cluster.members.iter().filter_map(|member| Some((member.id, member.dial.as_ref()?))) {
-        note!("warning: node {node_id} is called at its `dial` address, {dial}, whatever its peer address is");
+    for (node_id, dial) in
+        config.cluster.members.iter().filter_map(|member| Some((member.id, member.dial.as_ref()?)))
+    {
+        note!(
+            "warning: node {node_id} is called at its `dial` address, {dial}, whatever its peer \
+             address is"
+        );
     }
-    note!("run this command on every other node, with the same cluster.members; then start them all");
+    note!(
+        "run this command on every other node, with the same cluster.members; then start them all"
+    );
     Ok(())
 }

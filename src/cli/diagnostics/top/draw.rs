@@ -28,23 +28,33 @@ const COLUMNS: [(&str, u16); 9] = [
 /// Draws one frame. `speeds` holds the recent order rates, oldest first.
 pub(super) fn draw(frame: &mut Frame<'_>, stats: &Stats, speeds: &[u64]) {
     let rows = u16::try_from(stats.nodes.len()).unwrap_or(u16::MAX);
-    let heights =
-        [Constraint::Length(2), Constraint::Length(rows.saturating_add(1)), Constraint::Fill(1), Constraint::Length(1)];
+    let heights = [
+        Constraint::Length(2),
+        Constraint::Length(rows.saturating_add(1)),
+        Constraint::Fill(1),
+        Constraint::Length(1),
+    ];
     let [head, nodes, curve, foot] = Layout::vertical(heights).areas(frame.area());
     frame.render_widget(Paragraph::new(headlines(&stats.cluster)), head);
-    let names = Row::new(COLUMNS.map(|(name, _)| name)).style(Style::new().add_modifier(Modifier::DIM));
+    let names =
+        Row::new(COLUMNS.map(|(name, _)| name)).style(Style::new().add_modifier(Modifier::DIM));
     let widths = COLUMNS.map(|(_, width)| Constraint::Max(width));
     frame.render_widget(Table::new(stats.nodes.iter().map(row), widths).header(names), nodes);
     // The newest samples are on the right.
     let width = usize::from(curve.width);
     let shown = &speeds[speeds.len().saturating_sub(width)..];
     let title = format!("orders/s, max {}", shown.iter().max().unwrap_or(&0));
-    frame.render_widget(Sparkline::default().block(Block::new().borders(Borders::TOP).title(title)).data(shown), curve);
+    frame.render_widget(
+        Sparkline::default().block(Block::new().borders(Borders::TOP).title(title)).data(shown),
+        curve,
+    );
     frame.render_widget(Paragraph::new("q to quit"), foot);
 }
 
 fn headlines(cluster: &ClusterStats) -> Vec<Line<'static>> {
-    let leader = cluster.leader.map_or_else(|| "no leader".to_owned(), |leader| format!("leader: node {leader}"));
+    let leader = cluster
+        .leader
+        .map_or_else(|| "no leader".to_owned(), |leader| format!("leader: node {leader}"));
     let first = format!("{}  {leader}", cluster.name);
     let second = format!(
         "orders/s {}  stamps/s {}  stock {}  refunds due {}  paid, not issued {}",
@@ -102,7 +112,8 @@ pub(super) fn record(cluster: &ClusterStats, node: &NodeStats, at: &str) -> Reco
 /// Returns one node's statistics as a human-readable line.
 pub(super) fn line(cluster: &ClusterStats, node: &NodeStats, at: &str) -> String {
     format!(
-        "{at} node={} role={} term={} applied={} lag={} cmd/s={} p99={} queue={} disk_free={} orders/s={}",
+        "{at} node={} role={} term={} applied={} lag={} cmd/s={} p99={} queue={} disk_free={} \
+         orders/s={}",
         node.name,
         node.role,
         format_count(node.term),
@@ -137,9 +148,13 @@ fn format_latency(value: Option<Duration>) -> String {
 
 /// Formats a size in the largest binary unit that fits.
 fn format_bytes(bytes: u64) -> String {
-    const UNITS: [(&str, u64); 4] = [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
+    const UNITS: [(&str, u64); 4] =
+        [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)];
     let unit = UNITS.into_iter().find(|(_, size)| bytes >= *size);
-    unit.map_or_else(|| format!("{bytes}B"), |(name, size)| format!("{}.{}{name}", bytes / size, bytes % size * 10 / size))
+    unit.map_or_else(
+        || format!("{bytes}B"),
+        |(name, size)| format!("{}.{}{name}", bytes / size, bytes % size * 10 / size),
+    )
 }
 
 #[cfg(test)]
@@ -162,7 +177,11 @@ mod tests {
             disk_free_bytes: Some(25 << 30),
             disk_free_share: Some(0.5),
         };
-        let gone = NodeStats { name: "10.0.0.7:7703".to_owned(), role: "unreachable".to_owned(), ..NodeStats::default() };
+        let gone = NodeStats {
+            name: "10.0.0.7:7703".to_owned(),
+            role: "unreachable".to_owned(),
+            ..NodeStats::default()
+        };
         let cluster = ClusterStats {
             name: "rush".to_owned(),
             leader: Some(1),
@@ -179,7 +198,9 @@ mod tests {
         let mut terminal = Terminal::new(TestBackend::new(width, height)).unwrap();
         terminal.draw(|frame| draw(frame, stats, speeds)).unwrap();
         let buffer = terminal.backend().buffer();
-        let line = |y| (0..width).map(|x| buffer[(x, y)].symbol()).collect::<String>().trim_end().to_owned();
+        let line = |y| {
+            (0..width).map(|x| buffer[(x, y)].symbol()).collect::<String>().trim_end().to_owned()
+        };
         (0..height).map(line).collect()
     }
 
@@ -187,14 +208,23 @@ mod tests {
     fn screen_shows_cluster_nodes_and_rate_history() {
         let shown = screen(110, 9, &stats(), &[0, 617, 300]);
         assert_eq!(shown[0], "rush  leader: node 1");
-        assert_eq!(shown[1], "orders/s 617  stamps/s 0.0  stock 999  refunds due 0  paid, not issued 0");
+        assert_eq!(
+            shown[1],
+            "orders/s 617  stamps/s 0.0  stock 999  refunds due 0  paid, not issued 0"
+        );
         assert_eq!(
             shown[2].split_whitespace().collect::<Vec<_>>().join(" "),
             "node role term applied lag cmd/s p99 queue disk free"
         );
         let words = |line: &str| line.split_whitespace().map(ToOwned::to_owned).collect::<Vec<_>>();
-        assert_eq!(words(&shown[3]), ["1", "leader", "3", "1234567", "0", "1234", "8.2ms", "12", "25.0GiB", "50%"]);
-        assert_eq!(words(&shown[4]), ["10.0.0.7:7703", "unreachable", "-", "-", "-", "-", "-", "-", "-"]);
+        assert_eq!(
+            words(&shown[3]),
+            ["1", "leader", "3", "1234567", "0", "1234", "8.2ms", "12", "25.0GiB", "50%"]
+        );
+        assert_eq!(
+            words(&shown[4]),
+            ["10.0.0.7:7703", "unreachable", "-", "-", "-", "-", "-", "-", "-"]
+        );
         assert!(shown[5].starts_with("orders/s, max 617"), "{shown:?}");
         assert!(shown.last().unwrap().starts_with("q to quit"), "{shown:?}");
     }
@@ -212,11 +242,14 @@ mod tests {
         let text = line(&stats.cluster, &stats.nodes[0], "2026-11-27T07:00:00Z");
         assert_eq!(
             text,
-            "2026-11-27T07:00:00Z node=1 role=leader term=3 applied=1234567 lag=0 cmd/s=1234 p99=8.2ms queue=12 \
-             disk_free=25.0GiB orders/s=617"
+            "2026-11-27T07:00:00Z node=1 role=leader term=3 applied=1234567 lag=0 cmd/s=1234 \
+             p99=8.2ms queue=12 disk_free=25.0GiB orders/s=617"
         );
         let record = record(&stats.cluster, &stats.nodes[1], "2026-11-27T07:00:00Z");
         let value = |name| record.iter().find(|(of, _)| *of == name).unwrap().1.clone();
-        assert_eq!((value("role"), value("term"), value("p99_seconds")), (json!("unreachable"), json!(null), json!(null)));
+        assert_eq!(
+            (value("role"), value("term"), value("p99_seconds")),
+            (json!("unreachable"), json!(null), json!(null))
+        );
     }
 }

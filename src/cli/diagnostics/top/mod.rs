@@ -57,12 +57,18 @@ pub(crate) async fn run(global: &Global, args: &TopArgs) -> Result<(), Failure> 
     if pages.iter().all(Result::is_err) {
         fail_if_denied(pages.iter().filter_map(|page| page.as_ref().err()))?;
     }
-    let looks = Sampler { global, args, before: sample_all(global).await, rates: VecDeque::new(), done: 0 };
-    let is_person =
-        io::stdin().is_terminal() && io::stdout().is_terminal() && std::env::var_os("TERM").is_some_and(|t| t != "dumb");
+    let looks =
+        Sampler { global, args, before: sample_all(global).await, rates: VecDeque::new(), done: 0 };
+    let is_person = io::stdin().is_terminal()
+        && io::stdout().is_terminal()
+        && std::env::var_os("TERM").is_some_and(|t| t != "dumb");
     if is_person && !args.plain && global.output == Format::Table {
         run_full_screen(looks).await.map_err(|error| {
-            Failure::new(Code::Failed, format!("cannot use the terminal: {error}"), "use `stampede top --plain`")
+            Failure::new(
+                Code::Failed,
+                format!("cannot use the terminal: {error}"),
+                "use `stampede top --plain`",
+            )
         })
     } else {
         run_plain(looks).await;
@@ -99,7 +105,11 @@ impl Sampler<'_> {
     }
 }
 
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a rate is non-negative and far below u64::MAX")]
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "a rate is non-negative and far below u64::MAX"
+)]
 fn rounded(speed: f64) -> u64 {
     speed.round() as u64
 }
@@ -107,13 +117,20 @@ fn rounded(speed: f64) -> u64 {
 async fn run_plain(mut looks: Sampler<'_>) {
     let format = looks.global.output;
     while let Some(Stats { cluster, nodes }) = looks.next().await {
-        let at = humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(clock::unix_ms())).to_string();
+        let at =
+            humantime::format_rfc3339_seconds(UNIX_EPOCH + Duration::from_millis(clock::unix_ms()))
+                .to_string();
         let shown = match format {
             Format::Table => {
-                let lines: Vec<String> = nodes.iter().map(|node| draw::line(&cluster, node, &at)).collect();
+                let lines: Vec<String> =
+                    nodes.iter().map(|node| draw::line(&cluster, node, &at)).collect();
                 output::write_line(&lines.join("\n"))
             }
-            _ => output::print_refresh(format, &[], nodes.iter().map(|node| draw::record(&cluster, node, &at)).collect()),
+            _ => output::print_refresh(
+                format,
+                &[],
+                nodes.iter().map(|node| draw::record(&cluster, node, &at)).collect(),
+            ),
         };
         // Standard output was closed.
         if shown.is_err() {
@@ -172,7 +189,9 @@ impl Keys {
         let over = is_over.clone();
         let thread = thread::spawn(move || {
             while !over.load(Ordering::Relaxed) {
-                let key = match event::poll(KEY_INTERVAL).and_then(|is_there| is_there.then(event::read).transpose()) {
+                let key = match event::poll(KEY_INTERVAL)
+                    .and_then(|is_there| is_there.then(event::read).transpose())
+                {
                     Ok(None) => continue,
                     Ok(Some(event)) => key_for(&event),
                     // The terminal is gone.
@@ -204,7 +223,9 @@ fn key_for(event: &Event) -> Option<Key> {
     match event {
         Event::Key(KeyEvent { code: KeyCode::Char('q') | KeyCode::Esc, .. }) => Some(Key::Quit),
         // In raw mode Ctrl-C arrives as an ordinary key.
-        Event::Key(KeyEvent { code: KeyCode::Char('c'), modifiers, .. }) if modifiers.contains(KeyModifiers::CONTROL) => {
+        Event::Key(KeyEvent { code: KeyCode::Char('c'), modifiers, .. })
+            if modifiers.contains(KeyModifiers::CONTROL) =>
+        {
             Some(Key::Quit)
         }
         Event::Resize(..) => Some(Key::Redraw),
@@ -217,8 +238,13 @@ fn key_for(event: &Event) -> Option<Key> {
 async fn sample_all(global: &Global) -> Vec<Sample> {
     let within = global.timeout.min(HEALTH_POLL_TIMEOUT);
     let asked = global.admin.iter().map(async |address| {
-        let (status, page) = join(status_within(global, address, within), metrics(global, address, within)).await;
-        Sample { address: address.clone(), response: status.ok().zip(page.ok()), at: Instant::now() }
+        let (status, page) =
+            join(status_within(global, address, within), metrics(global, address, within)).await;
+        Sample {
+            address: address.clone(),
+            response: status.ok().zip(page.ok()),
+            at: Instant::now(),
+        }
     });
     join_all(asked).await
 }
@@ -238,8 +264,14 @@ mod tests {
     fn only_q_escape_and_ctrl_c_quit() {
         let key = |code, modifiers| Event::Key(KeyEvent::new(code, modifiers));
         let ends = |event| matches!(key_for(&event), Some(Key::Quit));
-        assert!(ends(key(KeyCode::Char('q'), KeyModifiers::NONE)) && ends(key(KeyCode::Esc, KeyModifiers::NONE)));
-        assert!(ends(key(KeyCode::Char('c'), KeyModifiers::CONTROL)) && !ends(key(KeyCode::Char('c'), KeyModifiers::NONE)));
+        assert!(
+            ends(key(KeyCode::Char('q'), KeyModifiers::NONE))
+                && ends(key(KeyCode::Esc, KeyModifiers::NONE))
+        );
+        assert!(
+            ends(key(KeyCode::Char('c'), KeyModifiers::CONTROL))
+                && !ends(key(KeyCode::Char('c'), KeyModifiers::NONE))
+        );
         assert!(matches!(key_for(&Event::Resize(80, 24)), Some(Key::Redraw)));
     }
 }

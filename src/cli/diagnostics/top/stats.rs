@@ -8,7 +8,8 @@ use crate::input::metrics_page::MetricsPage;
 use crate::proto::admin::{GetStatusResponse, Member, NodeRole};
 
 /// Labels that select unary client calls.
-const UNARY_CLIENT_CALLS: [&str; 2] = ["grpc_service=\"stampede.v1.IssuanceService\"", "grpc_type=\"unary\""];
+const UNARY_CLIENT_CALLS: [&str; 2] =
+    ["grpc_service=\"stampede.v1.IssuanceService\"", "grpc_type=\"unary\""];
 
 /// Status and metrics of one node at one time.
 #[derive(Debug, Clone)]
@@ -59,7 +60,10 @@ pub(super) struct Stats {
 
 /// Computes the statistics. Both samples must list the same nodes in the same order.
 pub(super) fn compute_stats(before: &[Sample], now: &[Sample]) -> Stats {
-    let leader = now.iter().filter_map(|sample| sample.response.as_ref()).find(|(status, _)| status.role() == NodeRole::Leader);
+    let leader = now
+        .iter()
+        .filter_map(|sample| sample.response.as_ref())
+        .find(|(status, _)| status.role() == NodeRole::Leader);
     let leader = leader.map(|(status, _)| status);
     let nodes = before.iter().zip(now).map(|(before, now)| node(before, now, leader)).collect();
     Stats { cluster: cluster(before, now), nodes }
@@ -67,32 +71,47 @@ pub(super) fn compute_stats(before: &[Sample], now: &[Sample]) -> Stats {
 
 fn node(before: &Sample, now: &Sample, leader: Option<&GetStatusResponse>) -> NodeStats {
     let Some((status, page)) = &now.response else {
-        return NodeStats { name: now.address.clone(), role: "unreachable".to_owned(), ..NodeStats::default() };
+        return NodeStats {
+            name: now.address.clone(),
+            role: "unreachable".to_owned(),
+            ..NodeStats::default()
+        };
     };
     let earlier = before.response.as_ref().map(|(_, page)| page);
     let seconds = now.at.duration_since(before.at).as_secs_f64();
-    let known = leader.and_then(|leader| leader.members.iter().find(|member| member.node_id == status.node_id));
-    let buckets = |page: &MetricsPage| page.buckets("grpc_server_handling_seconds", &UNARY_CLIENT_CALLS);
+    let known = leader
+        .and_then(|leader| leader.members.iter().find(|member| member.node_id == status.node_id));
+    let buckets =
+        |page: &MetricsPage| page.buckets("grpc_server_handling_seconds", &UNARY_CLIENT_CALLS);
     let p99 = earlier.and_then(|earlier| quantile(0.99, &buckets(earlier), &buckets(page)));
     let free = page.sum("stampede_storage_disk_free_bytes");
     let size = page.sum("stampede_storage_disk_size_bytes");
     NodeStats {
         name: status.node_id.to_string(),
-        role: short_name(status.role().as_str_name(), "NODE_ROLE_").as_str().unwrap_or_default().to_owned(),
+        role: short_name(status.role().as_str_name(), "NODE_ROLE_")
+            .as_str()
+            .unwrap_or_default()
+            .to_owned(),
         term: Some(status.term),
         applied: Some(status.applied_index),
         lag: known.and_then(Member::known_lag),
-        commands_per_second: earlier.and_then(|earlier| rate(earlier, page, "stampede_raft_commands_answered_total", seconds)),
+        commands_per_second: earlier.and_then(|earlier| {
+            rate(earlier, page, "stampede_raft_commands_answered_total", seconds)
+        }),
         p99: p99.map(Duration::from_secs_f64),
         queued: page.sum("stampede_raft_proposals_queued_commands").map(whole),
         disk_free_bytes: free.map(whole),
-        disk_free_share: free.zip(size).filter(|(_, size)| *size > 0.0).map(|(free, size)| free / size),
+        disk_free_share: free
+            .zip(size)
+            .filter(|(_, size)| *size > 0.0)
+            .map(|(free, size)| free / size),
     }
 }
 
 fn cluster(before: &[Sample], now: &[Sample]) -> ClusterStats {
     let furthest = |samples: &[Sample]| {
-        let answers = samples.iter().filter_map(|sample| Some((sample.at, sample.response.clone()?)));
+        let answers =
+            samples.iter().filter_map(|sample| Some((sample.at, sample.response.clone()?)));
         answers.max_by_key(|(_, (status, _))| status.applied_index)
     };
     let Some((at, (status, page))) = furthest(now) else { return ClusterStats::default() };
@@ -119,7 +138,11 @@ fn rate(before: &MetricsPage, now: &MetricsPage, name: &str, seconds: f64) -> Op
     (seconds > 0.0).then_some(came.max(0.0) / seconds)
 }
 
-#[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "counts and bytes are non-negative integers")]
+#[expect(
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "counts and bytes are non-negative integers"
+)]
 fn whole(value: f64) -> u64 {
     value.max(0.0) as u64
 }
@@ -140,7 +163,11 @@ mod tests {
             members,
             ..GetStatusResponse::default()
         };
-        Sample { address: format!("node-{node_id}:7703"), response: Some((status, MetricsPage::parse(page))), at }
+        Sample {
+            address: format!("node-{node_id}:7703"),
+            response: Some((status, MetricsPage::parse(page))),
+            at,
+        }
     }
 
     #[test]
@@ -165,8 +192,8 @@ mod tests {
                 1,
                 NodeRole::Leader,
                 30,
-                "stampede_orders{state=\"a\"} 30\nstampede_raft_commands_answered_total 25\nstampede_storage_disk_free_bytes 25\n\
-                 stampede_storage_disk_size_bytes 100\n",
+                "stampede_orders{state=\"a\"} 30\nstampede_raft_commands_answered_total \
+                 25\nstampede_storage_disk_free_bytes 25\nstampede_storage_disk_size_bytes 100\n",
             ),
             sample(later, 2, NodeRole::Follower, 26, "stampede_orders{state=\"a\"} 26\n"),
             silent(later),
@@ -176,7 +203,13 @@ mod tests {
         assert_eq!(stats.cluster.orders_per_second, Some(10.0));
         let [leader, follower, gone] = &stats.nodes[..] else { panic!("{stats:?}") };
         assert_eq!((leader.commands_per_second, leader.disk_free_share), (Some(10.0), Some(0.25)));
-        assert_eq!((follower.role.as_str(), follower.lag, follower.commands_per_second), ("follower", Some(4), None));
-        assert_eq!((gone.name.as_str(), gone.role.as_str(), gone.term), ("node-3:7703", "unreachable", None));
+        assert_eq!(
+            (follower.role.as_str(), follower.lag, follower.commands_per_second),
+            ("follower", Some(4), None)
+        );
+        assert_eq!(
+            (gone.name.as_str(), gone.role.as_str(), gone.term),
+            ("node-3:7703", "unreachable", None)
+        );
     }
 }

@@ -36,8 +36,13 @@ pub(crate) struct CorrectArgs {
 }
 
 fn parse_entry(text: &str) -> Result<Position, &'static str> {
-    let parts = text.trim().split_once('.').and_then(|(index, offset)| index.parse().ok().zip(offset.parse().ok()));
-    parts.map(|(log_index, offset)| Position { log_index, offset }).ok_or("must be a log index and an offset, such as 812.0")
+    let parts = text
+        .trim()
+        .split_once('.')
+        .and_then(|(index, offset)| index.parse().ok().zip(offset.parse().ok()));
+    parts
+        .map(|(log_index, offset)| Position { log_index, offset })
+        .ok_or("must be a log index and an offset, such as 812.0")
 }
 
 pub(super) async fn run(global: &Global, args: CorrectArgs) -> Result<(), Failure> {
@@ -59,8 +64,13 @@ pub(super) async fn run(global: &Global, args: CorrectArgs) -> Result<(), Failur
         return approve::run(global, (&gateway, &payment_id), Entry::Correction(wrong)).await;
     }
     let again = format!("repeat the command with --entry {} --yes", entry(wrong));
-    let call = Call::write("correcting the entry", format!("stampede payment get {gateway}/{payment_id}"), again);
-    let message = CorrectEntryRequest { gateway, payment_id, entry: Some(wrong), reason: args.reason };
+    let call = Call::write(
+        "correcting the entry",
+        format!("stampede payment get {gateway}/{payment_id}"),
+        again,
+    );
+    let message =
+        CorrectEntryRequest { gateway, payment_id, entry: Some(wrong), reason: args.reason };
     let response = global.admins().send(&call, Client::correct_entry, &message).await?;
     let mut record = describe(response.correction.unwrap_or_default());
     record.extend(describe_receipt(response.receipt));
@@ -71,12 +81,19 @@ pub(super) async fn run(global: &Global, args: CorrectArgs) -> Result<(), Failur
 
 /// Returns the entry to undo, and what undoing it does.
 fn choose_entry(payment: &Payment, args: &CorrectArgs) -> Result<(Position, String), Failure> {
-    let settled = payment.refund.as_ref().and_then(|refund| Some((refund.amount_idr, refund.settled.as_ref()?)));
+    let settled = payment
+        .refund
+        .as_ref()
+        .and_then(|refund| Some((refund.amount_idr, refund.settled.as_ref()?)));
     let settled_at = settled.and_then(|(_, settlement)| settlement.position);
     let wrong = args.entry.or(if args.settlement { settled_at } else { payment.recorded });
     let question = match settled {
         Some((idr, settlement)) if wrong == settled_at => {
-            format!("The payout {} of {} is undone, and that refund is due again.", settlement.reference, rupiah(idr))
+            format!(
+                "The payout {} of {} is undone, and that refund is due again.",
+                settlement.reference,
+                rupiah(idr)
+            )
         }
         _ if wrong == payment.recorded => {
             let stamps = if payment.outcome() == PaymentOutcome::Applied {
@@ -102,7 +119,8 @@ fn choose_entry(payment: &Payment, args: &CorrectArgs) -> Result<(Position, Stri
 }
 
 pub(crate) fn describe(correction: Correction) -> Record {
-    let undone = if correction.outcome() == PaymentOutcome::Unspecified { "settlement" } else { "payment" };
+    let undone =
+        if correction.outcome() == PaymentOutcome::Unspecified { "settlement" } else { "payment" };
     let name = correction.payment.unwrap_or_default();
     vec![
         ("payment", json!(format!("{}/{}", name.gateway, name.payment_id))),

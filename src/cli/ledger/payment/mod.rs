@@ -85,7 +85,10 @@ pub(crate) async fn run(global: &Global, command: PaymentCommand) -> Result<(), 
     }
 }
 
-pub(super) async fn fetch(global: &Global, (gateway, payment_id): (String, String)) -> Result<Payment, Failure> {
+pub(super) async fn fetch(
+    global: &Global,
+    (gateway, payment_id): (String, String),
+) -> Result<Payment, Failure> {
     let message = GetPaymentRequest { gateway, payment_id, ..GetPaymentRequest::default() };
     let call = Call::read("reading the payment");
     let got = global.servers().send(&call, Client::get_payment, &message).await?;
@@ -102,7 +105,9 @@ pub(super) fn confirm(question: &str, flags: &str) -> Result<(), Failure> {
     let message = match output::prompt(&format!("{question} Type yes to record this:")).as_deref() {
         Some("yes") => return Ok(()),
         Some(_) => "not confirmed: nothing was changed",
-        None => "this cannot be undone, and there is no terminal to confirm it on: nothing was changed",
+        None => {
+            "this cannot be undone, and there is no terminal to confirm it on: nothing was changed"
+        }
     };
     Err(Failure::new(Code::RefusedForSafety, message, format!("skip the question with {flags}")))
 }
@@ -110,7 +115,12 @@ pub(super) fn confirm(question: &str, flags: &str) -> Result<(), Failure> {
 async fn get(global: &Global, args: &PaymentArgs) -> Result<(), Failure> {
     let payment = fetch(global, args.name()).await?;
     let reversals = payment.reversals.iter().map(|reversal| {
-        json!(format!("{} {} of {}", reverse::kind_name(reversal), reversal.reference, output::rupiah(reversal.amount_idr)))
+        json!(format!(
+            "{} {} of {}",
+            reverse::kind_name(reversal),
+            reversal.reference,
+            output::rupiah(reversal.amount_idr)
+        ))
     });
     let more = [
         ("aliases", json!(payment.aliases)),
@@ -127,7 +137,8 @@ async fn get(global: &Global, args: &PaymentArgs) -> Result<(), Failure> {
         ("reference", json!(settled.as_ref().map(|settled| &settled.reference))),
     ]);
     record.extend(more);
-    record.push(("settlement_entry", json!(settled.and_then(|settled| settled.position).map(entry))));
+    record
+        .push(("settlement_entry", json!(settled.and_then(|settled| settled.position).map(entry))));
     record.extend(details);
     output::print_record(global.output, record);
     Ok(())
@@ -204,9 +215,14 @@ mod tests {
 
     #[test]
     fn accepts_two_arguments_or_slash_form() {
-        let name = |words: &[&str]| PaymentArgs { payment: words.iter().map(|&word| word.to_owned()).collect() }.name();
+        let name = |words: &[&str]| {
+            PaymentArgs { payment: words.iter().map(|&word| word.to_owned()).collect() }.name()
+        };
         let expected = ("midtrans".to_owned(), "p-1".to_owned());
-        assert_eq!((name(&["midtrans", "p-1"]), name(&["Midtrans/p-1 "])), (expected.clone(), expected));
+        assert_eq!(
+            (name(&["midtrans", "p-1"]), name(&["Midtrans/p-1 "])),
+            (expected.clone(), expected)
+        );
         assert_eq!(name(&["midtrans"]), ("midtrans".to_owned(), String::new()));
     }
 

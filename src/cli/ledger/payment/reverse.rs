@@ -54,27 +54,41 @@ pub(super) async fn run(global: &Global, args: ReverseArgs) -> Result<(), Failur
     if !args.yes && !args.approval.approve {
         let payment = fetch(global, args.payment.name()).await?;
         let earlier: i64 = payment.reversals.iter().map(|reversal| reversal.amount_idr).sum();
-        let [paid, earlier, now] =
-            [payment.amount_idr, earlier, args.amount_idr.unwrap_or((payment.amount_idr - earlier).max(0))].map(rupiah);
+        let [paid, earlier, now] = [
+            payment.amount_idr,
+            earlier,
+            args.amount_idr.unwrap_or((payment.amount_idr - earlier).max(0)),
+        ]
+        .map(rupiah);
         let order = payment.order_id;
         confirm(
             &format!(
-                "{now} of the {paid} paid for order {order} went back, after {earlier} before. Unused stamps become void."
+                "{now} of the {paid} paid for order {order} went back, after {earlier} before. \
+                 Unused stamps become void."
             ),
             "--yes",
         )?;
     }
-    let call =
-        Call::write("reversing the payment", format!("stampede payment get {gateway}/{payment_id}"), "repeat the command");
+    let call = Call::write(
+        "reversing the payment",
+        format!("stampede payment get {gateway}/{payment_id}"),
+        "repeat the command",
+    );
     let kind = match args.kind {
         Kind::Refund => ReversalKind::Refund,
         Kind::Chargeback => ReversalKind::Chargeback,
     };
     let reference = args.reference;
     let amount = args.amount_idr.map(Amount::AmountIdr);
-    let message = ReversePaymentRequest { gateway, payment_id, reference, kind: kind.into(), amount };
+    let message =
+        ReversePaymentRequest { gateway, payment_id, reference, kind: kind.into(), amount };
     if args.approval.approve {
-        return approve::run(global, (&message.gateway, &message.payment_id), approve::reversal(&message)).await;
+        return approve::run(
+            global,
+            (&message.gateway, &message.payment_id),
+            approve::reversal(&message),
+        )
+        .await;
     }
     let response = global.admins().send(&call, Client::reverse_payment, &message).await?;
     let mut record = describe(response.reversed.unwrap_or_default());

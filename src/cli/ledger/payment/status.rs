@@ -48,7 +48,9 @@ pub(crate) fn details(payment: &Payment) -> Record {
         0 => transfer.reference.clone(),
         idr => format!("{} of {}", transfer.reference, rupiah(idr)),
     };
-    let deadline = refund.filter(|it| it.settled.is_none() && it.refundable_until_ms > 0).map(|it| it.refundable_until_ms);
+    let deadline = refund
+        .filter(|it| it.settled.is_none() && it.refundable_until_ms > 0)
+        .map(|it| it.refundable_until_ms);
     vec![
         ("explanation", json!(refund.map(|refund| non_empty(&refund.explanation)))),
         ("window_closes_at_ms", json!(deadline)),

@@ -43,15 +43,23 @@ pub(super) async fn run(global: &Global, args: &EventsArgs) -> Result<(), Failur
         start_time_ms: args.from.map_or(Ok(0), |time| unix_ms(time, args.zone))?,
         page_size: PAGE_SIZE_MAX,
         // The node ends the wait before the deadline of the attempt.
-        wait_ms: if args.follow { EVENT_WAIT_MAX.as_millis().try_into().unwrap_or(u32::MAX) } else { 0 },
+        wait_ms: if args.follow {
+            EVENT_WAIT_MAX.as_millis().try_into().unwrap_or(u32::MAX)
+        } else {
+            0
+        },
     };
     loop {
-        let page = global.servers().send(&Call::read("reading the events"), Client::list_events, &request).await?;
+        let page = global
+            .servers()
+            .send(&Call::read("reading the events"), Client::list_events, &request)
+            .await?;
         for (nth, event) in (1..).zip(&page.events) {
             let mut line = to_json(event);
             // Only a page has a cursor. Before its last line, resuming repeats the page.
             line["cursor"] = json!(
-                Some(if nth == page.events.len() { &page.next_cursor } else { &request.cursor }).filter(|it| !it.is_empty())
+                Some(if nth == page.events.len() { &page.next_cursor } else { &request.cursor })
+                    .filter(|it| !it.is_empty())
             );
             if output::write_line(&escape(&line.to_string())).is_err() {
                 // The reader has closed the pipe (`| head`), which is not an error.

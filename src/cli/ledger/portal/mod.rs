@@ -41,5 +41,6 @@ fn portal_name(text: &str) -> Result<PortalName, String> {
 }
 
 fn unix_ms(from: Time, zone: Zone) -> Result<i64, Failure> {
-    from.unix_ms(zone).map_err(|why| Failure::new(Code::Usage, format!("--from {why}"), "correct it"))
+    from.unix_ms(zone)
+        .map_err(|why| Failure::new(Code::Usage, format!("--from {why}"), "correct it"))
 }

@@ -15,7 +15,9 @@ use crate::limits::QUOTAS_LISTED_MAX;
 use crate::operations::exit::Failure;
 use crate::proto::admin::quota_limit::Limit as WireLimit;
 use crate::proto::admin::quota_service_client::QuotaServiceClient as Client;
-use crate::proto::admin::{ListQuotasRequest, ListQuotasResponse, PortalQuota, QuotaLimit, QuotaTerms, SetQuotaRequest};
+use crate::proto::admin::{
+    ListQuotasRequest, ListQuotasResponse, PortalQuota, QuotaLimit, QuotaTerms, SetQuotaRequest,
+};
 use crate::transport::wire::portals::quota_limit;
 
 /// Stands for the default quota in a list. No portal can have this name.
@@ -66,24 +68,33 @@ fn limit(text: &str) -> Result<Limit, String> {
         "default" => Ok(Limit::Inherited),
         "none" | "off" | "unlimited" => Ok(Limit::Unlimited),
         _ => {
-            let stamps = typed::count(text).map_err(|_| "must be a whole number of stamps, none or default")?;
+            let stamps = typed::count(text)
+                .map_err(|_| "must be a whole number of stamps, none or default")?;
             Limit::of(stamps).map_err(|limit| limit.to_string())
         }
     }
 }
 
 async fn fetch(global: &Global, portal: Option<PortalName>) -> Result<ListQuotasResponse, Failure> {
-    let request = ListQuotasRequest { portal: portal.map(|portal| portal.to_string()).unwrap_or_default() };
+    let request =
+        ListQuotasRequest { portal: portal.map(|portal| portal.to_string()).unwrap_or_default() };
     global.admins().send(&Call::read("reading the quotas"), Client::list_quotas, &request).await
 }
 
 async fn list(global: &Global, portal: Option<PortalName>) -> Result<(), Failure> {
     let listed = fetch(global, portal).await?;
-    let default = portal.is_none().then(|| describe_default(listed.default_terms.unwrap_or_default()));
+    let default =
+        portal.is_none().then(|| describe_default(listed.default_terms.unwrap_or_default()));
     let records = default.into_iter().chain(listed.portals.iter().map(describe)).collect();
-    output::print_records(global.output, &["portal", "unpaid_stamps", "portal_limit", "account_limit", "version"], records);
+    output::print_records(
+        global.output,
+        &["portal", "unpaid_stamps", "portal_limit", "account_limit", "version"],
+        records,
+    );
     if listed.incomplete {
-        note!("only the first {QUOTAS_LISTED_MAX} portals are listed: name a portal to see its quota");
+        note!(
+            "only the first {QUOTAS_LISTED_MAX} portals are listed: name a portal to see its quota"
+        );
     }
     Ok(())
 }
@@ -99,8 +110,12 @@ async fn set(global: &Global, args: &SetArgs) -> Result<(), Failure> {
         account_limit: args.account_limit.map_or(old.account_limit, quota_limit),
     };
     // Unchanged limits are sent with their version, which makes the call a replay.
-    let new = QuotaTerms { version: old.version.saturating_add(u32::from(new != old)).max(1), ..new };
-    let request = SetQuotaRequest { portal: own.as_ref().map(|own| own.portal.clone()).unwrap_or_default(), terms: Some(new) };
+    let new =
+        QuotaTerms { version: old.version.saturating_add(u32::from(new != old)).max(1), ..new };
+    let request = SetQuotaRequest {
+        portal: own.as_ref().map(|own| own.portal.clone()).unwrap_or_default(),
+        terms: Some(new),
+    };
     let call = Call::write("setting the quota", "stampede portal quota list", "repeat the command");
     let set = global.admins().send(&call, Client::set_quota, &request).await?;
 
@@ -108,11 +123,20 @@ async fn set(global: &Global, args: &SetArgs) -> Result<(), Failure> {
         None => describe_default(new),
         Some(own) => {
             if old.version == 0 && own.unpaid_stamps == 0 {
-                note!("portal {} has no unpaid stamps now: check its name against `stampede key list`", own.portal);
+                note!(
+                    "portal {} has no unpaid stamps now: check its name against `stampede key \
+                     list`",
+                    own.portal
+                );
             }
             let portal_stamps_max = stamps(new.portal_limit.or(default.portal_limit));
             let account_stamps_max = stamps(new.account_limit.or(default.account_limit));
-            describe(&PortalQuota { terms: Some(new), portal_stamps_max, account_stamps_max, ..own })
+            describe(&PortalQuota {
+                terms: Some(new),
+                portal_stamps_max,
+                account_stamps_max,
+                ..own
+            })
         }
     };
     output::print_record(global.output, [record, describe_receipt(set.receipt)].concat());
@@ -158,6 +182,10 @@ mod tests {
         ] {
             assert_eq!(limit(text), Ok(expected), "{text:?}");
         }
-        assert!(["", "-1", "1.5", "many", "18446744073709551615"].iter().all(|text| limit(text).is_err()));
+        assert!(
+            ["", "-1", "1.5", "many", "18446744073709551615"]
+                .iter()
+                .all(|text| limit(text).is_err())
+        );
     }
 }

@@ -19,8 +19,8 @@ use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::change_endpoint_request::Change;
 use crate::proto::admin::endpoint_service_client::EndpointServiceClient as Client;
 use crate::proto::admin::{
-    ChangeEndpointRequest, DeliveryFailure, EndpointState, EndpointTarget, FailureAction, GetEndpointSecretRequest,
-    ListDeliveryFailuresRequest, ListEndpointsRequest, WebhookEndpoint,
+    ChangeEndpointRequest, DeliveryFailure, EndpointState, EndpointTarget, FailureAction,
+    GetEndpointSecretRequest, ListDeliveryFailuresRequest, ListEndpointsRequest, WebhookEndpoint,
 };
 
 #[derive(Debug, Subcommand)]
@@ -111,14 +111,19 @@ pub(super) async fn run(global: &Global, command: WebhookCommand) -> Result<(), 
         WebhookCommand::Secret(Portal { portal }) => return secret(global, portal).await,
         WebhookCommand::Failures(Portal { portal }) => return failures(global, portal).await,
         WebhookCommand::Set(args) => return set(global, args).await,
-        WebhookCommand::RotateSecret { portal, overlap } => {
-            (portal, Change::RotateSecretOverlapMs(overlap.as_millis().try_into().unwrap_or(u64::MAX)))
-        }
+        WebhookCommand::RotateSecret { portal, overlap } => (
+            portal,
+            Change::RotateSecretOverlapMs(overlap.as_millis().try_into().unwrap_or(u64::MAX)),
+        ),
         WebhookCommand::Replay(ReplayArgs { portal, from: Some(time), zone, .. }) => {
             (portal, Change::ReplaySinceMs(unix_ms(time, zone)?))
         }
-        WebhookCommand::Replay(args) => (args.portal, Change::Failures(FailureAction::Retry.into())),
-        WebhookCommand::DiscardFailures(portal) => (portal, Change::Failures(FailureAction::Discard.into())),
+        WebhookCommand::Replay(args) => {
+            (args.portal, Change::Failures(FailureAction::Retry.into()))
+        }
+        WebhookCommand::DiscardFailures(portal) => {
+            (portal, Change::Failures(FailureAction::Discard.into()))
+        }
         WebhookCommand::Enable(portal) => (portal, state(EndpointState::Active)),
         WebhookCommand::Disable(portal) => (portal, state(EndpointState::Disabled)),
         WebhookCommand::Remove(portal) => (portal, state(EndpointState::Removed)),
@@ -128,7 +133,11 @@ pub(super) async fn run(global: &Global, command: WebhookCommand) -> Result<(), 
 
 async fn fetch(global: &Global, portal: String) -> Result<Vec<WebhookEndpoint>, Failure> {
     let request = ListEndpointsRequest { portal };
-    Ok(global.admins().send(&Call::read("reading the endpoints"), Client::list_endpoints, &request).await?.endpoints)
+    Ok(global
+        .admins()
+        .send(&Call::read("reading the endpoints"), Client::list_endpoints, &request)
+        .await?
+        .endpoints)
 }
 
 async fn fetch_one(global: &Global, portal: PortalName) -> Result<WebhookEndpoint, Failure> {
@@ -136,26 +145,50 @@ async fn fetch_one(global: &Global, portal: PortalName) -> Result<WebhookEndpoin
 }
 
 async fn list(global: &Global) -> Result<(), Failure> {
-    let columns =
-        ["portal", "state", "url", "accounts", "allowed_networks", "ca", "next_log_index", "failures", "problem", "version"];
-    output::print_records(global.output, &columns, fetch(global, String::new()).await?.iter().map(describe).collect());
+    let columns = [
+        "portal",
+        "state",
+        "url",
+        "accounts",
+        "allowed_networks",
+        "ca",
+        "next_log_index",
+        "failures",
+        "problem",
+        "version",
+    ];
+    output::print_records(
+        global.output,
+        &columns,
+        fetch(global, String::new()).await?.iter().map(describe).collect(),
+    );
     Ok(())
 }
 
 async fn secret(global: &Global, portal: PortalName) -> Result<(), Failure> {
     let request = GetEndpointSecretRequest { portal: portal.to_string() };
-    let secret = global.admins().send(&Call::read("reading the secret"), Client::get_endpoint_secret, &request).await?.secret;
+    let secret = global
+        .admins()
+        .send(&Call::read("reading the secret"), Client::get_endpoint_secret, &request)
+        .await?
+        .secret;
     match global.output {
         // Alone, so that it can be redirected into a file.
         Format::Table => output::print_line(&secret),
-        format => output::print_record(format, vec![("portal", json!(request.portal)), ("secret", json!(secret))]),
+        format => output::print_record(
+            format,
+            vec![("portal", json!(request.portal)), ("secret", json!(secret))],
+        ),
     }
     Ok(())
 }
 
 async fn failures(global: &Global, portal: PortalName) -> Result<(), Failure> {
     let request = ListDeliveryFailuresRequest { portal: portal.to_string() };
-    let listed = global.admins().send(&Call::read("reading the failures"), Client::list_delivery_failures, &request).await?;
+    let listed = global
+        .admins()
+        .send(&Call::read("reading the failures"), Client::list_delivery_failures, &request)
+        .await?;
     let describe = |failure: DeliveryFailure| {
         let event = failure.event.unwrap_or_default();
         vec![
@@ -168,15 +201,26 @@ async fn failures(global: &Global, portal: PortalName) -> Result<(), Failure> {
             ("next_retry_at_ms", json!(Some(failure.next_retry_at_ms).filter(|at| *at > 0))),
         ]
     };
-    let columns = ["id", "type", "happened_at_ms", "order_id", "problem", "retries", "next_retry_at_ms"];
-    output::print_records(global.output, &columns, listed.failures.into_iter().map(describe).collect());
+    let columns =
+        ["id", "type", "happened_at_ms", "order_id", "problem", "retries", "next_retry_at_ms"];
+    output::print_records(
+        global.output,
+        &columns,
+        listed.failures.into_iter().map(describe).collect(),
+    );
     Ok(())
 }
 
 async fn set(global: &Global, args: SetArgs) -> Result<(), Failure> {
     let is_none = |text: &str| input::trim(text).eq_ignore_ascii_case("none");
     let read_ca = |file: &PathBuf| {
-        let usage = |why| Failure::new(Code::Usage, format!("--ca-file {}: {why}", file.display()), "pass a PEM file of CAs");
+        let usage = |why| {
+            Failure::new(
+                Code::Usage,
+                format!("--ca-file {}: {why}", file.display()),
+                "pass a PEM file of CAs",
+            )
+        };
         match file.to_str() {
             Some(name) if is_none(name) => Ok(String::new()),
             _ => match input::read_file(file).map_err(|error| usage(error.to_string()))? {
@@ -190,7 +234,10 @@ async fn set(global: &Global, args: SetArgs) -> Result<(), Failure> {
     let old = known.target.clone().unwrap_or_default();
     let target = EndpointTarget {
         url: input::unquote(&args.url).to_owned(),
-        account_prefix: args.accounts.map(|prefix| input::trim(&prefix).to_owned()).or(old.account_prefix),
+        account_prefix: args
+            .accounts
+            .map(|prefix| input::trim(&prefix).to_owned())
+            .or(old.account_prefix),
         allowed_networks: match &args.allow_network[..] {
             [] => old.allowed_networks,
             [only] if is_none(only) => Vec::new(),
@@ -204,16 +251,24 @@ async fn set(global: &Global, args: SetArgs) -> Result<(), Failure> {
 /// Changes the endpoint that was read as `known`, and prints the result.
 async fn submit(global: &Global, known: &WebhookEndpoint, change: Change) -> Result<(), Failure> {
     let portal = &known.portal;
-    let has_new_secret = known.target.is_none() || matches!(change, Change::RotateSecretOverlapMs(_));
+    let has_new_secret =
+        known.target.is_none() || matches!(change, Change::RotateSecretOverlapMs(_));
     let sets_state = matches!(change, Change::State(_));
-    let request =
-        ChangeEndpointRequest { portal: portal.clone(), version: known.version.saturating_add(1), change: Some(change) };
-    let call =
-        Call::write("changing the endpoint", "stampede portal webhook list", "repeat the command if the version is unchanged");
+    let request = ChangeEndpointRequest {
+        portal: portal.clone(),
+        version: known.version.saturating_add(1),
+        change: Some(change),
+    };
+    let call = Call::write(
+        "changing the endpoint",
+        "stampede portal webhook list",
+        "repeat the command if the version is unchanged",
+    );
     let receipt = global.admins().send(&call, Client::change_endpoint, &request).await?.receipt;
-    let endpoint = fetch(global, portal.clone())
-        .await
-        .map_err(|failure| Failure { message: format!("the endpoint was changed, but {}", failure.message), ..failure })?;
+    let endpoint = fetch(global, portal.clone()).await.map_err(|failure| Failure {
+        message: format!("the endpoint was changed, but {}", failure.message),
+        ..failure
+    })?;
     let endpoint = endpoint.into_iter().next().unwrap_or_default();
     output::print_record(global.output, [describe(&endpoint), describe_receipt(receipt)].concat());
     if has_new_secret {

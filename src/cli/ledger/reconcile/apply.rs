@@ -17,20 +17,29 @@ use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
 use crate::proto::v1::{PaymentOutcome, RecordPaymentRequest};
 use crate::reconciliation::{self, Reconciliation};
 
-async fn fee_of(global: &Global, request: &RecordPaymentRequest, fee_max_idr: i64) -> Result<i64, Failure> {
+async fn fee_of(
+    global: &Global,
+    request: &RecordPaymentRequest,
+    fee_max_idr: i64,
+) -> Result<i64, Failure> {
     let Some(id) = request.order_id.parse().ok().filter(|_| fee_max_idr > 0) else { return Ok(0) };
     match order::get(global, id, false).await {
-        Ok(found) => {
-            Ok(found.order.map_or(0, |order| reconciliation::fee_idr(request.amount_idr, order.amount_idr, fee_max_idr)))
-        }
+        Ok(found) => Ok(found.order.map_or(0, |order| {
+            reconciliation::fee_idr(request.amount_idr, order.amount_idr, fee_max_idr)
+        })),
         Err(failure) if failure.code == Code::NotFound => Ok(0),
         Err(failure) => Err(failure),
     }
 }
 
-async fn record(global: &Global, mut request: RecordPaymentRequest, fee_max_idr: i64) -> Result<PaymentOutcome, Failure> {
+async fn record(
+    global: &Global,
+    mut request: RecordPaymentRequest,
+    fee_max_idr: i64,
+) -> Result<PaymentOutcome, Failure> {
     request.fee_idr = fee_of(global, &request, fee_max_idr).await?;
-    let call = Call::write("recording a payment", "the command without --apply", "repeat the command");
+    let call =
+        Call::write("recording a payment", "the command without --apply", "repeat the command");
     let recorded = global.servers().send(&call, Client::record_payment, &request).await?;
     Ok(recorded.outcome())
 }
@@ -43,7 +52,8 @@ async fn send_each<T>(
     mut count: impl FnMut(T),
 ) -> Result<(), Failure> {
     let comparisons = reconciliation.comparisons().map_err(no_room)?;
-    let requests = comparisons.filter_map(|comparison| comparison.map(|comparison| comparison.request).transpose());
+    let requests = comparisons
+        .filter_map(|comparison| comparison.map(|comparison| comparison.request).transpose());
     let attempt = async |request: io::Result<RecordPaymentRequest>| {
         let request = request?;
         Ok((request.order_id.clone(), send(request).await))
@@ -53,13 +63,19 @@ async fn send_each<T>(
         match result.map_err(no_room)? {
             (_, Ok(outcome)) => count(outcome),
             (order, Err(failure)) if has_reason(&failure, "APPROVAL_REQUIRED") => {
-                note!("order {order}: {}; have another clerk run this command with --approve", failure.message);
+                note!(
+                    "order {order}: {}; have another clerk run this command with --approve",
+                    failure.message
+                );
             }
             (order, Err(failure)) if is_refusal(&failure) || failure.code == Code::Usage => {
                 note!("order {order}: {}", failure.message);
             }
             (_, Err(failure)) => {
-                let next = format!("some payments may be recorded, and the command is safe to repeat; {}", failure.next);
+                let next = format!(
+                    "some payments may be recorded, and the command is safe to repeat; {}",
+                    failure.next
+                );
                 return Err(Failure { next, ..failure });
             }
         }
@@ -70,12 +86,21 @@ async fn send_each<T>(
 }
 
 /// Approves the `count` recordable payments as the second clerk. Returns how many it has approved.
-pub(super) async fn consent(global: &Global, reconciliation: &Reconciliation, count: u64) -> Result<u64, Failure> {
-    let send =
-        async |it: RecordPaymentRequest| approve::send(global, (&it.gateway, &it.payment_id), approve::payment(&it)).await;
+pub(super) async fn consent(
+    global: &Global,
+    reconciliation: &Reconciliation,
+    count: u64,
+) -> Result<u64, Failure> {
+    let send = async |it: RecordPaymentRequest| {
+        approve::send(global, (&it.gateway, &it.payment_id), approve::payment(&it)).await
+    };
     let mut approved = 0;
-    send_each(reconciliation, Progress::of_entries("approving", count), send, |_| approved += 1).await?;
-    note!("approved {}: another clerk now runs the same command without --approve", counted(approved, "payment"));
+    send_each(reconciliation, Progress::of_entries("approving", count), send, |_| approved += 1)
+        .await?;
+    note!(
+        "approved {}: another clerk now runs the same command without --approve",
+        counted(approved, "payment")
+    );
     Ok(approved)
 }
 
@@ -89,12 +114,17 @@ pub(super) async fn run(
     let mut issued = 0;
     let mut due = 0;
     let send = async |request| record(global, request, fee_max_idr).await;
-    let tally = |outcome| *if outcome == PaymentOutcome::Applied { &mut issued } else { &mut due } += 1;
+    let tally =
+        |outcome| *if outcome == PaymentOutcome::Applied { &mut issued } else { &mut due } += 1;
     send_each(reconciliation, Progress::of_entries("recording", count), send, tally).await?;
-    note!("recorded {}: {issued} issued stamps, and {due} left a refund due", counted(issued + due, "payment"));
+    note!(
+        "recorded {}: {issued} issued stamps, and {due} left a refund due",
+        counted(issued + due, "payment")
+    );
     if due > 0 && recovery::state(global).await.is_some_and(|state| state.open) {
         note!(
-            "those refunds are held, and a payment issues stamps once its lost order is placed: see `stampede recover status`"
+            "those refunds are held, and a payment issues stamps once its lost order is placed: \
+             see `stampede recover status`"
         );
     }
     Ok(issued + due)

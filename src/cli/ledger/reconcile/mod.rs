@@ -24,9 +24,21 @@ use crate::input::typed::dates::DateOrder;
 use crate::limits::PAGE_SIZE_MAX;
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::ListPaymentsRequest;
-use crate::reconciliation::{Comparison, Intake, IntakeError, Reconciliation, Statement, Sum, Totals, Verdict};
+use crate::reconciliation::{
+    Comparison, Intake, IntakeError, Reconciliation, Statement, Sum, Totals, Verdict,
+};
 
-const COLUMNS: [&str; 9] = ["result", "order_id", "row", "gateway_idr", "payment", "ledger_idr", "problem", "next", "sheet"];
+const COLUMNS: [&str; 9] = [
+    "result",
+    "order_id",
+    "row",
+    "gateway_idr",
+    "payment",
+    "ledger_idr",
+    "problem",
+    "next",
+    "sheet",
+];
 
 #[derive(Debug, Args)]
 #[command(mut_arg("zone", |zone| zone.default_value("WIB").help("Zone of the times that name none, in the statement too")))]
@@ -63,16 +75,27 @@ pub(crate) struct ReconcileArgs {
 }
 
 fn parse_source(text: &str) -> Result<Source, &'static str> {
-    Source::ALL.into_iter().find(|source| source.name().eq_ignore_ascii_case(text.trim())).ok_or("must be midtrans or xendit")
+    Source::ALL
+        .into_iter()
+        .find(|source| source.name().eq_ignore_ascii_case(text.trim()))
+        .ok_or("must be midtrans or xendit")
 }
 
 fn no_room(error: io::Error) -> Failure {
-    Failure::new(Code::Failed, format!("cannot use a temporary file: {error}"), "set TMPDIR to a folder with free space")
+    Failure::new(
+        Code::Failed,
+        format!("cannot use a temporary file: {error}"),
+        "set TMPDIR to a folder with free space",
+    )
 }
 
 pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Failure> {
     if args.apply && !args.yes && !io::stdin().is_terminal() {
-        return Err(Failure::new(Code::RefusedForSafety, "there is no terminal at which to confirm --apply", "add --yes"));
+        return Err(Failure::new(
+            Code::RefusedForSafety,
+            "there is no terminal at which to confirm --apply",
+            "add --yes",
+        ));
     }
     let mut intake = read_statement(args)?;
     let level = feature_level(global).await?;
@@ -92,7 +115,8 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
     let totals = compare(global.output, &reconciliation, !args.summary).await?;
     print_totals(global.output, &totals, reconciliation.not_compared, args.summary);
     let period = reconciliation.period();
-    let [from, until] = [period.start, period.end].map(|ms| output::date(ms.unsigned_abs()).unwrap_or_default());
+    let [from, until] =
+        [period.start, period.end].map(|ms| output::date(ms.unsigned_abs()).unwrap_or_default());
     note!("compared as of log index {log_index}, for the period from {from} to {until}");
 
     let recordable = totals.recordable;
@@ -100,18 +124,27 @@ pub(crate) async fn run(global: &Global, args: &ReconcileArgs) -> Result<(), Fai
     let mut next = "docs/finance/reconciliation.md says what to do for each";
     if args.apply && recordable.payments > 0 {
         let verb = if args.approval.approve { "Approve" } else { "Record" };
-        let question =
-            format!("{verb} {} of {} in all?", counted(recordable.payments, "payment"), rupiah(recordable.gateway_idr));
+        let question = format!(
+            "{verb} {} of {} in all?",
+            counted(recordable.payments, "payment"),
+            rupiah(recordable.gateway_idr)
+        );
         if !args.yes && !output::agrees(&question) {
-            return Err(Failure::new(Code::RefusedForSafety, "nothing was recorded", "run the command again to record them"));
+            return Err(Failure::new(
+                Code::RefusedForSafety,
+                "nothing was recorded",
+                "run the command again to record them",
+            ));
         }
         open -= if args.approval.approve {
             apply::consent(global, &reconciliation, recordable.payments).await?
         } else {
-            apply::run(global, &reconciliation, recordable.payments, args.fee_max_idr.unwrap_or(0)).await?
+            apply::run(global, &reconciliation, recordable.payments, args.fee_max_idr.unwrap_or(0))
+                .await?
         };
     } else if recordable.payments > 0 {
-        next = "--apply records the missing payments that have no problem; docs/finance/reconciliation.md explains the others";
+        next = "--apply records the missing payments that have no problem; \
+                docs/finance/reconciliation.md explains the others";
     }
     if open == 0 {
         Ok(())
@@ -132,33 +165,47 @@ fn read_statement(args: &ReconcileArgs) -> Result<Intake, Failure> {
     let bounds = args.period.bounds()?;
     let notify = |remark: &str| note!("note: {remark}");
     let times = (args.period.zone, args.date_order);
-    let statement = Statement::open(&args.file, args.gateway, times, &args.layout.columns, notify).map_err(refused)?;
-    let progress = Progress::of_bytes("reading the statement", args.file.metadata().map_or(0, |stat| stat.len()));
+    let statement = Statement::open(&args.file, args.gateway, times, &args.layout.columns, notify)
+        .map_err(refused)?;
+    let progress = Progress::of_bytes(
+        "reading the statement",
+        args.file.metadata().map_or(0, |stat| stat.len()),
+    );
     let intake = Intake::read(statement, bounds, |bytes| progress.advance(bytes));
     progress.finish();
     intake.map_err(|error| match error {
         IntakeError::Statement(why) => refused(why),
-        IntakeError::UnknownPeriod => {
-            refused("it has no payment, so its period is unknown: pass --from and --until".to_owned())
-        }
+        IntakeError::UnknownPeriod => refused(
+            "it has no payment, so its period is unknown: pass --from and --until".to_owned(),
+        ),
         IntakeError::TemporaryFile(error) => no_room(error),
     })
 }
 
 /// Adds up the comparisons, and prints the differences meanwhile if `is_listed`.
-async fn compare(format: Format, reconciliation: &Reconciliation, is_listed: bool) -> Result<Totals, Failure> {
+async fn compare(
+    format: Format,
+    reconciliation: &Reconciliation,
+    is_listed: bool,
+) -> Result<Totals, Failure> {
     let mut totals = Totals::default();
     let mut differences = reconciliation
         .comparisons()
         .map_err(no_room)?
         .inspect(|comparison| comparison.iter().for_each(|comparison| totals.add(comparison)))
-        .filter(|comparison| !comparison.as_ref().is_ok_and(|comparison| comparison.verdict == Verdict::Matches));
+        .filter(|comparison| {
+            !comparison.as_ref().is_ok_and(|comparison| comparison.verdict == Verdict::Matches)
+        });
     if is_listed {
         let page_size = PAGE_SIZE_MAX as usize;
         let page = async |_| {
-            let records = differences.by_ref().take(page_size).map(|comparison| comparison.map(describe));
+            let records =
+                differences.by_ref().take(page_size).map(|comparison| comparison.map(describe));
             let records: Vec<Record> = records.collect::<Result<_, _>>().map_err(no_room)?;
-            Ok(Page { next_page_token: if records.len() < page_size { "" } else { "more" }.to_owned(), records })
+            Ok(Page {
+                next_page_token: if records.len() < page_size { "" } else { "more" }.to_owned(),
+                records,
+            })
         };
         pages::print(format, &COLUMNS, None, page).await?;
     }
@@ -175,7 +222,8 @@ fn print_totals(format: Format, totals: &Totals, not_compared: Sum, is_summary: 
     if is_summary {
         let columns = ["result", "payments", "gateway_idr", "ledger_idr"];
         let row = |(result, sum): (&str, Sum)| {
-            let values = [json!(result), json!(sum.payments), json!(sum.gateway_idr), json!(sum.ledger_idr)];
+            let values =
+                [json!(result), json!(sum.payments), json!(sum.gateway_idr), json!(sum.ledger_idr)];
             columns.into_iter().zip(values).collect()
         };
         return output::print_records(format, &columns, sums.map(row).collect());
@@ -183,7 +231,10 @@ fn print_totals(format: Format, totals: &Totals, not_compared: Sum, is_summary: 
     for (result, sum) in sums {
         let at_gateway = rupiah(sum.gateway_idr);
         let in_ledger = rupiah(sum.ledger_idr);
-        note!("{result}: {}, {at_gateway} at the gateway, {in_ledger} in the ledger", counted(sum.payments, "payment"));
+        note!(
+            "{result}: {}, {at_gateway} at the gateway, {in_ledger} in the ledger",
+            counted(sum.payments, "payment")
+        );
     }
 }
 

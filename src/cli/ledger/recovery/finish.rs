@@ -45,7 +45,17 @@ pub(crate) struct FinishArgs {
     approval: ApproveArgs,
 }
 
-const COLUMNS: [&str; 9] = ["file", "row", "payment", "amount_idr", "reference", "outcome", "loss_idr", "message", "sheet"];
+const COLUMNS: [&str; 9] = [
+    "file",
+    "row",
+    "payment",
+    "amount_idr",
+    "reference",
+    "outcome",
+    "loss_idr",
+    "message",
+    "sheet",
+];
 
 /// The file of a row.
 #[derive(Clone, Copy)]
@@ -73,10 +83,12 @@ const fn outcome(verdict: &Verdict) -> &'static str {
 /// Says what to do, if the row keeps the recovery open.
 fn obstacle(verdict: &Verdict) -> Option<&str> {
     match verdict {
-        Verdict::Pending => Some("wait until the transfer has succeeded or failed, and export the file again"),
-        Verdict::PaymentUnknown(_) => {
-            Some("record its payment first, with `stampede reconcile --apply` or `stampede order pay`")
+        Verdict::Pending => {
+            Some("wait until the transfer has succeeded or failed, and export the file again")
         }
+        Verdict::PaymentUnknown(_) => Some(
+            "record its payment first, with `stampede reconcile --apply` or `stampede order pay`",
+        ),
         Verdict::Refused(why) => Some(why),
         _ => None,
     }
@@ -91,42 +103,67 @@ pub(super) async fn run(global: &Global, args: &FinishArgs) -> Result<(), Failur
         (_, true) => Mode::Approve,
         _ => Mode::Record,
     };
-    let (verdicts, stopped) = Recorder::new(global, mode, true).run(&payouts, |index| origins[index].is_at_gateway).await;
+    let (verdicts, stopped) =
+        Recorder::new(global, mode, true).run(&payouts, |index| origins[index].is_at_gateway).await;
     let outcome = match stopped {
-        Some((_, failure)) => Err(Failure { next: format!("the command is safe to repeat; {}", failure.next), ..failure }),
+        Some((_, failure)) => Err(Failure {
+            next: format!("the command is safe to repeat; {}", failure.next),
+            ..failure
+        }),
         None => finish(global, args, verdicts.values().filter_map(obstacle).count(), mode).await,
     };
-    let rows: Vec<Record> =
-        verdicts.iter().map(|(index, verdict)| describe(origins[*index], &payouts[*index], verdict)).collect();
+    let rows: Vec<Record> = verdicts
+        .iter()
+        .map(|(index, verdict)| describe(origins[*index], &payouts[*index], verdict))
+        .collect();
     let is_finished = outcome.is_ok() && mode == Mode::Record;
     if matches!(global.output, Format::Json | Format::Yaml) {
-        let record = vec![("finished", json!(is_finished)), ("dry_run", json!(args.dry_run)), ("payouts", output::array(rows))];
+        let record = vec![
+            ("finished", json!(is_finished)),
+            ("dry_run", json!(args.dry_run)),
+            ("payouts", output::array(rows)),
+        ];
         output::print_record(global.output, record);
     } else if !args.no_payouts {
         output::print_records(global.output, &COLUMNS, rows);
     }
     outcome?;
     let next = match mode {
-        Mode::Record => "the recovery is finished: `stampede refund list` shows the refunds that are still due",
-        Mode::Approve => "approved, and not yet recorded: another clerk now runs the same command without --approve",
-        Mode::DryRun => "nothing was changed; run the command without --dry-run to finish the recovery",
+        Mode::Record => {
+            "the recovery is finished: `stampede refund list` shows the refunds that are still due"
+        }
+        Mode::Approve => {
+            "approved, and not yet recorded: another clerk now runs the same command without \
+             --approve"
+        }
+        Mode::DryRun => {
+            "nothing was changed; run the command without --dry-run to finish the recovery"
+        }
     };
     note!("{next}");
     Ok(())
 }
 
 fn read(args: &FinishArgs) -> Result<(Vec<Payout>, Vec<Origin<'_>>), Failure> {
-    let files = args.payouts.iter().map(|file| (file, false)).chain(args.gateway_payouts.iter().map(|file| (file, true)));
+    let files = args
+        .payouts
+        .iter()
+        .map(|file| (file, false))
+        .chain(args.gateway_payouts.iter().map(|file| (file, true)));
     let mut all = Vec::new();
     let mut origins = Vec::new();
     for (file, is_at_gateway) in files {
         let next = "nothing was changed; correct the file, or pass --no-payouts if there were none";
         let unusable = |why| Failure::new(Code::Usage, format!("{}: {why}", file.display()), next);
-        all.extend(payouts::read(file, &args.layout.columns, true, |remark| note!("note: {remark}")).map_err(unusable)?);
+        all.extend(
+            payouts::read(file, &args.layout.columns, true, |remark| note!("note: {remark}"))
+                .map_err(unusable)?,
+        );
         origins.resize(all.len(), Origin { file, is_at_gateway });
     }
     payouts::relate(&mut all).map_err(|rows| {
-        let [first, second] = rows.map(|at| format!("{} of {}", all[at].location, origins[at].file.display()));
+        let [first, second] =
+            rows.map(|at| format!("{} of {}", all[at].location, origins[at].file.display()));
         let message = format!("{first} and {second} {}", payouts::UNCLEAR);
         Failure::new(
             Code::Usage,
@@ -140,31 +177,47 @@ fn read(args: &FinishArgs) -> Result<(Vec<Payout>, Vec<Origin<'_>>), Failure> {
 fn check_ready(recovery: &GetRecoveryResponse, args: &FinishArgs) -> Result<(), Failure> {
     let refuse = |message: &str, next| Err(Failure::new(Code::RefusedForSafety, message, next));
     match recovery.state {
-        None => refuse("this cluster was never restored", "check --admin, or settle refunds with `stampede refund settle`"),
-        Some(state) if state.rehearsal && !args.dry_run => {
-            refuse("this cluster is a rehearsal, whose recovery never finishes", "check --admin, or add --dry-run")
-        }
+        None => refuse(
+            "this cluster was never restored",
+            "check --admin, or settle refunds with `stampede refund settle`",
+        ),
+        Some(state) if state.rehearsal && !args.dry_run => refuse(
+            "this cluster is a rehearsal, whose recovery never finishes",
+            "check --admin, or add --dry-run",
+        ),
         Some(state) if state.traffic_held && !args.dry_run => refuse(
             "traffic is still held, so the lost orders and payments cannot have arrived",
-            "run `stampede recover resume`, and take the steps that `stampede recover status` lists",
+            "run `stampede recover resume`, and take the steps that `stampede recover status` \
+             lists",
         ),
         Some(_) if recovery.payments_waiting > 0 && !args.refund_waiting => refuse(
             &format!(
-                "the order is still missing for {} of {}, which would be refunded instead of issuing stamps",
+                "the order is still missing for {} of {}, which would be refunded instead of \
+                 issuing stamps",
                 counted(recovery.payments_waiting, "payment"),
                 rupiah(recovery.payments_waiting_idr)
             ),
-            "have the portals place the orders that `stampede refund list --held` shows as unknown, or add --refund-waiting",
+            "have the portals place the orders that `stampede refund list --held` shows as \
+             unknown, or add --refund-waiting",
         ),
         Some(_) => Ok(()),
     }
 }
 
 /// Finishes the recovery unless some transfers are `left`.
-async fn finish(global: &Global, args: &FinishArgs, left: usize, mode: Mode) -> Result<(), Failure> {
+async fn finish(
+    global: &Global,
+    args: &FinishArgs,
+    left: usize,
+    mode: Mode,
+) -> Result<(), Failure> {
     if left > 0 {
-        let message = format!("the recovery was not finished: the ledger cannot account for {}", counted(left, "transfer"));
-        let next = "follow each row's message, and run the command again; docs/operate/after-a-restore.md has the details";
+        let message = format!(
+            "the recovery was not finished: the ledger cannot account for {}",
+            counted(left, "transfer")
+        );
+        let next = "follow each row's message, and run the command again; \
+                    docs/operate/after-a-restore.md has the details";
         return Err(Failure::new(Code::VerificationFailed, message, next));
     }
     if mode != Mode::Record {
@@ -172,16 +225,28 @@ async fn finish(global: &Global, args: &FinishArgs, left: usize, mode: Mode) -> 
     }
     // A gateway may have delivered another payment meanwhile.
     check_ready(&super::fetch(global).await?, args)?;
-    let call = Call::write("finishing the recovery", "stampede recover status", "repeat the command");
+    let call =
+        Call::write("finishing the recovery", "stampede recover status", "repeat the command");
     global.admins().send(&call, Client::finish_recovery, &FinishRecoveryRequest {}).await.map(drop)
 }
 
 fn describe(origin: Origin<'_>, payout: &Payout, verdict: &Verdict) -> Record {
     let result = vec![
         ("outcome", json!(outcome(verdict))),
-        ("loss_idr", json!(if let Verdict::Recorded { loss_idr, .. } = verdict { Some(loss_idr) } else { None })),
-        ("message", json!(obstacle(verdict).map(str::to_owned).or_else(|| verdict.message(payout)))),
+        (
+            "loss_idr",
+            json!(if let Verdict::Recorded { loss_idr, .. } = verdict {
+                Some(loss_idr)
+            } else {
+                None
+            }),
+        ),
+        (
+            "message",
+            json!(obstacle(verdict).map(str::to_owned).or_else(|| verdict.message(payout))),
+        ),
         ("sheet", json!(payout.location.sheet)),
     ];
-    [vec![("file", json!(origin.file.display().to_string()))], transfers::describe(payout), result].concat()
+    [vec![("file", json!(origin.file.display().to_string()))], transfers::describe(payout), result]
+        .concat()
 }

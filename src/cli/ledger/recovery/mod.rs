@@ -16,7 +16,9 @@ use crate::cli::output::{self, note};
 use crate::operations::exit::Failure;
 use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::admin::recovery_service_client::RecoveryServiceClient as Client;
-use crate::proto::admin::{GetRecoveryRequest, GetRecoveryResponse, GetStatusRequest, RecoveryState, ResumeTrafficRequest};
+use crate::proto::admin::{
+    GetRecoveryRequest, GetRecoveryResponse, GetStatusRequest, RecoveryState, ResumeTrafficRequest,
+};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AfterRestoreCommand {
@@ -37,9 +39,9 @@ pub(crate) enum AfterRestoreCommand {
     /// Record the refunds that the lost history paid out, and then release the held refunds
     ///
     /// Give the bank's list of all transfers to buyers from before the recovery point until now.
-    /// If automatic refunds were ever on, also give the gateways' lists of refunds and payout links.
-    /// Those that the ledger has change nothing. If one is pending or cannot be recorded, the
-    /// recovery stays open, and the command exits with 12. It is safe to repeat.
+    /// If automatic refunds were ever on, also give the gateways' lists of refunds and payout
+    /// links. Those that the ledger has change nothing. If one is pending or cannot be recorded,
+    /// the recovery stays open, and the command exits with 12. It is safe to repeat.
     #[command(after_help = examples!(
         "stampede recover finish --payouts bank.csv --dry-run",
         "stampede recover finish --no-payouts",
@@ -57,21 +59,31 @@ pub(crate) async fn run(global: &Global, command: AfterRestoreCommand) -> Result
 }
 
 async fn resume(global: &Global) -> Result<(), Failure> {
-    let call = Call::write("resuming traffic", "stampede recover status", "stampede recover resume");
-    let resumed = global.admins().send(&call, Client::resume_traffic, &ResumeTrafficRequest {}).await?;
+    let call =
+        Call::write("resuming traffic", "stampede recover status", "stampede recover resume");
+    let resumed =
+        global.admins().send(&call, Client::resume_traffic, &ResumeTrafficRequest {}).await?;
     output::print_record(global.output, describe_receipt(resumed.receipt));
     note!("traffic is not held; `stampede recover status` shows what is left to do");
     Ok(())
 }
 
 async fn fetch(global: &Global) -> Result<GetRecoveryResponse, Failure> {
-    global.admins().send(&Call::read("reading the recovery"), Client::get_recovery, &GetRecoveryRequest {}).await
+    global
+        .admins()
+        .send(&Call::read("reading the recovery"), Client::get_recovery, &GetRecoveryRequest {})
+        .await
 }
 
 /// Returns the state for a command that works without it: `None` also if it cannot be read.
 pub(super) async fn state(global: &Global) -> Option<RecoveryState> {
     let call = Call::read("reading the status");
-    global.admins().send(&call, AdminServiceClient::get_status, &GetStatusRequest {}).await.ok()?.recovery
+    global
+        .admins()
+        .send(&call, AdminServiceClient::get_status, &GetStatusRequest {})
+        .await
+        .ok()?
+        .recovery
 }
 
 /// Says why refunds are held, after "they are held".
@@ -90,8 +102,14 @@ pub(crate) fn remark(state: &RecoveryState) -> Option<&'static str> {
     if state.rehearsal {
         Some("this cluster is a rehearsal of a restore, and never sells or stamps")
     } else if state.traffic_held {
-        Some("traffic is held since a restore: see `stampede recover status`, and end the hold with `stampede recover resume`")
+        Some(
+            "traffic is held since a restore: see `stampede recover status`, and end the hold \
+             with `stampede recover resume`",
+        )
     } else {
-        state.open.then_some("the recovery after a restore is open, so refunds are held: see `stampede recover status`")
+        state.open.then_some(
+            "the recovery after a restore is open, so refunds are held: see `stampede recover \
+             status`",
+        )
     }
 }

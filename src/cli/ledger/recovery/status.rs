@@ -37,8 +37,16 @@ struct Step {
 }
 
 impl Step {
-    fn new(name: &'static str, progress: Progress, what: impl Into<String>, commands: &[&str]) -> Self {
-        let commands = commands.iter().filter(|_| progress != Progress::Done).map(|command| format!("stampede {command}"));
+    fn new(
+        name: &'static str,
+        progress: Progress,
+        what: impl Into<String>,
+        commands: &[&str],
+    ) -> Self {
+        let commands = commands
+            .iter()
+            .filter(|_| progress != Progress::Done)
+            .map(|command| format!("stampede {command}"));
         Self { name, progress, what: what.into(), commands: commands.collect() }
     }
 
@@ -71,10 +79,13 @@ pub(super) async fn run(global: &Global) -> Result<(), Failure> {
     }
     match recovery.state {
         None => note!("this cluster was never restored, so there is nothing to do"),
-        Some(state) if state.rehearsal => note!("this cluster is a rehearsal: check its data, and then delete it"),
+        Some(state) if state.rehearsal => {
+            note!("this cluster is a rehearsal: check its data, and then delete it")
+        }
         Some(_) => output::note_lines(
-            "The possible loss is an upper bound. Only gap_idr covers the old codes of lost orders that were sold again.\n\
-             docs/operate/after-a-restore.md explains each step and each sum.",
+            "The possible loss is an upper bound. Only gap_idr covers the old codes of lost \
+             orders that were sold again.\ndocs/operate/after-a-restore.md explains each step and \
+             each sum.",
         ),
     }
     Ok(())
@@ -115,31 +126,44 @@ fn steps(recovery: &GetRecoveryResponse, state: &RecoveryState, series: &[Series
     let manual = if state.open { Check } else { Done };
     let since = output::date(state.recovery_point_ms.unsigned_abs()).filter(|_| state.open);
     let since = format!("since {}", since.as_deref().unwrap_or("the recovery point"));
-    let settings = format!("Repeat the revocations, new API keys, key rotations and policy changes {since}.");
+    let settings =
+        format!("Repeat the revocations, new API keys, key rotations and policy changes {since}.");
     let key = if state.needs_new_key {
-        "Another restore of this history may have opened any series. Give every node a new serial key, and rotate to it."
+        "Another restore of this history may have opened any series. Give every node a new serial \
+         key, and rotate to it."
     } else {
         "The serial key may open new series."
     };
-    let backup = "Take a first backup of the new cluster. If backups are encrypted, add --recipient for each key.";
+    let backup = "Take a first backup of the new cluster. If backups are encrypted, add \
+                  --recipient for each key.";
     let receipts = format!(
-        "Have every portal send its recovery receipts {since}. Redeem discarded.receipts.csv too, if the restore wrote any. \
-         Put back so far: {} and {}.",
+        "Have every portal send its recovery receipts {since}. Redeem discarded.receipts.csv too, \
+         if the restore wrote any. Put back so far: {} and {}.",
         counted(recovery.sales_restored, "sale"),
         counted(recovery.stampings_restored, "stamping")
     );
-    let resume = if state.traffic_held { "End the hold on orders, payments and stampings." } else { "Traffic is not held." };
+    let resume = if state.traffic_held {
+        "End the hold on orders, payments and stampings."
+    } else {
+        "Traffic is not held."
+    };
     let orders = format!(
-        "Have every portal repeat its orders and cancellations {since}, with the same ids. Waiting for an order: {}, {}.",
+        "Have every portal repeat its orders and cancellations {since}, with the same ids. \
+         Waiting for an order: {}, {}.",
         counted(recovery.payments_waiting, "payment"),
         rupiah(recovery.payments_waiting_idr)
     );
-    let statements =
-        format!("Record the payments in each gateway's statement. Repeat manual payments and corrections {since}.");
-    let reconcile = ["reconcile STATEMENT --gateway midtrans --apply", "reconcile STATEMENT --gateway xendit --apply"];
+    let statements = format!(
+        "Record the payments in each gateway's statement. Repeat manual payments and corrections \
+         {since}."
+    );
+    let reconcile = [
+        "reconcile STATEMENT --gateway midtrans --apply",
+        "reconcile STATEMENT --gateway xendit --apply",
+    ];
     let finish = format!(
-        "Record the refunds that were paid out {since}, including any in the restore's discarded.payouts.csv, or promise \
-         that there were none. Held until then: {}, {}.",
+        "Record the refunds that were paid out {since}, including any in the restore's \
+         discarded.payouts.csv, or promise that there were none. Held until then: {}, {}.",
         counted(recovery.refunds_held, "refund"),
         rupiah(recovery.refunds_held_idr)
     );
@@ -156,15 +180,22 @@ fn steps(recovery: &GetRecoveryResponse, state: &RecoveryState, series: &[Series
         Step::new("backup", manual, backup, &["backup create NEW_TARGET"]),
         Step::new("receipts", manual, receipts, &["recover receipts RECEIPTS_FILE"]),
         Step::new("resume", todo_if(state.traffic_held, Done), resume, &["recover resume"]),
-        Step::new("orders", todo_if(recovery.payments_waiting > 0, manual), orders, &["refund list --held"]),
+        Step::new(
+            "orders",
+            todo_if(recovery.payments_waiting > 0, manual),
+            orders,
+            &["refund list --held"],
+        ),
         Step::new("statements", manual, statements, &reconcile),
         Step::new("finish", todo_if(state.open, Done), finish, &finishing),
     ]
 }
 
-/// Asks for a series of each face value that has no stock to sell, or to replace unconfirmed stamps.
+/// Asks for a series of each face value that has no stock to sell, or to replace unconfirmed
+/// stamps.
 fn series_step(all: &[Series], unconfirmed: u64, needs_floor: bool) -> Step {
-    let lacks_replacements = all.iter().map(|series| Stock::of(series).free).sum::<u64>() < unconfirmed;
+    let lacks_replacements =
+        all.iter().map(|series| Stock::of(series).free).sum::<u64>() < unconfirmed;
     let mut progress = Progress::Done;
     let mut commands = Vec::new();
     for face_value in all.iter().map(|series| series.face_value_idr).collect::<BTreeSet<_>>() {
@@ -180,7 +211,8 @@ fn series_step(all: &[Series], unconfirmed: u64, needs_floor: bool) -> Step {
         }
         let Some(model) = alike().max_by_key(|series| series.capacity) else { continue };
         commands.push(format!(
-            "stampede series open NEW_CODE --capacity {} --face-value {face_value} --payment-window {}{}",
+            "stampede series open NEW_CODE --capacity {} --face-value {face_value} \
+             --payment-window {}{}",
             model.capacity.max(unconfirmed),
             output::duration(model.payment_window_ms.unsigned_abs()).replace(' ', ""),
             if needs_floor { " --floor 0" } else { "" }
@@ -188,7 +220,10 @@ fn series_step(all: &[Series], unconfirmed: u64, needs_floor: bool) -> Step {
     }
     let what = match progress {
         Progress::Done => "There is stock for new orders and for replacement codes.",
-        _ => "Open a series for new orders and replacement codes, under a code that was never used. Give portals the code.",
+        _ => {
+            "Open a series for new orders and replacement codes, under a code that was never used. \
+             Give portals the code."
+        }
     };
     Step { name: "series", progress, what: what.to_owned(), commands }
 }
@@ -199,8 +234,18 @@ mod tests {
     use crate::proto::admin::SerialGap;
 
     fn series(face_value_idr: i64, issued: u64, skipped: u64) -> Series {
-        let gaps = Vec::from_iter((skipped > 0).then_some(SerialGap { first_number: issued, end_number: issued + skipped }));
-        Series { capacity: 100, face_value_idr, payment_window_ms: 5_400_000, issued, gaps, ..Series::default() }
+        let gaps = Vec::from_iter(
+            (skipped > 0)
+                .then_some(SerialGap { first_number: issued, end_number: issued + skipped }),
+        );
+        Series {
+            capacity: 100,
+            face_value_idr,
+            payment_window_ms: 5_400_000,
+            issued,
+            gaps,
+            ..Series::default()
+        }
     }
 
     #[test]
@@ -218,7 +263,8 @@ mod tests {
             let step = series_step(&all, unconfirmed, true);
             assert_eq!((step.progress, step.commands.len()), expected, "{all:?}");
         }
-        let command = "stampede series open NEW_CODE --capacity 100 --face-value 10 --payment-window 1h30m";
+        let command =
+            "stampede series open NEW_CODE --capacity 100 --face-value 10 --payment-window 1h30m";
         assert_eq!(series_step(&[sealed], 0, false).commands, [command]);
     }
 }

@@ -33,26 +33,43 @@ pub(crate) struct AbandonArgs {
 pub(super) async fn retry(global: &Global, args: &PaymentArgs) -> Result<(), Failure> {
     let (gateway, payment_id) = args.name();
     let name = format!("{gateway}/{payment_id}");
-    let call = Call::write("retrying the refund", format!("stampede payment get {name}"), "repeat the command");
-    let retried = global.admins().send(&call, Client::retry_refund, &RetryRefundRequest { gateway, payment_id }).await?;
+    let call = Call::write(
+        "retrying the refund",
+        format!("stampede payment get {name}"),
+        "repeat the command",
+    );
+    let retried = global
+        .admins()
+        .send(&call, Client::retry_refund, &RetryRefundRequest { gateway, payment_id })
+        .await?;
     let refund = payment::fetch(global, args.name()).await?.refund;
-    if let Some(refund) = refund.as_ref().filter(|it| it.settled.is_none() && it.payer() != RefundPayer::Automatic) {
+    if let Some(refund) =
+        refund.as_ref().filter(|it| it.settled.is_none() && it.payer() != RefundPayer::Automatic)
+    {
         note!(
             "the leader does not pay it now: {}",
             if refund.explanation.is_empty() { "the dry run is on" } else { &refund.explanation }
         );
     }
-    let record = [vec![("payment", json!(name))], status::summary(refund.as_ref()), describe_receipt(retried.receipt)];
+    let record = [
+        vec![("payment", json!(name))],
+        status::summary(refund.as_ref()),
+        describe_receipt(retried.receipt),
+    ];
     output::print_record(global.output, record.concat());
     Ok(())
 }
 
 async fn open_attempt(global: &Global, args: &AbandonArgs) -> Result<RefundAttempt, Failure> {
-    let latest = payment::fetch(global, args.payment.name()).await?.refund.and_then(|refund| refund.attempt);
-    let is_meant =
-        |it: &RefundAttempt| it.state == AttemptState::Open.name() && args.attempt.is_none_or(|asked| asked == it.number);
+    let latest =
+        payment::fetch(global, args.payment.name()).await?.refund.and_then(|refund| refund.attempt);
+    let is_meant = |it: &RefundAttempt| {
+        it.state == AttemptState::Open.name() && args.attempt.is_none_or(|asked| asked == it.number)
+    };
     let message = "the refund has no such open attempt: nothing was changed";
-    latest.filter(is_meant).ok_or_else(|| Failure::new(Code::NotFound, message, "see `stampede payment get`"))
+    latest
+        .filter(is_meant)
+        .ok_or_else(|| Failure::new(Code::NotFound, message, "see `stampede payment get`"))
 }
 
 pub(super) async fn abandon(global: &Global, args: AbandonArgs) -> Result<(), Failure> {
@@ -61,8 +78,8 @@ pub(super) async fn abandon(global: &Global, args: AbandonArgs) -> Result<(), Fa
         None => {
             let RefundAttempt { number, key, amount_idr, .. } = open_attempt(global, &args).await?;
             let question = format!(
-                "The gateway has not paid the {} of attempt {number}, with the key {key}, and never will. If it does, the \
-                 refund may be paid twice.",
+                "The gateway has not paid the {} of attempt {number}, with the key {key}, and \
+                 never will. If it does, the refund may be paid twice.",
                 rupiah(amount_idr)
             );
             if !args.approval.approve {
@@ -73,13 +90,20 @@ pub(super) async fn abandon(global: &Global, args: AbandonArgs) -> Result<(), Fa
     };
     let (gateway, payment_id) = args.payment.name();
     if args.approval.approve {
-        return approve::run(global, (&gateway, &payment_id), Entry::AbandonedAttempt(number)).await;
+        return approve::run(global, (&gateway, &payment_id), Entry::AbandonedAttempt(number))
+            .await;
     }
     let name = format!("{gateway}/{payment_id}");
     let again = format!("repeat the command with --attempt {number} --yes");
     let call = Call::write("abandoning the attempt", format!("stampede payment get {name}"), again);
-    let abandoned =
-        global.admins().send(&call, Client::abandon_attempt, &AbandonAttemptRequest { gateway, payment_id, number }).await?;
+    let abandoned = global
+        .admins()
+        .send(
+            &call,
+            Client::abandon_attempt,
+            &AbandonAttemptRequest { gateway, payment_id, number },
+        )
+        .await?;
     let record = vec![("payment", json!(name)), ("attempt", json!(number))];
     output::print_record(
         global.output,

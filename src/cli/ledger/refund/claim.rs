@@ -47,9 +47,11 @@ pub(crate) struct UnclaimArgs {
     yes: bool,
 }
 
-const COLUMNS: [&str; 7] = ["payment", "order_id", "amount_idr", "due_at_ms", "reason", "method", "batch"];
+const COLUMNS: [&str; 7] =
+    ["payment", "order_id", "amount_idr", "due_at_ms", "reason", "method", "batch"];
 /// The refusals of a refund that another payer or a dispute has taken since it was listed.
-const TAKEN: [&str; 5] = ["PAYMENT_UNKNOWN", "REFUND_UNKNOWN", "ATTEMPT_OPEN", "REFUND_CLAIMED", "PAYMENT_DISPUTED"];
+const TAKEN: [&str; 5] =
+    ["PAYMENT_UNKNOWN", "REFUND_UNKNOWN", "ATTEMPT_OPEN", "REFUND_CLAIMED", "PAYMENT_DISPUTED"];
 
 fn parse_batch(text: &str) -> Result<String, String> {
     SettlementReference::new(text).map(|batch| batch.to_string()).map_err(|limit| limit.to_string())
@@ -61,7 +63,11 @@ fn batch_of(refund: &Refund) -> Option<&str> {
 
 fn request(refund: &Refund, batch: &str) -> ClaimRefundRequest {
     let name = refund.payment.clone().unwrap_or_default();
-    ClaimRefundRequest { gateway: name.gateway, payment_id: name.payment_id, batch: batch.to_owned() }
+    ClaimRefundRequest {
+        gateway: name.gateway,
+        payment_id: name.payment_id,
+        batch: batch.to_owned(),
+    }
 }
 
 fn total<'a>(refunds: impl IntoIterator<Item = &'a Refund>) -> String {
@@ -69,32 +75,50 @@ fn total<'a>(refunds: impl IntoIterator<Item = &'a Refund>) -> String {
 }
 
 fn print(global: &Global, refunds: &[Refund]) {
-    let records = refunds.iter().map(|refund| list::describe(global.output, refund, &COLUMNS)).collect();
+    let records =
+        refunds.iter().map(|refund| list::describe(global.output, refund, &COLUMNS)).collect();
     output::print_records(global.output, &COLUMNS, records);
 }
 
 /// Returns the refund to pay, and whether the batch had claimed it before.
-async fn send_claim(global: &Global, message: &ClaimRefundRequest) -> Result<(Refund, bool), Failure> {
+async fn send_claim(
+    global: &Global,
+    message: &ClaimRefundRequest,
+) -> Result<(Refund, bool), Failure> {
     let again = format!("repeat the command with --batch {}", message.batch);
     let call = Call::write("claiming the refund", "stampede refund list --state in-flight", again);
     let claimed = global.admins().send(&call, Client::claim_refund, message).await?;
     let is_ours = |refund: &Refund| {
         let claim = refund.claim.as_ref().filter(|_| refund.payer() == RefundPayer::Clerk);
-        claim.is_some_and(|claim| claim.batch == message.batch && claim.amount_idr == refund.amount_idr)
+        claim.is_some_and(|claim| {
+            claim.batch == message.batch && claim.amount_idr == refund.amount_idr
+        })
     };
     let lost = || {
         let message = "claiming the refund: it has changed meanwhile (REFUND_CLAIMED)";
         Failure::new(Code::RefusedForSafety, message, "do not pay it: see `stampede payment get`")
     };
-    Ok((claimed.refund.filter(is_ours).ok_or_else(lost)?, claimed.receipt.is_some_and(|receipt| receipt.replayed)))
+    Ok((
+        claimed.refund.filter(is_ours).ok_or_else(lost)?,
+        claimed.receipt.is_some_and(|receipt| receipt.replayed),
+    ))
 }
 
-async fn claim_many(global: &Global, args: &FilterArgs, batch: &str) -> Result<Vec<(Refund, bool)>, Failure> {
+async fn claim_many(
+    global: &Global,
+    args: &FilterArgs,
+    batch: &str,
+) -> Result<Vec<(Refund, bool)>, Failure> {
     let filter = args.resolve(global).await?;
     let mut wanted = Vec::new();
-    let of_clerks = ListRefundsRequest { payers: vec![RefundPayer::Clerk.into()], ..ListRefundsRequest::default() };
+    let of_clerks = ListRefundsRequest {
+        payers: vec![RefundPayer::Clerk.into()],
+        ..ListRefundsRequest::default()
+    };
     let take = |refund: Refund| {
-        if filter.matches(&refund) && Obstacle::named(&refund.obstacle).is_some_and(Obstacle::is_doubt) {
+        if filter.matches(&refund)
+            && Obstacle::named(&refund.obstacle).is_some_and(Obstacle::is_doubt)
+        {
             let name = refund.payment.unwrap_or_default();
             note!(
                 "left out {}/{}: {}; claim it by name once you have checked",
@@ -102,7 +126,9 @@ async fn claim_many(global: &Global, args: &FilterArgs, batch: &str) -> Result<V
                 name.payment_id,
                 refund.explanation
             );
-        } else if filter.matches(&refund) && batch_of(&refund).is_none_or(|claimed| claimed == batch) {
+        } else if filter.matches(&refund)
+            && batch_of(&refund).is_none_or(|claimed| claimed == batch)
+        {
             wanted.push((refund.claim.is_none(), request(&refund, batch)));
         }
     };
@@ -113,18 +139,23 @@ async fn claim_many(global: &Global, args: &FilterArgs, batch: &str) -> Result<V
     if wanted.is_empty() {
         recovery::warn_if_refunds_are_held(global).await;
     }
-    let attempt = async |(_, message): &(bool, ClaimRefundRequest)| match send_claim(global, message).await {
-        Err(failure) if TAKEN.iter().any(|reason| has_reason(&failure, reason)) => {
-            note!("left out {}/{}: {}", message.gateway, message.payment_id, failure.message);
-            Ok(None)
-        }
-        Err(failure) => {
-            let next = format!("pay nothing yet: some may be claimed, which --batch {batch} prints again; {}", failure.next);
-            Err(Failure { next, ..failure })
-        }
-        Ok(claimed) => Ok(Some(claimed)),
-    };
-    let claimed: Vec<_> = stream::iter(&wanted).map(attempt).buffered(ROWS_IN_FLIGHT).try_collect().await?;
+    let attempt =
+        async |(_, message): &(bool, ClaimRefundRequest)| match send_claim(global, message).await {
+            Err(failure) if TAKEN.iter().any(|reason| has_reason(&failure, reason)) => {
+                note!("left out {}/{}: {}", message.gateway, message.payment_id, failure.message);
+                Ok(None)
+            }
+            Err(failure) => {
+                let next = format!(
+                    "pay nothing yet: some may be claimed, which --batch {batch} prints again; {}",
+                    failure.next
+                );
+                Err(Failure { next, ..failure })
+            }
+            Ok(claimed) => Ok(Some(claimed)),
+        };
+    let claimed: Vec<_> =
+        stream::iter(&wanted).map(attempt).buffered(ROWS_IN_FLIGHT).try_collect().await?;
     Ok(claimed.into_iter().flatten().collect())
 }
 
@@ -132,16 +163,25 @@ pub(super) async fn claim(global: &Global, args: ClaimArgs) -> Result<(), Failur
     let batch = args.batch.clone().unwrap_or_else(|| format!("batch-{}", Uuid::now_v7().simple()));
     note!("claiming for batch {batch}");
     let claimed = match args.payment.optional_name() {
-        Some((gateway, payment_id)) => vec![send_claim(global, &ClaimRefundRequest { gateway, payment_id, batch }).await?],
+        Some((gateway, payment_id)) => {
+            vec![send_claim(global, &ClaimRefundRequest { gateway, payment_id, batch }).await?]
+        }
         None => claim_many(global, &args.filter, &batch).await?,
     };
     let (refunds, repeats): (Vec<_>, Vec<_>) = claimed.into_iter().unzip();
     print(global, &refunds);
-    note!("refunds claimed: {}, total {}; pay them, and then run `stampede refund settle`", refunds.len(), total(&refunds));
+    note!(
+        "refunds claimed: {}, total {}; pay them, and then run `stampede refund settle`",
+        refunds.len(),
+        total(&refunds)
+    );
     let repeats = repeats.into_iter().filter(|is_repeat| *is_repeat).count();
     // In a new batch, only this command's own retries can be repeats.
     if repeats > 0 && args.batch.is_some() {
-        note!("warning: this batch had already claimed {}: check at the bank that none was paid", counted(repeats, "refund"));
+        note!(
+            "warning: this batch had already claimed {}: check at the bank that none was paid",
+            counted(repeats, "refund")
+        );
     }
     Ok(())
 }
@@ -151,10 +191,15 @@ async fn claims_to_end(global: &Global, args: &UnclaimArgs) -> Result<Vec<Refund
     if let Some(name) = args.payment.optional_name() {
         found.extend(payment::fetch(global, name).await?.refund);
     } else {
-        let in_flight = ListRefundsRequest { states: vec![RefundState::InFlight.into()], ..ListRefundsRequest::default() };
+        let in_flight = ListRefundsRequest {
+            states: vec![RefundState::InFlight.into()],
+            ..ListRefundsRequest::default()
+        };
         each_refund(global, in_flight, |refund| found.push(refund)).await?;
     }
-    found.retain(|refund| batch_of(refund).is_some_and(|batch| args.batch.as_ref().is_none_or(|asked| asked == batch)));
+    found.retain(|refund| {
+        batch_of(refund).is_some_and(|batch| args.batch.as_ref().is_none_or(|asked| asked == batch))
+    });
     Ok(found)
 }
 
@@ -162,12 +207,22 @@ pub(super) async fn unclaim(global: &Global, args: UnclaimArgs) -> Result<(), Fa
     let claimed = claims_to_end(global, &args).await?;
     let check = "stampede refund list --state in-flight";
     if claimed.is_empty() {
-        return Err(Failure::new(Code::NotFound, "there is no such claim: nothing was changed", format!("see `{check}`")));
+        return Err(Failure::new(
+            Code::NotFound,
+            "there is no such claim: nothing was changed",
+            format!("see `{check}`"),
+        ));
     }
     if !args.yes {
         let count = counted(claimed.len(), "refund");
         let sum = total(&claimed);
-        confirm(&format!("Others may then pay {count} of {sum}. One whose transfer was already made is paid twice."), "--yes")?;
+        confirm(
+            &format!(
+                "Others may then pay {count} of {sum}. One whose transfer was already made is \
+                 paid twice."
+            ),
+            "--yes",
+        )?;
     }
     let call = Call::write("ending the claim", check, "repeat the command");
     let end = async |refund: &Refund| {

@@ -14,7 +14,8 @@ use crate::input::table::Location;
 use crate::operations::exit::{Code, Failure};
 use crate::reconciliation::payouts::{self, Payout};
 
-const COLUMNS: [&str; 7] = ["row", "payment", "amount_idr", "reference", "outcome", "message", "sheet"];
+const COLUMNS: [&str; 7] =
+    ["row", "payment", "amount_idr", "reference", "outcome", "message", "sheet"];
 
 #[derive(Debug, Args)]
 #[command(mut_arg("columns", |columns| columns.requires("file").conflicts_with("reference")))]
@@ -33,7 +34,8 @@ pub(super) struct FileArgs {
 
 fn interrupted(row: Location, failure: Failure) -> Failure {
     let next = if has_reason(&failure, "RECOVERY_OPEN") {
-        "pay nothing more out, and give this file to `stampede recover finish --payouts`: see `stampede recover status`"
+        "pay nothing more out, and give this file to `stampede recover finish --payouts`: see \
+         `stampede recover status`"
     } else {
         "other rows may be unrecorded too: run the command again, which is safe"
     };
@@ -41,35 +43,63 @@ fn interrupted(row: Location, failure: Failure) -> Failure {
 }
 
 /// Goes on after a row that the ledger refuses, and stops when the cluster does not answer.
-pub(super) async fn run(global: &Global, file: &Path, args: &FileArgs, approval: ApproveArgs) -> Result<(), Failure> {
-    let unusable =
-        |why| Failure::new(Code::Usage, format!("{}: {why}", file.display()), "nothing was settled; correct the file");
-    let payouts = payouts::read(file, &args.layout.columns, false, |remark| note!("note: {remark}")).map_err(unusable)?;
-    let recorder = Recorder::new(global, if approval.approve { Mode::Approve } else { Mode::Record }, false);
+pub(super) async fn run(
+    global: &Global,
+    file: &Path,
+    args: &FileArgs,
+    approval: ApproveArgs,
+) -> Result<(), Failure> {
+    let unusable = |why| {
+        Failure::new(
+            Code::Usage,
+            format!("{}: {why}", file.display()),
+            "nothing was settled; correct the file",
+        )
+    };
+    let payouts =
+        payouts::read(file, &args.layout.columns, false, |remark| note!("note: {remark}"))
+            .map_err(unusable)?;
+    let recorder =
+        Recorder::new(global, if approval.approve { Mode::Approve } else { Mode::Record }, false);
     let (verdicts, stopped) = recorder.run(&payouts, |_| args.at_gateway).await;
     let rows = || verdicts.iter().map(|(index, verdict)| (&payouts[*index], verdict));
     output::print_records(global.output, &COLUMNS, rows().map(describe).collect());
 
-    let with = |wanted| rows().filter(move |(_, verdict)| outcome(verdict) == wanted).map(|(payout, _)| payout);
-    let sum = |wanted| rupiah(with(wanted).filter_map(|payout| payout.amount_idr).fold(0, i64::saturating_add));
+    let with = |wanted| {
+        rows().filter(move |(_, verdict)| outcome(verdict) == wanted).map(|(payout, _)| payout)
+    };
+    let sum = |wanted| {
+        rupiah(with(wanted).filter_map(|payout| payout.amount_idr).fold(0, i64::saturating_add))
+    };
     let all = counted(payouts.len(), "row");
     if approval.approve {
         let count = with("approved").count();
         let sum = sum("approved");
-        note!("{count} of {all} approved, total {sum}: another clerk now runs the same command without --approve");
+        note!(
+            "{count} of {all} approved, total {sum}: another clerk now runs the same command \
+             without --approve"
+        );
     } else {
         note!("{} of {all} settled now, total {}", with("settled").count(), sum("settled"));
     }
     if let bounced @ 1.. = with("bounced").count() {
-        note!("warning: {} came back: `stampede refund list` shows what is due again", counted(bounced, "transfer"));
+        note!(
+            "warning: {} came back: `stampede refund list` shows what is due again",
+            counted(bounced, "transfer")
+        );
     }
     if let Some((index, failure)) = stopped {
         return Err(interrupted(payouts[index].location, failure));
     }
-    let next = "follow each row's message, and pay none of those refunds again until then: its money may have left";
+    let next = "follow each row's message, and pay none of those refunds again until then: its \
+                money may have left";
     match with("refused").count() {
         0 => Ok(()),
-        refused => Err(Failure::new(Code::VerificationFailed, format!("the ledger refused {}", counted(refused, "row")), next)),
+        refused => Err(Failure::new(
+            Code::VerificationFailed,
+            format!("the ledger refused {}", counted(refused, "row")),
+            next,
+        )),
     }
 }
 
@@ -86,9 +116,14 @@ const fn outcome(verdict: &Verdict) -> &'static str {
 }
 
 fn describe((payout, verdict): (&Payout, &Verdict)) -> Record {
-    let pending = matches!(verdict, Verdict::Pending).then(|| "it has no result yet, so its refund is still due".to_owned());
+    let pending = matches!(verdict, Verdict::Pending)
+        .then(|| "it has no result yet, so its refund is still due".to_owned());
     let message = pending.or_else(|| verdict.message(payout));
     let sheet = payout.location.sheet;
-    let result = vec![("outcome", json!(outcome(verdict))), ("message", json!(message)), ("sheet", json!(sheet))];
+    let result = vec![
+        ("outcome", json!(outcome(verdict))),
+        ("message", json!(message)),
+        ("sheet", json!(sheet)),
+    ];
     [transfers::describe(payout), result].concat()
 }

@@ -21,8 +21,8 @@ use crate::proto::admin::admin_service_client::AdminServiceClient;
 use crate::proto::admin::recovery_service_client::RecoveryServiceClient;
 use crate::proto::admin::refund_service_client::RefundServiceClient;
 use crate::proto::admin::{
-    ListHeldRefundsRequest, ListPaymentsRequest, ListRefundsDueRequest, ListRefundsDueResponse, ListRefundsRequest,
-    PaymentState,
+    ListHeldRefundsRequest, ListPaymentsRequest, ListRefundsDueRequest, ListRefundsDueResponse,
+    ListRefundsRequest, PaymentState,
 };
 use crate::proto::v1::{PaymentName, Refund, RefundState};
 
@@ -78,8 +78,18 @@ const STATES: [(StateArg, RefundState); 4] = [
 ];
 
 /// The last two are only in a list that has every payer.
-const COLUMNS: [&str; 10] =
-    ["payment", "order_id", "amount_idr", "due_at_ms", "reason", "method", "state", "obstacle", "payer", "batch"];
+const COLUMNS: [&str; 10] = [
+    "payment",
+    "order_id",
+    "amount_idr",
+    "due_at_ms",
+    "reason",
+    "method",
+    "state",
+    "obstacle",
+    "payer",
+    "batch",
+];
 
 /// The conditions that the nodes do not check.
 pub(super) struct Filter {
@@ -91,7 +101,9 @@ pub(super) struct Filter {
 impl FilterArgs {
     pub(super) async fn resolve(&self, global: &Global) -> Result<Filter, Failure> {
         let period = self.period.bounds()?;
-        let of_account = OptionFuture::from(self.account.clone().map(|account| due_to_account(global, account))).await;
+        let of_account =
+            OptionFuture::from(self.account.clone().map(|account| due_to_account(global, account)))
+                .await;
         Ok(Filter {
             gateway: self.gateway.clone().filter(|name| !name.is_empty()),
             of_account: of_account.transpose()?,
@@ -116,7 +128,10 @@ impl Filter {
 }
 
 /// Returns the payments of an account that have a refund due.
-async fn due_to_account(global: &Global, account_id: String) -> Result<HashSet<PaymentName>, Failure> {
+async fn due_to_account(
+    global: &Global,
+    account_id: String,
+) -> Result<HashSet<PaymentName>, Failure> {
     let states = vec![PaymentState::RefundDue.into()];
     let mut names = HashSet::new();
     let filter = ListPaymentsRequest { account_id, states, ..ListPaymentsRequest::default() };
@@ -147,17 +162,31 @@ impl ListArgs {
         self.all || !self.state.is_empty()
     }
 
-    async fn fetch_page(&self, global: &Global, page_size: u32, page_token: String) -> Result<ListRefundsDueResponse, Failure> {
+    async fn fetch_page(
+        &self,
+        global: &Global,
+        page_size: u32,
+        page_token: String,
+    ) -> Result<ListRefundsDueResponse, Failure> {
         let call = Call::read("listing the refunds due");
         let servers = global.admins();
         let (refunds, next_page_token) = if self.held {
             let message = ListHeldRefundsRequest { page_size, page_token };
-            let page = servers.send(&call, RecoveryServiceClient::list_held_refunds, &message).await?;
+            let page =
+                servers.send(&call, RecoveryServiceClient::list_held_refunds, &message).await?;
             (page.refunds, page.next_page_token)
         } else if self.has_every_payer() {
-            let states =
-                STATES.iter().filter(|(asked, _)| self.state.contains(asked)).map(|(_, state)| (*state).into()).collect();
-            let message = ListRefundsRequest { page_size, page_token, states, ..ListRefundsRequest::default() };
+            let states = STATES
+                .iter()
+                .filter(|(asked, _)| self.state.contains(asked))
+                .map(|(_, state)| (*state).into())
+                .collect();
+            let message = ListRefundsRequest {
+                page_size,
+                page_token,
+                states,
+                ..ListRefundsRequest::default()
+            };
             let page = servers.send(&call, RefundServiceClient::list_refunds, &message).await?;
             (page.refunds, page.next_page_token)
         } else {
@@ -177,17 +206,26 @@ pub(super) async fn run(global: &Global, args: ListArgs) -> Result<(), Failure> 
     let mut withheld = 0;
     let mut skipped = 0;
     let page = async |page_token| {
-        let mut page = args.fetch_page(global, page_size(limit.filter(|_| filter.matches_all())), page_token).await?;
+        let mut page = args
+            .fetch_page(global, page_size(limit.filter(|_| filter.matches_all())), page_token)
+            .await?;
         page.refunds.retain(|refund| filter.matches(refund));
         // Leave out the extra record that is fetched only to detect that there are more.
-        sum = page.refunds.iter().take(left).fold(sum, |sum, refund| sum.saturating_add(refund.amount_idr));
+        sum = page
+            .refunds
+            .iter()
+            .take(left)
+            .fold(sum, |sum, refund| sum.saturating_add(refund.amount_idr));
         left = left.saturating_sub(page.refunds.len());
         withheld = page.refunds_held;
         skipped = skipped + page.refunds_skipped;
-        let records = page.refunds.iter().map(|refund| describe(global.output, refund, columns)).collect();
+        let records =
+            page.refunds.iter().map(|refund| describe(global.output, refund, columns)).collect();
         Ok(Page { records, next_page_token: page.next_page_token })
     };
-    let Some(printed) = pages::print(global.output, columns, limit, page).await? else { return Ok(()) };
+    let Some(printed) = pages::print(global.output, columns, limit, page).await? else {
+        return Ok(());
+    };
     let more = if printed.has_more { "; these are the oldest, and there are more" } else { "" };
     let kind = match (args.held, args.has_every_payer()) {
         (true, _) => "held",
@@ -196,7 +234,10 @@ pub(super) async fn run(global: &Global, args: ListArgs) -> Result<(), Failure> 
     };
     note!("refunds {kind}: {}, total {}{more}", printed.records, rupiah(sum));
     if withheld > 0 {
-        note!("warning: this leaves out {}, which --held lists. Refunds are held, {WHY_HELD}", counted(withheld, "refund"));
+        note!(
+            "warning: this leaves out {}, which --held lists. Refunds are held, {WHY_HELD}",
+            counted(withheld, "refund")
+        );
     } else if args.held && printed.records > 0 {
         note!("warning: do not pay these out. They are held, {WHY_HELD}");
     } else if args.has_every_payer() && printed.records > 0 {
@@ -205,7 +246,8 @@ pub(super) async fn run(global: &Global, args: ListArgs) -> Result<(), Failure> 
         let bound = if printed.has_more { "at least " } else { "" };
         let scope = if filter.matches_all() { "" } else { " before the filter" };
         note!(
-            "left out{scope}: {bound}{}, claimed, disputed, in doubt or paid automatically; --all lists them",
+            "left out{scope}: {bound}{}, claimed, disputed, in doubt or paid automatically; --all \
+             lists them",
             counted(skipped, "refund")
         );
     }

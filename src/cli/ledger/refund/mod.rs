@@ -104,28 +104,54 @@ pub(crate) async fn run(global: &Global, command: RefundCommand) -> Result<(), F
     }
 }
 
-async fn send(global: &Global, message: &SettleRefundRequest) -> Result<SettleRefundResponse, Failure> {
+async fn send(
+    global: &Global,
+    message: &SettleRefundRequest,
+) -> Result<SettleRefundResponse, Failure> {
     let SettleRefundRequest { gateway, payment_id, amount_idr, reference } = message;
-    let again = format!("stampede refund settle {gateway}/{payment_id} --amount-idr {amount_idr} --reference {reference}");
-    let call = Call::write("settling the refund", format!("stampede payment get {gateway}/{payment_id}"), again);
+    let again = format!(
+        "stampede refund settle {gateway}/{payment_id} --amount-idr {amount_idr} --reference \
+         {reference}"
+    );
+    let call = Call::write(
+        "settling the refund",
+        format!("stampede payment get {gateway}/{payment_id}"),
+        again,
+    );
     global.admins().send(&call, Client::settle_refund, message).await
 }
 
 fn describe_payout(payout: &SettleRefundRequest) -> Record {
     let payment = format!("{}/{}", payout.gateway, payout.payment_id);
-    vec![("payment", json!(payment)), ("amount_idr", json!(payout.amount_idr)), ("reference", json!(payout.reference))]
+    vec![
+        ("payment", json!(payment)),
+        ("amount_idr", json!(payout.amount_idr)),
+        ("reference", json!(payout.reference)),
+    ]
 }
 
 async fn settle(global: &Global, args: SettleArgs) -> Result<(), Failure> {
     let (gateway, payment_id) = args.payment.name();
     let amount_idr = args.amount_idr.unwrap_or_default();
-    let message = SettleRefundRequest { gateway, payment_id, amount_idr, reference: args.reference.unwrap_or_default() };
+    let message = SettleRefundRequest {
+        gateway,
+        payment_id,
+        amount_idr,
+        reference: args.reference.unwrap_or_default(),
+    };
     if args.approval.approve {
-        return approve::run(global, (&message.gateway, &message.payment_id), approve::settlement(&message)).await;
+        return approve::run(
+            global,
+            (&message.gateway, &message.payment_id),
+            approve::settlement(&message),
+        )
+        .await;
     }
     let mut record = describe_payout(&message);
     let settled = send(global, &message).await?;
-    record.extend([describe_receipt(settled.receipt), super::describe_present(settled.present)].concat());
+    record.extend(
+        [describe_receipt(settled.receipt), super::describe_present(settled.present)].concat(),
+    );
     output::print_record(global.output, record);
     Ok(())
 }

@@ -68,7 +68,9 @@ pub(crate) async fn run(global: &Global, command: SettingsCommand) -> Result<(),
             record.extend(get_refund_policy(global).await?);
             record
         }
-        SettingsCommand::Set(args) if args.void_refund_percent.is_some() || args.void_window.is_some() => {
+        SettingsCommand::Set(args)
+            if args.void_refund_percent.is_some() || args.void_window.is_some() =>
+        {
             set(global, args).await?
         }
         SettingsCommand::Set(args) => refunds::set(global, &args.refunds, args.yes).await?,
@@ -78,7 +80,10 @@ pub(crate) async fn run(global: &Global, command: SettingsCommand) -> Result<(),
 }
 
 pub(super) async fn fetch(global: &Global) -> Result<GetPolicyResponse, Failure> {
-    global.admins().send(&Call::read("reading the policy"), Client::get_policy, &GetPolicyRequest {}).await
+    global
+        .admins()
+        .send(&Call::read("reading the policy"), Client::get_policy, &GetPolicyRequest {})
+        .await
 }
 
 async fn get(global: &Global) -> Result<Policy, Failure> {
@@ -102,7 +107,8 @@ async fn get_refund_policy(global: &Global) -> Result<output::Record, Failure> {
 
 async fn set(global: &Global, args: SetArgs) -> Result<output::Record, Failure> {
     let now = get(global).await?;
-    let given_ms = args.void_window.map(|window| i64::try_from(window.as_millis()).unwrap_or(i64::MAX));
+    let given_ms =
+        args.void_window.map(|window| i64::try_from(window.as_millis()).unwrap_or(i64::MAX));
     let message = SetPolicyRequest {
         version: args.version.unwrap_or(now.version.saturating_add(1)),
         void_refund_percent: args.void_refund_percent.unwrap_or(now.void_refund_percent),

@@ -15,7 +15,8 @@ use crate::input::{self, typed};
 use crate::operations::exit::{Code, Failure};
 use crate::proto::admin::refund_service_client::RefundServiceClient as Client;
 use crate::proto::admin::{
-    GetRefundPolicyRequest, GetRefundPolicyResponse, ListRefundsRequest, RefundPolicy, SetRefundPolicyRequest,
+    GetRefundPolicyRequest, GetRefundPolicyResponse, ListRefundsRequest, RefundPolicy,
+    SetRefundPolicyRequest,
 };
 use crate::proto::v1::RefundPayer;
 
@@ -76,7 +77,9 @@ fn parse_threshold(text: &str) -> Result<Threshold, &'static str> {
 impl RefundArgs {
     /// Returns `old` with these changes, and with the next version if that differs from `old`.
     fn applied_to(&self, old: RefundPolicy) -> RefundPolicy {
-        let gateways = self.automatic_refunds.unwrap_or(Gateways { midtrans: old.midtrans, xendit: old.xendit });
+        let gateways = self
+            .automatic_refunds
+            .unwrap_or(Gateways { midtrans: old.midtrans, xendit: old.xendit });
         let new = RefundPolicy {
             version: old.version,
             midtrans: gateways.midtrans,
@@ -84,7 +87,9 @@ impl RefundArgs {
             payout_links: self.payout_links.unwrap_or(old.payout_links),
             dry_run: self.refund_dry_run.unwrap_or(old.dry_run),
             daily_cap_idr: self.daily_refund_cap_idr.unwrap_or(old.daily_cap_idr),
-            second_clerk_above_idr: self.second_clerk_above_idr.map_or(old.second_clerk_above_idr, |it| it.0),
+            second_clerk_above_idr: self
+                .second_clerk_above_idr
+                .map_or(old.second_clerk_above_idr, |it| it.0),
         };
         RefundPolicy { version: old.version.saturating_add(u32::from(new != old)), ..new }
     }
@@ -116,10 +121,21 @@ async fn newly_automatic(global: &Global, new: RefundPolicy) -> Result<(usize, i
 }
 
 pub(super) async fn fetch(global: &Global) -> Result<GetRefundPolicyResponse, Failure> {
-    global.admins().send(&Call::read("reading the refund policy"), Client::get_refund_policy, &GetRefundPolicyRequest {}).await
+    global
+        .admins()
+        .send(
+            &Call::read("reading the refund policy"),
+            Client::get_refund_policy,
+            &GetRefundPolicyRequest {},
+        )
+        .await
 }
 
-pub(super) async fn set(global: &Global, args: &RefundArgs, is_confirmed: bool) -> Result<Record, Failure> {
+pub(super) async fn set(
+    global: &Global,
+    args: &RefundArgs,
+    is_confirmed: bool,
+) -> Result<Record, Failure> {
     let old = fetch(global).await?.policy.unwrap_or_default();
     let new = args.applied_to(old);
     if (new.midtrans || new.xendit) && new.daily_cap_idr == 0 {
@@ -136,7 +152,10 @@ pub(super) async fn set(global: &Global, args: &RefundArgs, is_confirmed: bool) 
         let sum = rupiah(sum);
         let cap = rupiah(new.daily_cap_idr);
         note!("this makes {count} of {sum} automatic now, and later ones too, up to {cap} a day");
-        note!("a refund that a clerk has paid, but has neither claimed nor settled, would be paid twice");
+        note!(
+            "a refund that a clerk has paid, but has neither claimed nor settled, would be paid \
+             twice"
+        );
         if !is_confirmed && !output::agrees("Change the policy?") {
             return Err(Failure::new(
                 Code::RefusedForSafety,
@@ -145,8 +164,12 @@ pub(super) async fn set(global: &Global, args: &RefundArgs, is_confirmed: bool) 
             ));
         }
     }
-    let call = Call::write("setting the refund policy", "stampede settings get", "repeat the command");
-    let set = global.admins().send(&call, Client::set_refund_policy, &SetRefundPolicyRequest { policy: Some(new) }).await?;
+    let call =
+        Call::write("setting the refund policy", "stampede settings get", "repeat the command");
+    let set = global
+        .admins()
+        .send(&call, Client::set_refund_policy, &SetRefundPolicyRequest { policy: Some(new) })
+        .await?;
     Ok([describe(&new), describe_receipt(set.receipt)].concat())
 }
 
@@ -195,10 +218,20 @@ mod tests {
 
     #[test]
     fn off_stands_alone() {
-        assert_eq!(parse_gateways("Xendit, midtrans"), Ok(Gateways { midtrans: true, xendit: true }));
-        assert_eq!((parse_gateways("OFF"), parse_threshold("off")), (Ok(Gateways::default()), Ok(Threshold(None))));
+        assert_eq!(
+            parse_gateways("Xendit, midtrans"),
+            Ok(Gateways { midtrans: true, xendit: true })
+        );
+        assert_eq!(
+            (parse_gateways("OFF"), parse_threshold("off")),
+            (Ok(Gateways::default()), Ok(Threshold(None)))
+        );
         assert_eq!(parse_threshold("0"), Ok(Threshold(Some(0))));
-        assert!(["", "manual", "off,xendit", "xendit,"].iter().all(|text| parse_gateways(text).is_err()));
+        assert!(
+            ["", "manual", "off,xendit", "xendit,"]
+                .iter()
+                .all(|text| parse_gateways(text).is_err())
+        );
         assert!(["", "-1", "no"].iter().all(|text| parse_threshold(text).is_err()));
     }
 }

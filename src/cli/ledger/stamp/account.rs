@@ -15,8 +15,16 @@ use crate::proto::v1::document_service_client::DocumentServiceClient;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
 use crate::proto::v1::{GetBalanceRequest, ListAccountStampsRequest, SeriesBalance, UsedStamp};
 
-const COLUMNS: [&str; 8] =
-    ["code", "series", "number", "stamped_at_ms", "document_ref", "order_id", "document_sha256", "sealed_sha256"];
+const COLUMNS: [&str; 8] = [
+    "code",
+    "series",
+    "number",
+    "stamped_at_ms",
+    "document_ref",
+    "order_id",
+    "document_sha256",
+    "sealed_sha256",
+];
 
 #[derive(Debug, Args)]
 #[command(mut_arg("file", |file| file.help("Only the stamps on this original, or those that this stamped PDF names")))]
@@ -43,14 +51,22 @@ pub(super) async fn balance(global: &Global, account_id: String) -> Result<(), F
         Format::Table | Format::Csv => json!(format!("{series_code}={unused}")),
     };
     let by_series = found.series.into_iter().map(of_series).collect();
-    let record = vec![("account_id", json!(message.account_id)), ("unused", json!(found.unused)), ("by_series", by_series)];
+    let record = vec![
+        ("account_id", json!(message.account_id)),
+        ("unused", json!(found.unused)),
+        ("by_series", by_series),
+    ];
     output::print_record(global.output, record);
     Ok(())
 }
 
 pub(super) async fn list(global: &Global, args: ListArgs) -> Result<(), Failure> {
     let document = args.document.read()?;
-    let named: Vec<_> = document.iter().flat_map(|document| pdf::find_stamps(document.pdf())).map(|stamp| stamp.code).collect();
+    let named: Vec<_> = document
+        .iter()
+        .flat_map(|document| pdf::find_stamps(document.pdf()))
+        .map(|stamp| stamp.code)
+        .collect();
     let sha256 = document.map(|document| document.sha256.to_vec()).unwrap_or_default();
     // The node indexes only originals, so a stamped file is searched for among all stamps.
     let is_stamped = !named.is_empty();
@@ -62,14 +78,23 @@ pub(super) async fn list(global: &Global, args: ListArgs) -> Result<(), Failure>
         ..ListAccountStampsRequest::default()
     };
     let is_wanted = |stamp: &UsedStamp| {
-        !is_stamped || named.contains(&stamp.code) || stamp.document_sha256 == sha256 || stamp.sealed_sha256.contains(&sha256)
+        !is_stamped
+            || named.contains(&stamp.code)
+            || stamp.document_sha256 == sha256
+            || stamp.sealed_sha256.contains(&sha256)
     };
     let servers = global.servers();
     let call = Call::read("listing the stamps");
     let page = async |page_token| {
         request.page_token = page_token;
-        let page = servers.send(&call, DocumentServiceClient::list_account_stamps, &request).await?;
-        let records = page.stamps.into_iter().filter(is_wanted).map(|stamp| describe(global.output, stamp)).collect();
+        let page =
+            servers.send(&call, DocumentServiceClient::list_account_stamps, &request).await?;
+        let records = page
+            .stamps
+            .into_iter()
+            .filter(is_wanted)
+            .map(|stamp| describe(global.output, stamp))
+            .collect();
         Ok(Page { records, next_page_token: page.next_page_token })
     };
     let mut columns = COLUMNS;
@@ -77,7 +102,11 @@ pub(super) async fn list(global: &Global, args: ListArgs) -> Result<(), Failure>
         columns[COLUMNS.len() - 1] = "seals";
     }
     if let Some(printed) = pages::print(global.output, &columns, args.limit, page).await? {
-        note!("{}{}", counted(printed.records, "stamp"), if printed.has_more { "; there are more" } else { "" });
+        note!(
+            "{}{}",
+            counted(printed.records, "stamp"),
+            if printed.has_more { "; there are more" } else { "" }
+        );
     }
     Ok(())
 }

@@ -16,7 +16,9 @@ use crate::operations::exit::{Code, Failure};
 use crate::pdf;
 use crate::proto::v1::document_service_client::DocumentServiceClient;
 use crate::proto::v1::issuance_service_client::IssuanceServiceClient as Client;
-use crate::proto::v1::{CheckSealingRequest, StampDocumentRequest, StampFromAccountRequest, StampFromAccountResponse};
+use crate::proto::v1::{
+    CheckSealingRequest, StampDocumentRequest, StampFromAccountRequest, StampFromAccountResponse,
+};
 
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("document").required(true).args(["file", "sha256"]))]
@@ -43,7 +45,9 @@ pub(crate) struct ApplyArgs {
 pub(super) async fn run(global: &Global, args: ApplyArgs) -> Result<(), Failure> {
     let document = args.document.read()?.expect("clap requires --file or --sha256");
     if let (Some(file), Some(out)) = (&args.document.file, &args.seal.out) {
-        let source = args.order_id.map_or_else(|| Source::Account(args.account.unwrap_or_default()), Source::Order);
+        let source = args
+            .order_id
+            .map_or_else(|| Source::Account(args.account.unwrap_or_default()), Source::Order);
         return seal::run(global, &args.seal, source, args.reference, (file, document), out).await;
     }
     let doubt = doubt_about(&document);
@@ -58,7 +62,10 @@ pub(super) async fn run(global: &Global, args: ApplyArgs) -> Result<(), Failure>
         note!("{}", seal::REPLAYED);
     }
     if doubt.is_none() && matches!(document.contents, Contents::Pdf(_)) {
-        note!("the PDF is unchanged; for a copy that shows this same stamp, repeat the command with --out stamped.pdf");
+        note!(
+            "the PDF is unchanged; for a copy that shows this same stamp, repeat the command with \
+             --out stamped.pdf"
+        );
     }
     let mut record = vec![
         ("order_id", json!(stamped.order_id)),
@@ -77,13 +84,17 @@ pub(super) async fn run(global: &Global, args: ApplyArgs) -> Result<(), Failure>
 /// Returns why a stamp on this document is probably wasted, and the next step.
 fn doubt_about(document: &Document) -> Option<(&'static str, &'static str)> {
     Some(if is_placeholder(&document.sha256) {
-        ("document is empty, or a placeholder such as `null`", "check that the file was saved or downloaded completely")
+        (
+            "document is empty, or a placeholder such as `null`",
+            "check that the file was saved or downloaded completely",
+        )
     } else if pdf::is_preview(document.pdf()) {
         ("PDF is a preview with a specimen label", "pass the original to --file")
     } else if !pdf::find_stamps(document.pdf()).is_empty() {
         (
             "PDF already has a stamp",
-            "check it with `stampede stamp verify FILE`, pass --out and --additional for a second label",
+            "check it with `stampede stamp verify FILE`, pass --out and --additional for a second \
+             label",
         )
     } else {
         return None;
@@ -91,7 +102,9 @@ fn doubt_about(document: &Document) -> Option<(&'static str, &'static str)> {
 }
 
 fn confirm(cause: &str, next: &str) -> Result<(), Failure> {
-    if output::is_interactive() && output::agrees(&format!("The {cause}, and a used stamp cannot be taken back. Stamp it?")) {
+    if output::is_interactive()
+        && output::agrees(&format!("The {cause}, and a used stamp cannot be taken back. Stamp it?"))
+    {
         return Ok(());
     }
     let next = format!("{next}, or add --yes to stamp it anyway");
@@ -103,24 +116,37 @@ fn confirm(cause: &str, next: &str) -> Result<(), Failure> {
 async fn check_references_work(global: &Global) -> Result<(), Failure> {
     let servers = global.servers();
     let call = Call::read("checking that the cluster supports --ref");
-    let checked = servers.send(&call, DocumentServiceClient::check_sealing, &CheckSealingRequest {}).await;
+    let checked =
+        servers.send(&call, DocumentServiceClient::check_sealing, &CheckSealingRequest {}).await;
     checked.map(drop).map_err(|failure| match failure.code {
         Code::Failed | Code::RefusedForSafety => Failure::new(
             Code::RefusedForSafety,
             failure.message,
-            "no stamp was used: check --server, and finish the upgrade (`stampede upgrade status`) or omit --ref",
+            "no stamp was used: check --server, and finish the upgrade (`stampede upgrade \
+             status`) or omit --ref",
         ),
         _ => failure,
     })
 }
 
 /// A placeholder has been confirmed by now.
-async fn stamp_digest(global: &Global, args: &ApplyArgs, document: &Document) -> Result<StampFromAccountResponse, Failure> {
+async fn stamp_digest(
+    global: &Global,
+    args: &ApplyArgs,
+    document: &Document,
+) -> Result<StampFromAccountResponse, Failure> {
     let allow_placeholder = is_placeholder(&document.sha256);
     let call = |from: String| {
-        let reference = args.reference.as_ref().map(|reference| format!(" --ref={reference}")).unwrap_or_default();
+        let reference = args
+            .reference
+            .as_ref()
+            .map(|reference| format!(" --ref={reference}"))
+            .unwrap_or_default();
         let yes = if allow_placeholder { " --yes" } else { "" };
-        let again = format!("stampede stamp apply {from} --sha256 {}{reference}{yes}", hex::encode(document.sha256));
+        let again = format!(
+            "stampede stamp apply {from} --sha256 {}{reference}{yes}",
+            hex::encode(document.sha256)
+        );
         // The command is idempotent, so repeating it is also the way to check the outcome.
         Call::write("stamping the document", again.clone(), again)
     };
@@ -129,11 +155,17 @@ async fn stamp_digest(global: &Global, args: &ApplyArgs, document: &Document) ->
     let Some(order_id) = args.order_id.map(|id| id.to_string()) else {
         let account_id = args.account.clone().expect("clap requires an order or --account");
         let call = call(format!("--account {account_id}"));
-        let message = StampFromAccountRequest { account_id, document_sha256, document_ref, allow_placeholder };
+        let message = StampFromAccountRequest {
+            account_id,
+            document_sha256,
+            document_ref,
+            allow_placeholder,
+        };
         return global.servers().send(&call, Client::stamp_from_account, &message).await;
     };
     let call = call(order_id.clone());
-    let message = StampDocumentRequest { order_id, document_sha256, document_ref, allow_placeholder };
+    let message =
+        StampDocumentRequest { order_id, document_sha256, document_ref, allow_placeholder };
     let stamped = global.servers().send(&call, Client::stamp_document, &message).await?;
     Ok(StampFromAccountResponse {
         receipt: stamped.receipt,

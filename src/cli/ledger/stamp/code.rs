@@ -13,7 +13,8 @@ use crate::proto::v1::{SerialStatus, VerifySerialRequest, VerifySerialResponse};
 /// A cause and the next step.
 pub(super) type Problem = (&'static str, &'static str);
 
-pub(super) const REDEEM: &str = "ask the portal for its recovery receipt, and put it back with `stampede recover receipts`";
+pub(super) const REDEEM: &str =
+    "ask the portal for its recovery receipt, and put it back with `stampede recover receipts`";
 const CHECK_THE_CODE: &str = "check the code character by character";
 
 pub(super) async fn get(global: &Global, code: &str) -> Result<(), Failure> {
@@ -21,8 +22,11 @@ pub(super) async fn get(global: &Global, code: &str) -> Result<(), Failure> {
     if let Some((message, next)) = why_not_issued(&answer) {
         return Err(Failure::new(Code::NotFound, message, next));
     }
-    let mut record =
-        vec![("code", json!(spelling(&answer, code))), ("series", json!(answer.series_code)), ("number", json!(answer.number))];
+    let mut record = vec![
+        ("code", json!(spelling(&answer, code))),
+        ("series", json!(answer.series_code)),
+        ("number", json!(answer.number)),
+    ];
     record.extend(describe(&answer));
     record.push(describe_unconfirmed(&answer));
     output::print_record(global.output, record);
@@ -35,23 +39,36 @@ pub(super) async fn look_up(
     document: Option<Sha256Digest>,
 ) -> Result<VerifySerialResponse, Failure> {
     let document_sha256 = document.map_or_else(Vec::new, |digest| digest.to_vec());
-    let message = VerifySerialRequest { code: code.to_owned(), document_sha256, ..VerifySerialRequest::default() };
+    let message = VerifySerialRequest {
+        code: code.to_owned(),
+        document_sha256,
+        ..VerifySerialRequest::default()
+    };
     global.servers().send(&Call::read("looking up the code"), Client::verify_serial, &message).await
 }
 
 fn why_not_issued(answer: &VerifySerialResponse) -> Option<Problem> {
     Some(match answer.status() {
         SerialStatus::Issued | SerialStatus::Stamped | SerialStatus::Voided => return None,
-        SerialStatus::Unknown => ("the code is genuine, but its stamp is not issued", CHECK_THE_CODE),
-        SerialStatus::Gap => {
-            ("the code is genuine, but its record was lost when the cluster was restored, or it was replaced since", REDEEM)
+        SerialStatus::Unknown => {
+            ("the code is genuine, but its stamp is not issued", CHECK_THE_CODE)
         }
-        SerialStatus::Test => ("the code is a test stamp from a drill, and is never valid", "buy a real stamp"),
+        SerialStatus::Gap => (
+            "the code is genuine, but its record was lost when the cluster was restored, or it \
+             was replaced since",
+            REDEEM,
+        ),
+        SerialStatus::Test => {
+            ("the code is a test stamp from a drill, and is never valid", "buy a real stamp")
+        }
         SerialStatus::Forged if answer.mistyped => (
-            "the code is mistyped: it must have 22 letters and digits, and its last one must match the others",
+            "the code is mistyped: it must have 22 letters and digits, and its last one must \
+             match the others",
             "compare it with the printed code, and type it again",
         ),
-        SerialStatus::Forged | SerialStatus::Unspecified => ("the code is forged: this system never issued it", CHECK_THE_CODE),
+        SerialStatus::Forged | SerialStatus::Unspecified => {
+            ("the code is forged: this system never issued it", CHECK_THE_CODE)
+        }
     })
 }
 
@@ -59,15 +76,19 @@ fn why_not_issued(answer: &VerifySerialResponse) -> Option<Problem> {
 /// `must_be_used` is not set.
 pub(super) fn why_invalid(answer: &VerifySerialResponse, must_be_used: bool) -> Option<Problem> {
     Some(match answer.status() {
-        SerialStatus::Issued if must_be_used && answer.unconfirmed => {
-            ("the stamp is genuine, but its use cannot be confirmed: a restore may have lost that record", REDEEM)
-        }
-        SerialStatus::Issued if must_be_used => {
-            ("the stamp is issued, but not on a document yet", "use the order's next stamp with `stampede stamp apply`")
-        }
-        SerialStatus::Voided => {
-            ("the stamp is void, and not valid on any document", "its order was voided: see `stampede order get`")
-        }
+        SerialStatus::Issued if must_be_used && answer.unconfirmed => (
+            "the stamp is genuine, but its use cannot be confirmed: a restore may have lost that \
+             record",
+            REDEEM,
+        ),
+        SerialStatus::Issued if must_be_used => (
+            "the stamp is issued, but not on a document yet",
+            "use the order's next stamp with `stampede stamp apply`",
+        ),
+        SerialStatus::Voided => (
+            "the stamp is void, and not valid on any document",
+            "its order was voided: see `stampede order get`",
+        ),
         _ => return why_not_issued(answer),
     })
 }
@@ -95,7 +116,10 @@ pub(super) fn describe(answer: &VerifySerialResponse) -> Record {
 /// Also warns, because the status alone would say that the stamp is on no document.
 pub(super) fn describe_unconfirmed(answer: &VerifySerialResponse) -> (&'static str, Value) {
     if answer.unconfirmed {
-        note!("warning: this stamp was sold before a restore, and may be on a document that the ledger does not know");
+        note!(
+            "warning: this stamp was sold before a restore, and may be on a document that the \
+             ledger does not know"
+        );
     }
     ("unconfirmed", json!(answer.unconfirmed))
 }

@@ -32,13 +32,22 @@ impl Destination {
         check_existing: impl FnOnce(&[u8]) -> Result<(), Failure>,
     ) -> Result<Self, Failure> {
         let refused = |code, problem: &str| {
-            Failure::new(code, format!("{flag} {} {problem}", path.display()), format!("give {flag} the name of a new file"))
+            Failure::new(
+                code,
+                format!("{flag} {} {problem}", path.display()),
+                format!("give {flag} the name of a new file"),
+            )
         };
         let unwritable = |error| unwritable(path, &error);
-        let name = path.as_os_str().as_bytes().rsplit(|byte| *byte == b'/').next().unwrap_or_default();
+        let name =
+            path.as_os_str().as_bytes().rsplit(|byte| *byte == b'/').next().unwrap_or_default();
         let existing = match fs::metadata(path) {
-            _ if matches!(name, b"" | b"." | b".." | b"-") => return Err(refused(Code::Usage, "is not the name of a file")),
-            Ok(found) if !found.is_file() => return Err(refused(Code::Usage, "is a folder or a device")),
+            _ if matches!(name, b"" | b"." | b".." | b"-") => {
+                return Err(refused(Code::Usage, "is not the name of a file"));
+            }
+            Ok(found) if !found.is_file() => {
+                return Err(refused(Code::Usage, "is a folder or a device"));
+            }
             Ok(found) if fs::metadata(input).is_ok_and(|input| is_same(&input, &found)) => {
                 return Err(refused(Code::RefusedForSafety, "is the input, which must be kept"));
             }
@@ -52,12 +61,15 @@ impl Destination {
             // A rename would replace a read-only file too.
             let file = OpenOptions::new().read(true).write(true).open(&path).map_err(unwritable)?;
             let mut start = Vec::new();
-            file.take((bytes + CLI_PDF_GROWTH_BYTES_MAX) as u64).read_to_end(&mut start).map_err(unwritable)?;
+            file.take((bytes + CLI_PDF_GROWTH_BYTES_MAX) as u64)
+                .read_to_end(&mut start)
+                .map_err(unwritable)?;
             check_existing(&start)?;
             path = fs::canonicalize(path).map_err(unwritable)?;
         }
         let mut reserved = tempfile::tempfile_in(folder_of(&path)).map_err(unwritable)?;
-        io::copy(&mut io::repeat(0).take((bytes + CLI_PDF_SPARE_BYTES) as u64), &mut reserved).map_err(unwritable)?;
+        io::copy(&mut io::repeat(0).take((bytes + CLI_PDF_SPARE_BYTES) as u64), &mut reserved)
+            .map_err(unwritable)?;
         Ok(Self { path, permissions: existing.map(|existing| existing.permissions()), reserved })
     }
 
@@ -65,15 +77,20 @@ impl Destination {
         let Self { path, permissions, reserved } = self;
         drop(reserved);
         let write = || {
-            let mut file =
-                tempfile::Builder::new().permissions(Permissions::from_mode(NEW_FILE)).tempfile_in(folder_of(&path))?;
+            let mut file = tempfile::Builder::new()
+                .permissions(Permissions::from_mode(NEW_FILE))
+                .tempfile_in(folder_of(&path))?;
             if let Some(permissions) = &permissions {
                 file.as_file().set_permissions(permissions.clone())?;
             }
             file.write_all(bytes)?;
             file.as_file().sync_all()?;
             // A file that has appeared since the check belongs to another program.
-            if permissions.is_some() { file.persist(&path) } else { file.persist_noclobber(&path) }?;
+            if permissions.is_some() {
+                file.persist(&path)
+            } else {
+                file.persist_noclobber(&path)
+            }?;
             Ok(())
         };
         write().map_err(|error| unwritable(&path, &error))
@@ -90,9 +107,14 @@ fn folder_of(path: &Path) -> &Path {
 
 fn unwritable(path: &Path, error: &io::Error) -> Failure {
     let (cause, next) = match error.kind() {
-        ErrorKind::NotFound if !folder_of(path).exists() => ("its folder does not exist".to_owned(), "create the folder"),
+        ErrorKind::NotFound if !folder_of(path).exists() => {
+            ("its folder does not exist".to_owned(), "create the folder")
+        }
         // Unlike the error, its kind does not name the temporary file.
-        kind => (kind.to_string(), "check the permissions and the free disk space, or choose another file"),
+        kind => (
+            kind.to_string(),
+            "check the permissions and the free disk space, or choose another file",
+        ),
     };
     Failure::new(Code::Failed, format!("cannot write {}: {cause}", path.display()), next)
 }

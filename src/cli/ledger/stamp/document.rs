@@ -31,7 +31,8 @@ pub(super) struct DocumentArgs {
 impl DocumentArgs {
     /// Returns `None` if no document was given.
     pub(super) fn read(&self) -> Result<Option<Document>, Failure> {
-        let of_digest = || Ok(self.sha256.map(|sha256| Document { sha256, contents: Contents::Other }));
+        let of_digest =
+            || Ok(self.sha256.map(|sha256| Document { sha256, contents: Contents::Other }));
         self.file.as_deref().map_or_else(of_digest, |path| Document::read(path).map(Some))
     }
 }
@@ -70,7 +71,11 @@ impl Document {
             Ok(Self { sha256: hasher.finalize().into(), contents })
         };
         read().map_err(|error: io::Error| {
-            Failure::new(Code::Failed, format!("cannot read {}: {error}", path.display()), "specify a readable file")
+            Failure::new(
+                Code::Failed,
+                format!("cannot read {}: {error}", path.display()),
+                "specify a readable file",
+            )
         })
     }
 
@@ -91,7 +96,9 @@ fn parse_sha256(text: &str) -> Result<Sha256Digest, String> {
 }
 
 pub(super) fn parse_reference(text: &str) -> Result<String, String> {
-    DocumentRef::new(input::unquote(text)).map(|reference| reference.to_string()).map_err(|limit| limit.to_string())
+    DocumentRef::new(input::unquote(text))
+        .map(|reference| reference.to_string())
+        .map_err(|limit| limit.to_string())
 }
 
 #[cfg(test)]

@@ -16,10 +16,16 @@ use crate::proto::v1::{GetOrderRequest, ListAccountStampsRequest, UsedStamp};
 
 /// Checks that `existing` is the original and one update by a sealer. Returns the code of its
 /// stamp, unless it is a preview.
-pub(super) fn check(out: &Path, original: &[u8], existing: &[u8], is_preview: bool) -> Result<Option<String>, Failure> {
+pub(super) fn check(
+    out: &Path,
+    original: &[u8],
+    existing: &[u8],
+    is_preview: bool,
+) -> Result<Option<String>, Failure> {
     const END_OF_UPDATE: &[u8] = b"%%EOF";
     let update = existing.strip_prefix(original).unwrap_or_default();
-    let is_one_update = update.windows(END_OF_UPDATE.len()).filter(|window| *window == END_OF_UPDATE).count() == 1;
+    let is_one_update =
+        update.windows(END_OF_UPDATE.len()).filter(|window| *window == END_OF_UPDATE).count() == 1;
     let stamp = pdf::find_stamps(existing).pop().filter(|stamp| stamp.end == Some(existing.len()));
     let problem = match stamp {
         Some(_) if is_one_update && is_preview => "is stamped, and a preview must not replace it",
@@ -45,8 +51,14 @@ pub(super) async fn would_repeat(
     let account_id = match source {
         Source::Account(account_id) => account_id.clone(),
         Source::Order(id) => {
-            let request = GetOrderRequest { order_id: id.to_string(), ..GetOrderRequest::default() };
-            servers.send(&call, IssuanceServiceClient::get_order, &request).await.ok()?.order?.account_id
+            let request =
+                GetOrderRequest { order_id: id.to_string(), ..GetOrderRequest::default() };
+            servers
+                .send(&call, IssuanceServiceClient::get_order, &request)
+                .await
+                .ok()?
+                .order?
+                .account_id
         }
     };
     let request = ListAccountStampsRequest {
@@ -56,8 +68,11 @@ pub(super) async fn would_repeat(
         page_size: PAGE_SIZE_MAX,
         ..ListAccountStampsRequest::default()
     };
-    let page = servers.send(&call, DocumentServiceClient::list_account_stamps, &request).await.ok()?;
-    page.next_page_token.is_empty().then(|| repeated(&page.stamps, source).is_some_and(|stamp| stamp.code == code))
+    let page =
+        servers.send(&call, DocumentServiceClient::list_account_stamps, &request).await.ok()?;
+    page.next_page_token
+        .is_empty()
+        .then(|| repeated(&page.stamps, source).is_some_and(|stamp| stamp.code == code))
 }
 
 /// Returns the stamp that the ledger would repeat, among a document's stamps, earliest first.
@@ -65,15 +80,22 @@ fn repeated<'a>(stamps: &'a [UsedStamp], source: &Source) -> Option<&'a UsedStam
     let Source::Order(id) = source else { return stamps.first() };
     // An order repeats its own stamping without a reference, or else its own earliest.
     let id = id.to_string();
-    stamps.iter().filter(|stamp| stamp.order_id == id).min_by_key(|stamp| !stamp.document_ref.is_empty())
+    stamps
+        .iter()
+        .filter(|stamp| stamp.order_id == id)
+        .min_by_key(|stamp| !stamp.document_ref.is_empty())
 }
 
 /// `outcome` says what has happened to the stamp of this request.
 pub(super) fn has_other_stamp(out: &Path, code: &str, outcome: &str) -> Failure {
     Failure::new(
         Code::RefusedForSafety,
-        format!("{} has the stamp {code}, which is not this request's, and is unchanged: {outcome}", out.display()),
-        "to move its label, give the same order or account and the same --ref as before; otherwise choose another --out",
+        format!(
+            "{} has the stamp {code}, which is not this request's, and is unchanged: {outcome}",
+            out.display()
+        ),
+        "to move its label, give the same order or account and the same --ref as before; \
+         otherwise choose another --out",
     )
 }
 
@@ -84,15 +106,22 @@ mod tests {
     #[test]
     fn order_repeats_its_own_stamp_although_another_order_stamped_first() {
         let order = uuid::Uuid::from_u128;
-        let stamps = [(1, "a", "A"), (2, "b", "B"), (2, "c", "C"), (1, "", "D")].map(|(id, reference, code)| UsedStamp {
-            order_id: order(id).to_string(),
-            document_ref: reference.to_owned(),
-            code: code.to_owned(),
-            ..UsedStamp::default()
-        });
-        let sources =
-            [Source::Account("buyer".to_owned()), Source::Order(order(1)), Source::Order(order(2)), Source::Order(order(3))];
-        let codes = sources.map(|source| repeated(&stamps, &source).map(|stamp| stamp.code.as_str()));
+        let stamps = [(1, "a", "A"), (2, "b", "B"), (2, "c", "C"), (1, "", "D")].map(
+            |(id, reference, code)| UsedStamp {
+                order_id: order(id).to_string(),
+                document_ref: reference.to_owned(),
+                code: code.to_owned(),
+                ..UsedStamp::default()
+            },
+        );
+        let sources = [
+            Source::Account("buyer".to_owned()),
+            Source::Order(order(1)),
+            Source::Order(order(2)),
+            Source::Order(order(3)),
+        ];
+        let codes =
+            sources.map(|source| repeated(&stamps, &source).map(|stamp| stamp.code.as_str()));
         assert_eq!(codes, [Some("A"), Some("D"), Some("B"), None]);
     }
 }

@@ -20,7 +20,8 @@ use crate::input::{self, typed};
 use crate::operations::exit::{Code, Failure};
 use crate::pdf::Length;
 
-pub(super) const REPLAYED: &str = "the document already had this stamp, so no further stamp was used";
+pub(super) const REPLAYED: &str =
+    "the document already had this stamp, so no further stamp was used";
 
 #[derive(Debug, Args)]
 #[command(next_help_heading = "Stamped PDF")]
@@ -61,7 +62,10 @@ pub(super) struct SealArgs {
 }
 
 fn parse_page(text: &str) -> Result<u32, &'static str> {
-    typed::count(text).ok().filter(|page| *page > 0).ok_or("must be a page number, from 1; omit it for the last page")
+    typed::count(text)
+        .ok()
+        .filter(|page| *page > 0)
+        .ok_or("must be a page number, from 1; omit it for the last page")
 }
 
 /// Returns the spelling that the sealer is sent.
@@ -94,7 +98,11 @@ pub(super) async fn run(
 ) -> Result<(), Failure> {
     // A URL would drop such a segment, and name another route.
     if matches!(&source, Source::Account(id) if id == "." || id == "..") {
-        return Err(Failure::new(Code::Usage, "a sealer cannot take an account id of dots alone", "name an order instead"));
+        return Err(Failure::new(
+            Code::Usage,
+            "a sealer cannot take an account id of dots alone",
+            "name an order instead",
+        ));
     }
     let original = pdf_of(file, document.contents)?;
     let sealers = global.sealers(&args.sealer)?;
@@ -104,14 +112,25 @@ pub(super) async fn run(
         Ok(())
     })?;
     if let Some(code) = &replaced_code
-        && earlier_result::would_repeat(global, code, &source, document.sha256, reference.as_deref()).await == Some(false)
+        && earlier_result::would_repeat(
+            global,
+            code,
+            &source,
+            document.sha256,
+            reference.as_deref(),
+        )
+        .await
+            == Some(false)
     {
         return Err(earlier_result::has_other_stamp(out, code, "no stamp was used"));
     }
-    let upload = Upload { source, query: args.query(reference), original, is_preview: args.preview };
+    let upload =
+        Upload { source, query: args.query(reference), original, is_preview: args.preview };
     let sealed = sealers.send(&upload).await?;
     let code = sealed.header("stampede-code");
-    if let Some((replaced, code)) = replaced_code.zip(code).filter(|(replaced, code)| replaced != code) {
+    if let Some((replaced, code)) =
+        replaced_code.zip(code).filter(|(replaced, code)| replaced != code)
+    {
         let outcome = format!("this request has the stamp {code}, and repeating it uses no other");
         return Err(earlier_result::has_other_stamp(out, &replaced, &outcome));
     }
@@ -124,11 +143,17 @@ pub(super) async fn run(
         None => failure,
     })?;
     if args.preview {
-        note!("this is a preview, and no stamp was used; repeat the command without --preview to stamp the original");
+        note!(
+            "this is a preview, and no stamp was used; repeat the command without --preview to \
+             stamp the original"
+        );
     } else if sealed.header("stampede-replayed") == Some("true") {
         note!("{REPLAYED}");
     }
-    let mut record = vec![("document_sha256", json!(hex::encode(document.sha256))), ("out", json!(out.display().to_string()))];
+    let mut record = vec![
+        ("document_sha256", json!(hex::encode(document.sha256))),
+        ("out", json!(out.display().to_string())),
+    ];
     record.extend(describe(&sealed, args.preview));
     output::print_record(global.output, record);
     Ok(())
@@ -147,7 +172,8 @@ fn pdf_of(file: &Path, contents: Contents) -> Result<Bytes, Failure> {
 fn describe(sealed: &Sealed, is_preview: bool) -> Record {
     let text = |name| json!(sealed.header(name));
     let number = |name| json!(sealed.header(name).and_then(|value| value.parse::<u64>().ok()));
-    let mut record = vec![("out_bytes", json!(sealed.file.len())), ("out_sha256", text("stampede-sha256"))];
+    let mut record =
+        vec![("out_bytes", json!(sealed.file.len())), ("out_sha256", text("stampede-sha256"))];
     if is_preview {
         record.push(("stamped_bytes_max", number("stampede-sealed-bytes-max")));
         return record;
@@ -158,7 +184,9 @@ fn describe(sealed: &Sealed, is_preview: bool) -> Record {
         ("stamped_at_ms", number("stampede-stamped-at-ms")),
         ("replayed", json!(sealed.header("stampede-replayed") == Some("true"))),
         ("seals_left", number("stampede-seals-left")),
-        describe_recovery_receipt(sealed.header("stampede-recovery-receipt").unwrap_or_default().to_owned()),
+        describe_recovery_receipt(
+            sealed.header("stampede-recovery-receipt").unwrap_or_default().to_owned(),
+        ),
     ]);
     record
 }

@@ -79,21 +79,30 @@ impl Stamp {
         Some(match self.verdict {
             Verdict::Valid => return None,
             Verdict::Changed => (
-                "the file was stamped, and then changed or signed; what was added can replace any page",
+                "the file was stamped, and then changed or signed; what was added can replace any \
+                 page",
                 "save the file as it was stamped with --save-stamped FILE, and read that one",
             ),
             Verdict::SealMayBeLost => (
-                "the stamp is genuine, but the ledger does not know this file: it was changed, or a restore lost its record",
+                "the stamp is genuine, but the ledger does not know this file: it was changed, or \
+                 a restore lost its record",
                 REDEEM,
             ),
-            Verdict::NotThisDocument => {
-                ("the stamp is genuine, but not on this document: it was changed, compressed or saved again", AS_STAMPED)
-            }
+            Verdict::NotThisDocument => (
+                "the stamp is genuine, but not on this document: it was changed, compressed or \
+                 saved again",
+                AS_STAMPED,
+            ),
             Verdict::NotStamped => match code::why_invalid(&self.answer, true)? {
                 problem @ (_, REDEEM) => problem,
                 // No person has typed this code, so the advice on typing does not apply.
-                _ if self.answer.mistyped => ("the code is forged: no stamp can have it", "do not accept the file"),
-                (cause, _) => (cause, "check that --server is the issuer's cluster; if it is, do not accept the file"),
+                _ if self.answer.mistyped => {
+                    ("the code is forged: no stamp can have it", "do not accept the file")
+                }
+                (cause, _) => (
+                    cause,
+                    "check that --server is the issuer's cluster; if it is, do not accept the file",
+                ),
             },
         })
     }
@@ -115,7 +124,10 @@ impl SealedFile {
         let servers = global.servers();
         let call = Call::read("checking a stamp");
         let check = async |code: &str, document_sha256: &[u8]| {
-            let request = CheckStampRequest { code: code.to_owned(), document_sha256: document_sha256.to_vec() };
+            let request = CheckStampRequest {
+                code: code.to_owned(),
+                document_sha256: document_sha256.to_vec(),
+            };
             servers.send(&call, Client::check_stamp, &request).await
         };
         let mut stamps: Vec<Stamp> = Vec::new();
@@ -127,7 +139,11 @@ impl SealedFile {
                 _ if end.is_some() && answer.seal_may_be_lost => Verdict::SealMayBeLost,
                 _ if end.is_none() || !answer.seal_matches => Verdict::NotThisDocument,
                 _ if end == Some(file.len()) => Verdict::Valid,
-                Some(next) if next.is_valid() && is_its_original(&check(&next.code, &revision).await?) => Verdict::Valid,
+                Some(next)
+                    if next.is_valid() && is_its_original(&check(&next.code, &revision).await?) =>
+                {
+                    Verdict::Valid
+                }
                 _ => Verdict::Changed,
             };
             stamps.push(Stamp { code, end, verdict, answer });
@@ -171,13 +187,17 @@ impl SealedFile {
                 (format!("{}: {cause}", stamp.code), next)
             }
             None if self.has_too_many => (
-                format!("the file claims more than {STAMPS_PER_FILE_MAX} stamps, which no sealer makes"),
+                format!(
+                    "the file claims more than {STAMPS_PER_FILE_MAX} stamps, which no sealer makes"
+                ),
                 "do not accept the file",
             ),
             None => (
-                "no stamp was found in the file: it has none, is a preview, or was compressed, printed or scanned since"
+                "no stamp was found in the file: it has none, is a preview, or was compressed, \
+                 printed or scanned since"
                     .to_owned(),
-                "ask for the file exactly as it was stamped; if its stamp has no label, run `stampede stamp verify CODE --file FILE`",
+                "ask for the file exactly as it was stamped; if its stamp has no label, run \
+                 `stampede stamp verify CODE --file FILE`",
             ),
         };
         Err(Failure::new(Code::VerificationFailed, message, next))

@@ -36,7 +36,11 @@ pub(super) async fn run(global: &Global, args: VerifyArgs) -> Result<(), Failure
     }
     document.file = document.file.or(files.into_iter().next());
     if save_stamped.is_some() && document.file.is_none() {
-        return Err(Failure::new(Code::Usage, "--save-stamped needs a stamped PDF", "name the file instead of its code"));
+        return Err(Failure::new(
+            Code::Usage,
+            "--save-stamped needs a stamped PDF",
+            "name the file instead of its code",
+        ));
     }
     let path = &document.file;
     let document = document.read()?;
@@ -56,7 +60,8 @@ pub(super) async fn run(global: &Global, args: VerifyArgs) -> Result<(), Failure
         };
         save(copy, path, &pdf[..bytes])?;
         if let Err(failure) = &mut result {
-            failure.next = format!("verify and read {}, which is the file as it was stamped", copy.display());
+            failure.next =
+                format!("verify and read {}, which is the file as it was stamped", copy.display());
         }
     }
     result
@@ -64,13 +69,17 @@ pub(super) async fn run(global: &Global, args: VerifyArgs) -> Result<(), Failure
 
 /// Separates the pieces of a code from the names of files, whether those exist or not.
 fn tell_apart(words: Vec<PathBuf>) -> (Option<String>, Vec<PathBuf>) {
-    let join = |words: &[PathBuf]| words.iter().map(|word| word.to_string_lossy()).collect::<Vec<_>>().join(" ");
+    let join = |words: &[PathBuf]| {
+        words.iter().map(|word| word.to_string_lossy()).collect::<Vec<_>>().join(" ")
+    };
     let is_code = serial_code::normalize(&join(&words)).is_ok();
     let is_alone = words.len() == 1;
     let is_file = |word: &PathBuf| {
         let text = word.to_string_lossy();
         let has_extension = word.extension().is_some_and(|extension| !extension.is_empty());
-        !is_code && !text.contains("://") && (has_extension || text.contains('/') || is_alone && word.exists())
+        !is_code
+            && !text.contains("://")
+            && (has_extension || text.contains('/') || is_alone && word.exists())
     };
     let (files, pieces): (Vec<_>, Vec<_>) = words.into_iter().partition(is_file);
     ((!pieces.is_empty()).then(|| join(&pieces)), files)
@@ -82,12 +91,20 @@ fn print_stamps(format: Format, file: &SealedFile) {
         Format::Table if file.stamps.is_empty() => {}
         Format::Table | Format::Csv => output::print_records(format, &sealed_file::COLUMNS, stamps),
         Format::Json | Format::Yaml => {
-            output::print_record(format, vec![("verdict", file.verdict_name()), ("stamps", output::array(stamps))]);
+            output::print_record(
+                format,
+                vec![("verdict", file.verdict_name()), ("stamps", output::array(stamps))],
+            );
         }
     }
 }
 
-async fn verify_code(global: &Global, typed: &str, document: Option<&Document>, file: &SealedFile) -> Result<(), Failure> {
+async fn verify_code(
+    global: &Global,
+    typed: &str,
+    document: Option<&Document>,
+    file: &SealedFile,
+) -> Result<(), Failure> {
     let answer = code::look_up(global, typed, document.map(|document| document.sha256)).await?;
     let in_file = file.stamp(&answer.code);
     let document_matches = in_file.map_or(answer.document_matches, Stamp::is_valid);
@@ -97,7 +114,10 @@ async fn verify_code(global: &Global, typed: &str, document: Option<&Document>, 
     if global.output != Format::Table {
         record.push(("mistyped", json!(answer.mistyped)));
     } else if answer.mistyped {
-        record.iter_mut().filter(|(name, _)| *name == "status").for_each(|(_, status)| *status = json!("mistyped"));
+        record
+            .iter_mut()
+            .filter(|(name, _)| *name == "status")
+            .for_each(|(_, status)| *status = json!("mistyped"));
     }
     record.extend(document.map(|_| ("document_matches", json!(document_matches))));
     record.push(code::describe_unconfirmed(&answer));
@@ -106,9 +126,10 @@ async fn verify_code(global: &Global, typed: &str, document: Option<&Document>, 
     let (message, next) = match code::why_invalid(&answer, document.is_some()) {
         _ if in_file.is_some() => return file.check(),
         // A code has digits, so this is more likely the name of a missing file.
-        Some(_) if document.is_none() && !typed.contains(|c: char| c.is_ascii_digit()) => {
-            ("there is no such file, and as a code it is mistyped", "name a stamped PDF, or type all 22 letters and digits")
-        }
+        Some(_) if document.is_none() && !typed.contains(|c: char| c.is_ascii_digit()) => (
+            "there is no such file, and as a code it is mistyped",
+            "name a stamped PDF, or type all 22 letters and digits",
+        ),
         Some(problem) => problem,
         None if document.is_some() && !document_matches => (
             "the stamp is on another document",
@@ -123,10 +144,15 @@ async fn verify_code(global: &Global, typed: &str, document: Option<&Document>, 
 fn save(copy: &Path, input: &Path, revision: &[u8]) -> Result<(), Failure> {
     let is_the_same = |existing: &[u8]| {
         let message = format!("{} already exists", copy.display());
-        let refusal = Failure::new(Code::RefusedForSafety, message, "give --save-stamped the name of a new file");
+        let refusal = Failure::new(
+            Code::RefusedForSafety,
+            message,
+            "give --save-stamped the name of a new file",
+        );
         if existing == revision { Ok(()) } else { Err(refusal) }
     };
-    Destination::reserve("--save-stamped", copy, input, revision.len(), is_the_same)?.write(revision)?;
+    Destination::reserve("--save-stamped", copy, input, revision.len(), is_the_same)?
+        .write(revision)?;
     note!("saved the file as it was stamped to {}", copy.display());
     Ok(())
 }
@@ -149,7 +175,11 @@ mod tests {
             (&[], None, &[]),
         ] {
             let paths = |words: &[&str]| words.iter().map(PathBuf::from).collect::<Vec<_>>();
-            assert_eq!(tell_apart(paths(words)), (code.map(str::to_owned), paths(files)), "{words:?}");
+            assert_eq!(
+                tell_apart(paths(words)),
+                (code.map(str::to_owned), paths(files)),
+                "{words:?}"
+            );
         }
     }
 }

@@ -23,7 +23,9 @@ use crate::operations::exit::{Code, Failure};
 use crate::operations::tls_dir::files::{PRIVATE, write_file};
 use crate::proto::admin::credential_service_client::CredentialServiceClient;
 use crate::proto::admin::key_service_client::KeyServiceClient as Client;
-use crate::proto::admin::{CreateExpiringKeyRequest, CreateKeyRequest, KeyHolder, ListKeysRequest, ListKeysResponse};
+use crate::proto::admin::{
+    CreateExpiringKeyRequest, CreateKeyRequest, KeyHolder, ListKeysRequest, ListKeysResponse,
+};
 use crate::transport::security::api_key::SecretKey;
 
 #[derive(Debug, Subcommand)]
@@ -50,7 +52,8 @@ pub(crate) enum KeyCommand {
     ///
     /// A key may have been used for up to ten minutes after its last_used_at.
     List,
-    /// Revoke an API key, a certificate, or all credentials of a name, on all nodes and open streams
+    /// Revoke an API key, a certificate, or all credentials of a name, on all nodes and open
+    /// streams
     #[command(after_help = examples!("stampede key revoke --role clerk --name leaver"))]
     Revoke {
         /// Id from `key list`, or the key itself
@@ -83,16 +86,23 @@ pub(crate) struct ExpiryArgs {
 
 impl ExpiryArgs {
     fn unix_ms(&self) -> Result<Option<i64>, Failure> {
-        let refused = |problem: String| Failure::new(Code::Usage, problem, "correct --valid-for or --expires");
+        let refused = |problem: String| {
+            Failure::new(Code::Usage, problem, "correct --valid-for or --expires")
+        };
         let now = i128::from(clock::unix_ms());
         let at = match (self.valid_for, self.expires) {
             (Some(duration), _) => now.saturating_add_unsigned(duration.as_millis()),
-            (None, Some(time)) => Zone::parse("UTC").and_then(|zone| time.unix_ms(zone)).map_err(refused)?.into(),
+            (None, Some(time)) => {
+                Zone::parse("UTC").and_then(|zone| time.unix_ms(zone)).map_err(refused)?.into()
+            }
             (None, None) => return Ok(None),
         };
-        let is_ahead = (1_000..=CERTIFICATE_LIFETIME_MAX.as_millis().cast_signed()).contains(&(at - now));
+        let is_ahead =
+            (1_000..=CERTIFICATE_LIFETIME_MAX.as_millis().cast_signed()).contains(&(at - now));
         let at = i64::try_from(at).ok().filter(|_| is_ahead);
-        at.map(Some).ok_or_else(|| refused("a key must expire between 1 second and 100 years from now".to_owned()))
+        at.map(Some).ok_or_else(|| {
+            refused("a key must expire between 1 second and 100 years from now".to_owned())
+        })
     }
 }
 
@@ -103,29 +113,49 @@ pub(crate) async fn run(global: &Global, command: KeyCommand) -> Result<(), Fail
             create(global, holder, expiry.unix_ms()?, file.as_deref()).await
         }
         KeyCommand::List => list(global).await,
-        KeyCommand::Revoke { certificate: Some(path), yes, .. } => revoke::certificates(global, &path, yes).await,
-        KeyCommand::Revoke { role: Some(role), name: Some(name), yes, .. } => revoke::name(global, role, &name, yes).await,
-        KeyCommand::Revoke { id, yes, .. } => revoke::key(global, &id.unwrap_or_default(), yes).await,
+        KeyCommand::Revoke { certificate: Some(path), yes, .. } => {
+            revoke::certificates(global, &path, yes).await
+        }
+        KeyCommand::Revoke { role: Some(role), name: Some(name), yes, .. } => {
+            revoke::name(global, role, &name, yes).await
+        }
+        KeyCommand::Revoke { id, yes, .. } => {
+            revoke::key(global, &id.unwrap_or_default(), yes).await
+        }
     }
 }
 
-async fn create(global: &Global, holder: KeyHolder, expires_at_ms: Option<i64>, file: Option<&Path>) -> Result<(), Failure> {
-    let key =
-        SecretKey::generate().map_err(|error| Failure::new(Code::Failed, error.to_string(), "check the operating system"))?;
+async fn create(
+    global: &Global,
+    holder: KeyHolder,
+    expires_at_ms: Option<i64>,
+    file: Option<&Path>,
+) -> Result<(), Failure> {
+    let key = SecretKey::generate().map_err(|error| {
+        Failure::new(Code::Failed, error.to_string(), "check the operating system")
+    })?;
     let id = hex::encode(key.id);
     // Written first, so that the cluster never has a key that nobody knows.
-    file.map(|file| write_file(file, &format!("{}\n", key.reveal()), PRIVATE, false)).transpose()?;
+    file.map(|file| write_file(file, &format!("{}\n", key.reveal()), PRIVATE, false))
+        .transpose()?;
     let message = CreateKeyRequest {
         key_id: key.id.to_vec(),
         secret_blake3: key.hash().as_bytes().to_vec(),
         holder: Some(holder.clone()),
     };
-    let call = Call::write("creating the key", "stampede key list", format!("stampede key revoke {id}, then create another"));
+    let call = Call::write(
+        "creating the key",
+        "stampede key list",
+        format!("stampede key revoke {id}, then create another"),
+    );
     let created = match expires_at_ms {
         None => global.admins().send(&call, Client::create_key, &message).await,
         Some(expires_at_ms) => {
             let message = CreateExpiringKeyRequest { key: Some(message), expires_at_ms };
-            global.admins().send(&call, CredentialServiceClient::create_expiring_key, &message).await
+            global
+                .admins()
+                .send(&call, CredentialServiceClient::create_expiring_key, &message)
+                .await
         }
     };
     if let (Err(failure), Some(file)) = (&created, file)
@@ -137,13 +167,20 @@ async fn create(global: &Global, holder: KeyHolder, expires_at_ms: Option<i64>, 
     created?;
     let mut record = describe(&id, "api_key", Some(holder.clone()));
     record.push(("expires_at_ms", json!(expires_at_ms)));
-    record.push(file.map_or_else(|| ("key", json!(key.reveal())), |file| ("file", json!(file.display().to_string()))));
+    record.push(file.map_or_else(
+        || ("key", json!(key.reveal())),
+        |file| ("file", json!(file.display().to_string())),
+    ));
     output::print_record(global.output, record);
     if holder.role == Role::Portal.name() {
         // The key exists, so a failed look-up must not fail the command.
         let keys = listed(global).await.map(|listed| listed.keys).unwrap_or_default();
-        let valid = keys.into_iter().filter(|key| key.revoked_at_ms.is_none() && !has_passed(key.expires_at_ms));
-        for warning in accounts::warnings(&holder, &valid.filter_map(|key| key.holder).collect::<Vec<_>>()) {
+        let valid = keys
+            .into_iter()
+            .filter(|key| key.revoked_at_ms.is_none() && !has_passed(key.expires_at_ms));
+        for warning in
+            accounts::warnings(&holder, &valid.filter_map(|key| key.holder).collect::<Vec<_>>())
+        {
             note!("warning: {warning}; if that is not meant, run: stampede key revoke {id}");
         }
     }
@@ -152,7 +189,8 @@ async fn create(global: &Global, holder: KeyHolder, expires_at_ms: Option<i64>, 
 
 fn describe(id: &str, credential: &str, holder: Option<KeyHolder>) -> Record {
     let KeyHolder { role, name, accounts } = holder.unwrap_or_default();
-    let accounts = (role == Role::Portal.name()).then(|| format!("{}*", accounts.unwrap_or_else(|| format!("{name}."))));
+    let accounts = (role == Role::Portal.name())
+        .then(|| format!("{}*", accounts.unwrap_or_else(|| format!("{name}."))));
     vec![
         ("id", json!(id)),
         ("credential", json!(credential)),
@@ -167,31 +205,42 @@ fn has_passed(unix_ms: Option<i64>) -> bool {
 }
 
 async fn listed(global: &Global) -> Result<ListKeysResponse, Failure> {
-    global.admins().send(&Call::read("listing the keys"), Client::list_keys, &ListKeysRequest {}).await
+    global
+        .admins()
+        .send(&Call::read("listing the keys"), Client::list_keys, &ListKeysRequest {})
+        .await
 }
 
 async fn list(global: &Global) -> Result<(), Failure> {
     let listed = listed(global).await?;
-    let with_state = |mut record: Record, [created, expires, used]: [Option<i64>; 3], is_revoked: bool| {
-        record.extend([
-            ("created_at_ms", json!(created)),
-            ("revoked", json!(is_revoked)),
-            ("expires_at_ms", json!(expires)),
-            ("expired", Value::Bool(has_passed(expires))),
-            ("last_used_at_ms", json!(used)),
-        ]);
-        record
-    };
+    let with_state =
+        |mut record: Record, [created, expires, used]: [Option<i64>; 3], is_revoked: bool| {
+            record.extend([
+                ("created_at_ms", json!(created)),
+                ("revoked", json!(is_revoked)),
+                ("expires_at_ms", json!(expires)),
+                ("expired", Value::Bool(has_passed(expires))),
+                ("last_used_at_ms", json!(used)),
+            ]);
+            record
+        };
     let keys = listed.keys.into_iter().map(|key| {
         let times = [Some(key.created_at_ms), key.expires_at_ms, key.last_used_at_ms];
-        with_state(describe(&hex::encode(key.key_id), "api_key", key.holder), times, key.revoked_at_ms.is_some())
+        with_state(
+            describe(&hex::encode(key.key_id), "api_key", key.holder),
+            times,
+            key.revoked_at_ms.is_some(),
+        )
     });
     let certificates = listed.revoked_certificates.into_iter().map(|it| {
         let record = describe(&hex::encode(it.public_key_blake3), "certificate", it.holder);
         with_state(record, [None, Some(it.expires_at_ms), None], true)
     });
     let names = listed.revoked_names.into_iter().map(|it| {
-        let id = format!("valid from {} or earlier", output::date(it.valid_from_until_ms.unsigned_abs()).unwrap_or_default());
+        let id = format!(
+            "valid from {} or earlier",
+            output::date(it.valid_from_until_ms.unsigned_abs()).unwrap_or_default()
+        );
         with_state(describe(&id, "certificate", it.holder), [None; 3], true)
     });
     let columns = [

@@ -17,7 +17,8 @@ use crate::operations::tls_dir;
 use crate::proto::admin::credential_service_client::CredentialServiceClient;
 use crate::proto::admin::key_service_client::KeyServiceClient as Client;
 use crate::proto::admin::{
-    Intermediates, KeyHolder, RevokeCertificateRequest, RevokeKeyRequest, RevokeNameRequest, RevokedName,
+    Intermediates, KeyHolder, RevokeCertificateRequest, RevokeKeyRequest, RevokeNameRequest,
+    RevokedName,
 };
 use crate::storage::access::KeyId;
 use crate::transport::security::{Certificate, Holder, Identity, api_key};
@@ -26,22 +27,34 @@ use crate::{clock, input};
 /// The error does not repeat `text`, which may be a key.
 pub(super) async fn key(global: &Global, text: &str, is_confirmed: bool) -> Result<(), Failure> {
     let text = input::unquote(text);
-    let id = text.strip_prefix(api_key::PREFIX).and_then(|rest| rest.split('_').next()).unwrap_or(text);
+    let id =
+        text.strip_prefix(api_key::PREFIX).and_then(|rest| rest.split('_').next()).unwrap_or(text);
     let id = KeyId::from_hex(id).map_err(|_| {
-        Failure::new(Code::Usage, "a key's id has 16 hexadecimal digits", "see `stampede key list`, or pass --role and --name")
+        Failure::new(
+            Code::Usage,
+            "a key's id has 16 hexadecimal digits",
+            "see `stampede key list`, or pass --role and --name",
+        )
     })?;
     if !is_confirmed && global.credentials.key_id() == Some(id) {
         confirm_own(global, false)?;
     }
-    let call = Call::write("revoking the key", "stampede key list", format!("stampede key revoke {}", hex::encode(id)));
+    let call = Call::write(
+        "revoking the key",
+        "stampede key list",
+        format!("stampede key revoke {}", hex::encode(id)),
+    );
     let message = RevokeKeyRequest { key_id: id.to_vec() };
     global.admins().send(&call, Client::revoke_key, &message).await?;
-    output::print_record(global.output, vec![("id", json!(hex::encode(id))), ("revoked", json!(true))]);
+    output::print_record(
+        global.output,
+        vec![("id", json!(hex::encode(id))), ("revoked", json!(true))],
+    );
     Ok(())
 }
 
-/// Asks before callers lock themselves out. Without a terminal, only `needs_answer` refuses, because
-/// scripts have always been able to revoke their own key or certificate.
+/// Asks before callers lock themselves out. Without a terminal, only `needs_answer` refuses,
+/// because scripts have always been able to revoke their own key or certificate.
 fn confirm_own(global: &Global, needs_answer: bool) -> Result<(), Failure> {
     const OWN: &str = "this revokes the credentials that you are using";
     if global.admin.iter().all(|address| address.starts_with("unix:")) {
@@ -68,11 +81,17 @@ struct Found {
 }
 
 fn unusable(problem: String) -> Failure {
-    Failure::new(Code::Usage, problem, "nothing was revoked: pass a certificate's file or one client's folder")
+    Failure::new(
+        Code::Usage,
+        problem,
+        "nothing was revoked: pass a certificate's file or one client's folder",
+    )
 }
 
 fn found_in(file: &Path) -> Result<Vec<Found>, String> {
-    let found = |der: Vec<u8>| Ok(Found { file: file.to_owned(), certificate: Certificate::parse(&der)?, der });
+    let found = |der: Vec<u8>| {
+        Ok(Found { file: file.to_owned(), certificate: Certificate::parse(&der)?, der })
+    };
     tls_dir::certificates(file)?.into_iter().map(|der| found(der.to_vec())).collect()
 }
 
@@ -80,16 +99,21 @@ fn found_in(file: &Path) -> Result<Vec<Found>, String> {
 fn found_in_folder(folder: &Path) -> Result<Vec<Found>, String> {
     let current = folder.join(tls_dir::CERTIFICATE);
     let mut found = if current.exists() { found_in(&current)? } else { Vec::new() };
-    let files =
-        folder.read_dir().and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect::<Result<BTreeSet<_>, _>>());
+    let files = folder.read_dir().and_then(|entries| {
+        entries.map(|entry| Ok(entry?.path())).collect::<Result<BTreeSet<_>, _>>()
+    });
     let files = files.map_err(|error| format!("cannot read {}: {error}", folder.display()))?;
     for file in files.into_iter().filter(|file| *file != current && file.is_file()) {
         let earlier = match found_in(&file) {
-            Err(problem) if file.extension().is_some_and(|extension| extension == "crt") => return Err(problem),
+            Err(problem) if file.extension().is_some_and(|extension| extension == "crt") => {
+                return Err(problem);
+            }
             // A copy may have any name, such as tls.crt.bak, and any other file may lie beside it.
             earlier => earlier.unwrap_or_default(),
         };
-        let is_usable = |it: &Certificate| (it.is_ca || it.identity.is_some()) && it.not_after >= clock::unix_ms() / 1_000;
+        let is_usable = |it: &Certificate| {
+            (it.is_ca || it.identity.is_some()) && it.not_after >= clock::unix_ms() / 1_000
+        };
         found.extend(earlier.into_iter().filter(|it| is_usable(&it.certificate)));
     }
     Ok(found)
@@ -98,28 +122,47 @@ fn found_in_folder(folder: &Path) -> Result<Vec<Found>, String> {
 /// Returns the certificates of one holder, and the CAs that lie with them.
 fn find(path: &Path) -> Result<(Vec<Found>, Vec<Found>), String> {
     let all = if path.is_dir() { found_in_folder(path) } else { found_in(path) }?;
-    let (authorities, found): (Vec<_>, Vec<_>) = all.into_iter().partition(|it| it.certificate.is_ca);
-    let first = found.first().ok_or_else(|| format!("{} holds no client's certificate", path.display()))?;
-    if let Some(other) = found.iter().find(|other| other.certificate.identity != first.certificate.identity) {
-        return Err(format!("{} and {} hold certificates of different holders", first.file.display(), other.file.display()));
+    let (authorities, found): (Vec<_>, Vec<_>) =
+        all.into_iter().partition(|it| it.certificate.is_ca);
+    let first =
+        found.first().ok_or_else(|| format!("{} holds no client's certificate", path.display()))?;
+    if let Some(other) =
+        found.iter().find(|other| other.certificate.identity != first.certificate.identity)
+    {
+        return Err(format!(
+            "{} and {} hold certificates of different holders",
+            first.file.display(),
+            other.file.display()
+        ));
     }
     // One of them is the renewal, which the node needs.
-    if found.len() > 1 && matches!(first.certificate.identity, Some(Identity { holder: Holder::Node, .. })) {
+    if found.len() > 1
+        && matches!(first.certificate.identity, Some(Identity { holder: Holder::Node, .. }))
+    {
         let files: Vec<_> = found.iter().map(|it| it.file.display().to_string()).collect();
-        return Err(format!("a node's certificates are revoked one at a time, and there are several: {}", files.join(", ")));
+        return Err(format!(
+            "a node's certificates are revoked one at a time, and there are several: {}",
+            files.join(", ")
+        ));
     }
     Ok((found, authorities))
 }
 
 /// Without its issuer, a certificate's chain is not known, and the cluster cannot judge it.
 fn request(found: &Found, authorities: &[Found]) -> RevokeCertificateRequest {
-    let has_issuer = authorities.iter().any(|it| it.certificate.subject == found.certificate.issuer);
-    let intermediates =
-        has_issuer.then(|| Intermediates { certificates: authorities.iter().map(|it| it.der.clone()).collect() });
+    let has_issuer =
+        authorities.iter().any(|it| it.certificate.subject == found.certificate.issuer);
+    let intermediates = has_issuer.then(|| Intermediates {
+        certificates: authorities.iter().map(|it| it.der.clone()).collect(),
+    });
     RevokeCertificateRequest { certificate: found.der.clone(), intermediates }
 }
 
-pub(super) async fn certificates(global: &Global, path: &Path, is_confirmed: bool) -> Result<(), Failure> {
+pub(super) async fn certificates(
+    global: &Global,
+    path: &Path,
+    is_confirmed: bool,
+) -> Result<(), Failure> {
     let (found, authorities) = find(path).map_err(unusable)?;
     let own = global.credentials.certificate().map(|own| own.public_key);
     let is_own = |it: &Found| Some(it.certificate.public_key) == own;
@@ -134,27 +177,48 @@ pub(super) async fn certificates(global: &Global, path: &Path, is_confirmed: boo
     let mut files = Vec::new();
     for it in in_order {
         let file = it.file.display().to_string();
-        match global.admins().send(&call, Client::revoke_certificate, &request(it, &authorities)).await {
+        match global
+            .admins()
+            .send(&call, Client::revoke_certificate, &request(it, &authorities))
+            .await
+        {
             Ok(_) => files.push(file),
             // An earlier certificate of a CA that has been replaced is not valid here.
             Err(Failure { code: Code::Usage, message, .. })
                 if it.der != current.der && (!files.is_empty() || is_own(current)) =>
             {
-                note!("warning: {file} is not revoked, because this cluster does not accept it; {message}");
+                note!(
+                    "warning: {file} is not revoked, because this cluster does not accept it; \
+                     {message}"
+                );
             }
             Err(Failure { code, message, next }) => {
-                let next = if code == Code::Usage { "check the file, --context and --admin".to_owned() } else { next };
+                let next = if code == Code::Usage {
+                    "check the file, --context and --admin".to_owned()
+                } else {
+                    next
+                };
                 let done = if files.is_empty() { "none".to_owned() } else { files.join(", ") };
-                return Err(Failure::new(code, format!("{file}: {message}; revoked before it: {done}"), next));
+                return Err(Failure::new(
+                    code,
+                    format!("{file}: {message}; revoked before it: {done}"),
+                    next,
+                ));
             }
         }
     }
     files.dedup();
     let file = current.file.display().to_string();
-    output::print_record(global.output, vec![("file", json!(file)), ("revoked", json!(true)), ("files", json!(files))]);
+    output::print_record(
+        global.output,
+        vec![("file", json!(file)), ("revoked", json!(true)), ("files", json!(files))],
+    );
     if let Some(Identity { holder: Holder::Client(holder), .. }) = &current.certificate.identity {
         let (role, name) = holder.role_and_name();
-        note!("any other credentials of {holder} stay valid; to end all, use --role {role} --name {name}");
+        note!(
+            "any other credentials of {holder} stay valid; to end all, use --role {role} --name \
+             {name}"
+        );
     }
     Ok(())
 }
@@ -162,17 +226,24 @@ pub(super) async fn certificates(global: &Global, path: &Path, is_confirmed: boo
 /// The time from which `cert create-client` issues certificates that the cluster accepts again.
 fn reusable_at_ms(revoked: &RevokedName) -> u64 {
     // Validity begins at a whole second.
-    (revoked.valid_from_until_ms.unsigned_abs() / 1_000 + 1 + CERTIFICATE_BACKDATE.as_secs()) * 1_000
+    (revoked.valid_from_until_ms.unsigned_abs() / 1_000 + 1 + CERTIFICATE_BACKDATE.as_secs())
+        * 1_000
 }
 
 fn is_of(holder: Option<&KeyHolder>, role: Role, name: &str) -> bool {
     holder.is_some_and(|holder| holder.role == role.name() && holder.name == name)
 }
 
-pub(super) async fn name(global: &Global, role: Role, name: &str, is_confirmed: bool) -> Result<(), Failure> {
+pub(super) async fn name(
+    global: &Global,
+    role: Role,
+    name: &str,
+    is_confirmed: bool,
+) -> Result<(), Failure> {
     let before = listed(global).await?;
     let holder = format!("{} {name}", role.name());
-    let own_key = global.credentials.key_id().and_then(|id| before.keys.iter().find(|key| key.key_id == id));
+    let own_key =
+        global.credentials.key_id().and_then(|id| before.keys.iter().find(|key| key.key_id == id));
     let own_identity = global.credentials.certificate().and_then(|own| own.identity.as_ref());
     let is_own = own_key.is_some_and(|key| is_of(key.holder.as_ref(), role, name))
         || matches!(own_identity, Some(Identity { holder: Holder::Client(own), .. }) if own.role_and_name() == (role.name(), name));
@@ -181,7 +252,8 @@ pub(super) async fn name(global: &Global, role: Role, name: &str, is_confirmed: 
     }
     let call = Call::write("revoking the name", "stampede key list", "repeat the command");
     let message = RevokeNameRequest { role: role.name().to_owned(), name: name.to_owned() };
-    let revoked = global.admins().send(&call, CredentialServiceClient::revoke_name, &message).await?;
+    let revoked =
+        global.admins().send(&call, CredentialServiceClient::revoke_name, &message).await?;
     let keys = before.keys.iter().filter(|key| is_of(key.holder.as_ref(), role, name));
     let keys: Vec<_> = keys.map(|key| hex::encode(&key.key_id)).collect();
     let reusable_at = reusable_at_ms(&revoked);
@@ -193,10 +265,18 @@ pub(super) async fn name(global: &Global, role: Role, name: &str, is_confirmed: 
         ("new_certificates_at_ms", json!(reusable_at)),
     ];
     output::print_record(global.output, record);
-    let known = before.keys.iter().map(|key| &key.holder).chain(before.revoked_certificates.iter().map(|it| &it.holder));
-    let roles: BTreeSet<&str> = known.flatten().filter(|it| it.name == name).map(|it| it.role.as_str()).collect();
+    let known = before
+        .keys
+        .iter()
+        .map(|key| &key.holder)
+        .chain(before.revoked_certificates.iter().map(|it| &it.holder));
+    let roles: BTreeSet<&str> =
+        known.flatten().filter(|it| it.name == name).map(|it| it.role.as_str()).collect();
     if !roles.contains(role.name()) {
-        note!("warning: the cluster knows no credentials of {holder}; it keeps no list of certificates, so check the spelling");
+        note!(
+            "warning: the cluster knows no credentials of {holder}; it keeps no list of \
+             certificates, so check the spelling"
+        );
     }
     for other in roles.iter().filter(|other| **other != role.name()) {
         note!("warning: {other} {name} is another holder, and is not revoked by this");
@@ -205,7 +285,10 @@ pub(super) async fn name(global: &Global, role: Role, name: &str, is_confirmed: 
         note!("warning: the gateway's webhook secret stays valid until you replace it");
     }
     let date = output::date(reusable_at).unwrap_or_default();
-    note!("a new API key of {holder} works at once, but a certificate only if it is issued from {date} on");
+    note!(
+        "a new API key of {holder} works at once, but a certificate only if it is issued from \
+         {date} on"
+    );
     Ok(())
 }
 
@@ -218,26 +301,35 @@ pub(in crate::cli::security) fn check_name_is_usable(
     name: &str,
 ) -> Result<(), Failure> {
     let authorities = tls_dir::certificates(&folder.join(tls_dir::AUTHORITIES)).unwrap_or_default();
-    let is_of_ca = |global: &Global| authorities.iter().any(|authority| global.credentials.trusts(authority));
+    let is_of_ca =
+        |global: &Global| authorities.iter().any(|authority| global.credentials.trusts(authority));
     let Some(mut global) = global.clone().in_context().ok().filter(is_of_ca) else { return Ok(()) };
     global.timeout = global.timeout.min(CLI_OPTIONAL_CALL_TIMEOUT);
     crate::cli::block_on(async {
         let Ok(listed) = listed(&global).await else {
             note!(
-                "the cluster did not list its revoked names; if this one was revoked in the last 65 minutes, issue again later"
+                "the cluster did not list its revoked names; if this one was revoked in the last \
+                 65 minutes, issue again later"
             );
             return Ok(());
         };
         let revoked = listed.revoked_names.iter().find(|it| is_of(it.holder.as_ref(), role, name));
-        let Some(reusable_at) = revoked.map(reusable_at_ms).filter(|at| clock::unix_ms() < *at) else { return Ok(()) };
+        let Some(reusable_at) = revoked.map(reusable_at_ms).filter(|at| clock::unix_ms() < *at)
+        else {
+            return Ok(());
+        };
         let role = role.name();
         let date = output::date(reusable_at).unwrap_or_default();
         Err(Failure::new(
             Code::RefusedForSafety,
             format!(
-                "{role} {name} is revoked, and the cluster refuses each certificate of that name that is issued before {date}"
+                "{role} {name} is revoked, and the cluster refuses each certificate of that name \
+                 that is issued before {date}"
             ),
-            format!("wait until then, choose another name, or run `stampede key create {role} {name}`, which works at once"),
+            format!(
+                "wait until then, choose another name, or run `stampede key create {role} \
+                 {name}`, which works at once"
+            ),
         ))
     })
 }
@@ -250,13 +342,20 @@ mod tests {
     fn chain_is_sent_only_if_the_issuer_lies_with_the_certificate() {
         let found = |subject: &str, issuer: &str| {
             let der = rcgen::generate_simple_self_signed([]).unwrap().cert.der().to_vec();
-            let certificate =
-                Certificate { subject: subject.into(), issuer: issuer.into(), ..Certificate::parse(&der).unwrap() };
+            let certificate = Certificate {
+                subject: subject.into(),
+                issuer: issuer.into(),
+                ..Certificate::parse(&der).unwrap()
+            };
             Found { file: PathBuf::new(), certificate, der }
         };
         let leaf = found("leaf", "issuing");
         let authorities = [found("root", "root"), found("issuing", "root")];
-        let sent = |count| request(&leaf, &authorities[..count]).intermediates.map(|chain| chain.certificates.len());
+        let sent = |count| {
+            request(&leaf, &authorities[..count])
+                .intermediates
+                .map(|chain| chain.certificates.len())
+        };
         assert_eq!([sent(0), sent(1), sent(2)], [None, None, Some(2)]);
     }
 }

@@ -24,14 +24,24 @@ where
 {
     pub(super) fn record_fork(&self, other_node_id: u64, log_index: u64) -> Result<(), PeerError> {
         let node_id = self.inner.settings.node_id;
-        self.inner.gate.record_fork(Fork { node_id, other_node_id, log_index, cause: HaltCause::Nodes.into() })
+        self.inner.gate.record_fork(Fork {
+            node_id,
+            other_node_id,
+            log_index,
+            cause: HaltCause::Nodes.into(),
+        })
     }
 
     /// Halts the cluster as a fork does, on evidence from the backup target.
     pub(crate) fn halt(&self, cause: HaltCause) {
         let node_id = self.inner.settings.node_id;
         let log_index = self.inner.ledger.meta().applied.map_or(0, |at| at.index);
-        let _closed = self.inner.gate.record_fork(Fork { node_id, other_node_id: 0, log_index, cause: cause.into() });
+        let _closed = self.inner.gate.record_fork(Fork {
+            node_id,
+            other_node_id: 0,
+            log_index,
+            cause: cause.into(),
+        });
     }
 
     pub(crate) fn is_halted(&self) -> bool {
@@ -47,15 +57,23 @@ where
         mut positions: impl Iterator<Item = LogPosition>,
     ) -> Result<(), PeerError> {
         // Read before the terms, so that they are at least the one in which it was committed.
-        let committed = self.inner.log.committed_and_last().0.max(applied.as_ref().map(wire::log_id_of));
+        let committed =
+            self.inner.log.committed_and_last().0.max(applied.as_ref().map(wire::log_id_of));
         let leader_term = self.inner.gate.check_follow(leader.term)?;
         let own = self.inner.log.vote();
-        let (Some(committed), Some(own)) = (committed.as_ref().map(wire::position), own) else { return Ok(()) };
+        let (Some(committed), Some(own)) = (committed.as_ref().map(wire::position), own) else {
+            return Ok(());
+        };
         let own = wire::vote_to_wire(&own);
-        let is_second_leader = own.committed && leader.committed && own.term == leader.term && own.node_id != leader.node_id;
+        let is_second_leader = own.committed
+            && leader.committed
+            && own.term == leader.term
+            && own.node_id != leader.node_id;
         // A deposed leader may have entries that were replaced since. Raft rejects it.
         let is_current = leader.term >= leader_term.max(own.term);
-        if is_second_leader || is_current && positions.any(|position| history::contradicts(position, committed)) {
+        if is_second_leader
+            || is_current && positions.any(|position| history::contradicts(position, committed))
+        {
             return self.record_fork(leader.node_id, committed.index);
         }
         Ok(())
@@ -71,28 +89,44 @@ where
     ) -> Result<(), PeerError> {
         let applied = self.inner.ledger.meta().applied;
         self.check_leader(leader, applied, meta.applied.into_iter())?;
-        let Some(index) = applied.map(|at| at.index).min(meta.applied.map(|at| at.index)) else { return Ok(()) };
+        let Some(index) = applied.map(|at| at.index).min(meta.applied.map(|at| at.index)) else {
+            return Ok(());
+        };
         if self.inner.ledger.audit_record(None, index).await.is_ok_and(|record| record.is_none()) {
             // The store cannot read single records.
             return Ok(());
         }
-        let points =
-            |at| async move { Some([self.history_point(None, at).await?, self.history_point(Some(snapshot), at).await?]) };
+        let points = |at| async move {
+            Some([
+                self.history_point(None, at).await?,
+                self.history_point(Some(snapshot), at).await?,
+            ])
+        };
         match history::compare(index, points).await {
             Some(Comparison::SameEntries(_)) => Ok(()),
             Some(Comparison::Forked(at)) => self.record_fork(leader.node_id, at),
-            None => Err(PeerError::Refused("the snapshot's history could not be compared with this node's".to_owned())),
+            None => Err(PeerError::Refused(
+                "the snapshot's history could not be compared with this node's".to_owned(),
+            )),
         }
     }
 
     /// Compares the histories up to the point that a peer has sent. Returns its index if they have
     /// the same entries.
-    pub(super) async fn compare_with_peer(&self, node_id: u64, member: &Member, theirs: HistoryPoint) -> Option<u64> {
+    pub(super) async fn compare_with_peer(
+        &self,
+        node_id: u64,
+        member: &Member,
+        theirs: HistoryPoint,
+    ) -> Option<u64> {
         let theirs = &theirs;
         let points = |at| async move {
             let request = InspectRequest { history_index: Some(at), ..InspectRequest::default() };
-            let theirs =
-                if at == theirs.index { theirs.clone() } else { self.inspect(node_id, member, request).await?.history? };
+            let theirs = if at == theirs.index {
+                theirs.clone()
+            } else {
+                self.inspect(node_id, member, request).await?.history?
+            };
             Some([self.history_point(None, at).await?, theirs])
         };
         match history::compare(theirs.index, points).await? {
@@ -103,7 +137,11 @@ where
 
     /// Reads a point of the history in a received `snapshot`, or else in the ledger. Corruption of
     /// the ledger stops the node. An I/O error may pass, and only fails this comparison.
-    pub(super) async fn history_point(&self, snapshot: Option<&S::Snapshot>, index: u64) -> Option<HistoryPoint> {
+    pub(super) async fn history_point(
+        &self,
+        snapshot: Option<&S::Snapshot>,
+        index: u64,
+    ) -> Option<HistoryPoint> {
         let record = self.inner.ledger.audit_record(snapshot, index).await.transpose()?;
         match record.and_then(|record| history::point(index, record)) {
             Ok(point) => Some(point),

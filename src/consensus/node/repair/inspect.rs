@@ -40,7 +40,9 @@ where
     // openraft publishes the stored membership when its task first runs.
     let _published = node.inner.raft.with_raft_state(|_| ()).await;
     // A peer that does not respond must not delay the start for long.
-    let _in_time = TypeConfig::<RT>::timeout(node.inner.settings.election_timeout_max, inspect_all(&node)).await;
+    let _in_time =
+        TypeConfig::<RT>::timeout(node.inner.settings.election_timeout_max, inspect_all(&node))
+            .await;
     node.inner.gate.end_start();
     node.allow_elections();
     let mut previous_round = BTreeMap::new();
@@ -66,10 +68,21 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    let history_index =
-        node.inner.ledger.meta().applied.map(|applied| applied.index).filter(|_| node.inner.gate.fork().is_none());
+    let history_index = node
+        .inner
+        .ledger
+        .meta()
+        .applied
+        .map(|applied| applied.index)
+        .filter(|_| node.inner.gate.fork().is_none());
     let inspect = |(node_id, member): (u64, Member)| async move {
-        let response = node.inspect(node_id, &member, InspectRequest { history_index, ..InspectRequest::default() }).await?;
+        let response = node
+            .inspect(
+                node_id,
+                &member,
+                InspectRequest { history_index, ..InspectRequest::default() },
+            )
+            .await?;
         let same_entries_through = match response.history {
             Some(theirs) => node.compare_with_peer(node_id, &member, theirs).await,
             None => None,
@@ -91,8 +104,12 @@ where
     pub(super) fn other_members(&self) -> BTreeMap<u64, Member> {
         let metrics = self.inner.raft.metrics();
         let metrics = metrics.borrow_watched();
-        let members = metrics.committed_membership_config.nodes().chain(metrics.membership_config.nodes());
-        members.filter(|(node_id, _)| **node_id != metrics.id).map(|(node_id, member)| (*node_id, member.clone())).collect()
+        let members =
+            metrics.committed_membership_config.nodes().chain(metrics.membership_config.nodes());
+        members
+            .filter(|(node_id, _)| **node_id != metrics.id)
+            .map(|(node_id, member)| (*node_id, member.clone()))
+            .collect()
     }
 
     /// The voters of those two memberships.
@@ -104,9 +121,19 @@ where
     }
 
     /// Makes one call. Returns `None` if the member does not respond.
-    pub(super) async fn inspect(&self, node_id: u64, member: &Member, request: InspectRequest) -> Option<InspectResponse> {
+    pub(super) async fn inspect(
+        &self,
+        node_id: u64,
+        member: &Member,
+        request: InspectRequest,
+    ) -> Option<InspectResponse> {
         let gate = &self.inner.gate;
-        let request = InspectRequest { node_id: gate.run.node_id, mark: gate.mark_of(node_id), fork: gate.fork(), ..request };
+        let request = InspectRequest {
+            node_id: gate.run.node_id,
+            mark: gate.mark_of(node_id),
+            fork: gate.fork(),
+            ..request
+        };
         let within = self.inner.settings.scaled(limits::INSPECT_TIMEOUT);
         let response = self.inner.links.get(node_id, member).inspect(request, within).await.ok()?;
         // Either closes the gate, which is all that needs doing.
@@ -123,16 +150,27 @@ where
         }
         let within = self.inner.settings.election_timeout_max;
         let mut silent = self.other_members();
-        silent.retain(|node_id, _| !has_recent_ack(&self.inner.raft.metrics().borrow_watched(), *node_id, within));
+        silent.retain(|node_id, _| {
+            !has_recent_ack(&self.inner.raft.metrics().borrow_watched(), *node_id, within)
+        });
         let known = &*floors;
         let help = |(node_id, member): (u64, Member)| async move {
             let state = self.inspect(node_id, &member, InspectRequest::default()).await?.state?;
             let floor = match known.get(&node_id) {
                 _ if state.phase() != RepairPhase::Waiting => return None,
                 Some(floor) if floor.nonce == state.nonce => *floor,
-                _ => self.commit_barrier().await.map(|at| Floor { nonce: state.nonce, term: at.term, position: Some(at) })?,
+                _ => self.commit_barrier().await.map(|at| Floor {
+                    nonce: state.nonce,
+                    term: at.term,
+                    position: Some(at),
+                })?,
             };
-            self.inspect(node_id, &member, InspectRequest { floor: Some(floor), ..InspectRequest::default() }).await;
+            self.inspect(
+                node_id,
+                &member,
+                InspectRequest { floor: Some(floor), ..InspectRequest::default() },
+            )
+            .await;
             Some((node_id, floor))
         };
         *floors = join_all(silent.into_iter().map(help)).await.into_iter().flatten().collect();
@@ -144,7 +182,13 @@ where
             return self.inner.log.committed_and_last().0.as_ref().map(wire::position);
         }
         let within = self.inner.settings.scaled(limits::APPEND_TIMEOUT);
-        let at = wire::position(&TypeConfig::<RT>::timeout(within, self.inner.raft.write_blank()).await.ok()?.ok()?.log_id);
+        let at = wire::position(
+            &TypeConfig::<RT>::timeout(within, self.inner.raft.write_blank())
+                .await
+                .ok()?
+                .ok()?
+                .log_id,
+        );
         // A write also succeeds if a later leader commits it.
         (self.inner.log.term() == at.term).then_some(at)
     }
@@ -155,11 +199,14 @@ where
         let me = self.inner.settings.node_id;
         let others = self.other_members();
         let voter_sets = self.voter_sets();
-        let mut states: BTreeMap<_, _> = inspect_all(self).await.into_iter().map(|(id, it)| (id, it.state)).collect();
-        let silent: Vec<u64> = others.keys().copied().filter(|node_id| !states.contains_key(node_id)).collect();
+        let mut states: BTreeMap<_, _> =
+            inspect_all(self).await.into_iter().map(|(id, it)| (id, it.state)).collect();
+        let silent: Vec<u64> =
+            others.keys().copied().filter(|node_id| !states.contains_key(node_id)).collect();
         states.insert(me, self.node_state());
         let has_leader = states.values().any(|state| state.leads);
-        let is_complete = silent.is_empty() || DiskBug::SurveyOnlyMajority.is_active() && states.len() > silent.len();
+        let is_complete = silent.is_empty()
+            || DiskBug::SurveyOnlyMajority.is_active() && states.len() > silent.len();
         self.inner.gate.set_waits_for(if has_leader { Vec::new() } else { silent });
         let is_repeated = std::mem::replace(previous_round, states.clone()) == states;
         let is_current = self.other_members() == others && self.voter_sets() == voter_sets;
@@ -173,16 +220,21 @@ where
             let Ok(is_contained) = self.inner.log.may_contain(last).await else { return };
             has_branches |= !is_contained;
         }
-        let Some(verdict) = survey.verdict(has_branches).filter(|_| self.inner.gate.fork().is_none()) else { return };
+        let Some(verdict) =
+            survey.verdict(has_branches).filter(|_| self.inner.gate.fork().is_none())
+        else {
+            return;
+        };
         let tell = |(node_id, state): (&u64, &NodeState)| {
             let request = match verdict {
-                Verdict::Floor(term, at) => {
-                    InspectRequest { floor: Some(Floor { nonce: state.nonce, term, position: Some(at) }), ..Default::default() }
-                }
+                Verdict::Floor(term, at) => InspectRequest {
+                    floor: Some(Floor { nonce: state.nonce, term, position: Some(at) }),
+                    ..Default::default()
+                },
                 Verdict::HistoryLost => InspectRequest { history_lost: true, ..Default::default() },
             };
             let member = others.get(node_id);
-let node_id = *node_id;
+            let node_id = *node_id;
             async move {
                 match member {
                     Some(member) => drop(self.inspect(node_id, member, request).await),
@@ -190,6 +242,7 @@ let node_id = *node_id;
                 }
             }
         };
-        join_all(states.iter().filter(|(_, state)| state.phase() != RepairPhase::None).map(tell)).await;
+        join_all(states.iter().filter(|(_, state)| state.phase() != RepairPhase::None).map(tell))
+            .await;
     }
 }

@@ -33,9 +33,11 @@ pub(super) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     let store = log.store();
     let before = log.store().integrity();
     store.update_integrity(move |record| record.add_start(now_ms)).await?;
-    let run = Run { node_id, nonce: random_nonce(RT::thread_rng()), starts: store.integrity().starts };
+    let run =
+        Run { node_id, nonce: random_nonce(RT::thread_rng()), starts: store.integrity().starts };
     let distrusts = store.repair_policy().distrust_restarts && !DiskBug::TrustRestarts.is_active();
-    let restart = || Repair::new(RepairCause::Restart, "repair.distrust_restarts is set".to_owned(), now_ms);
+    let restart =
+        || Repair::new(RepairCause::Restart, "repair.distrust_restarts is set".to_owned(), now_ms);
     let repair = before.unfinished().cloned().or_else(|| distrusts.then(restart));
     if let Some(repair) = &repair {
         let cause = repair.cause().name();
@@ -50,7 +52,10 @@ pub(super) async fn begin_run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     }
     let log = log.clone();
     let ledger = ledger.clone();
-    let holds = move |entries| log.next_index() >= entries || ledger.meta().applied.is_some_and(|at| at.index + 1 >= entries);
+    let holds = move |entries| {
+        log.next_index() >= entries
+            || ledger.meta().applied.is_some_and(|at| at.index + 1 >= entries)
+    };
     Ok(Arc::new(Gate::new(run, repair, before.fork, store.member_marks(), Box::new(holds))))
 }
 
@@ -68,6 +73,10 @@ async fn drop_replaced_entries<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
     if log.may_contain(applied).await? {
         return Ok(());
     }
-    let truncated = RaftLogStorage::<TypeConfig<RT>>::truncate_after(&mut log.clone(), log.purged()).await;
-    truncated.map_err(|error| StorageError::Io { operation: "truncate the log", cause: error.to_string() })
+    let truncated =
+        RaftLogStorage::<TypeConfig<RT>>::truncate_after(&mut log.clone(), log.purged()).await;
+    truncated.map_err(|error| StorageError::Io {
+        operation: "truncate the log",
+        cause: error.to_string(),
+    })
 }

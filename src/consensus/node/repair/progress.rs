@@ -11,7 +11,9 @@ use crate::consensus::peer_link::{PeerLink, Peers};
 use crate::consensus::repair::gate::Phase;
 use crate::consensus::types::TypeConfig;
 use crate::limits;
-use crate::proto::storage::{AppliedMembership, Fork, HaltCause, Integrity, MemberMark, Repair, RepairCause};
+use crate::proto::storage::{
+    AppliedMembership, Fork, HaltCause, Integrity, MemberMark, Repair, RepairCause,
+};
 use crate::storage::codec::corrupt;
 use crate::storage::{LedgerStore, LogStore, StorageError};
 
@@ -24,7 +26,10 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    let mut saved = Saved { membership_index: node.inner.log.store().integrity().membership.map(|it| it.index()), fork: None };
+    let mut saved = Saved {
+        membership_index: node.inner.log.store().integrity().membership.map(|it| it.index()),
+        fork: None,
+    };
     while !node.inner.stopped.load(Ordering::Acquire) {
         if let Err(error) = node.save_progress(&mut saved).await {
             node.stop_for(error);
@@ -57,15 +62,25 @@ where
             store.update_integrity(|record| record.membership = membership).await?;
         }
         if let Some(fork) = gate.fork() {
-            return if saved.fork.replace(fork).is_none() { self.halt_for(fork).await } else { Ok(()) };
+            return if saved.fork.replace(fork).is_none() {
+                self.halt_for(fork).await
+            } else {
+                Ok(())
+            };
         }
         if let Some((cause, detail)) = gate.demanded_repair() {
             let repair = Repair::new(cause, detail.clone(), self.inner.time.local_ms());
             store.update_integrity(|record| record.begin(repair)).await?;
-            return Err(if cause == RepairCause::OldCopy { StorageError::Unusable(detail) } else { corrupt("ledger", detail) });
+            return Err(if cause == RepairCause::OldCopy {
+                StorageError::Unusable(detail)
+            } else {
+                corrupt("ledger", detail)
+            });
         }
         match gate.phase() {
-            Phase::CatchingUp(floor) if self.inner.log.committed_and_last().1 >= Some(floor) => self.finish_repair().await,
+            Phase::CatchingUp(floor) if self.inner.log.committed_and_last().1 >= Some(floor) => {
+                self.finish_repair().await
+            }
             _ => Ok(()),
         }
     }
@@ -81,7 +96,9 @@ where
         }
         // A node that lags keeps the marks of members that it does not know yet.
         let newest_id = metrics.membership_config.nodes().map(|(node_id, _)| *node_id).max();
-        gate.retain_marks(|node_id| Some(node_id) > newest_id || metrics.membership_config.get_node(&node_id).is_some());
+        gate.retain_marks(|node_id| {
+            Some(node_id) > newest_id || metrics.membership_config.get_node(&node_id).is_some()
+        });
         self.inner.log.store().save_member_marks(gate.marks());
     }
 
@@ -99,7 +116,8 @@ where
                 event = "cluster_halted",
                 found_by,
                 cause,
-                "the backup target knows another history, so the cluster stops: see `stampede status`"
+                "the backup target knows another history, so the cluster stops: see `stampede \
+                 status`"
             );
             return Ok(());
         }
@@ -108,8 +126,8 @@ where
             found_by = fork.node_id,
             other = fork.other_node_id,
             log_index = fork.log_index,
-            "two nodes have committed different entries, so the cluster stops: keep every data directory, and run `stampede \
-             recover compare`"
+            "two nodes have committed different entries, so the cluster stops: keep every data \
+             directory, and run `stampede recover compare`"
         );
         Ok(())
     }
@@ -119,7 +137,9 @@ where
         let Some(repair) = &gate.repair else { return Ok(()) };
         self.inner.log.flush().await?;
         // A distrusted restart is listed only if it turned out to be on an old copy.
-        let old_copy = gate.old_copy().map(|detail| Repair::new(RepairCause::OldCopy, detail, repair.started_at_ms));
+        let old_copy = gate
+            .old_copy()
+            .map(|detail| Repair::new(RepairCause::OldCopy, detail, repair.started_at_ms));
         let repair = old_copy.unwrap_or_else(|| repair.clone());
         let listed = (repair.cause() != RepairCause::Restart).then(|| repair.clone());
         let now_ms = self.inner.time.local_ms();
@@ -131,7 +151,11 @@ where
         self.inner.log.store().update_integrity(finish).await?;
         gate.finish_repair();
         self.allow_elections();
-        tracing::info!(event = "repair_finished", cause = repair.cause().name(), "this node has caught up, and votes again");
+        tracing::info!(
+            event = "repair_finished",
+            cause = repair.cause().name(),
+            "this node has caught up, and votes again"
+        );
         Ok(())
     }
 

@@ -30,8 +30,14 @@ pub(crate) type RebuildPermit<RT> = Mutex<Option<(u64, InstantOf<TypeConfig<RT>>
 
 /// Asks the members once whether the stopped node `node_id`, whose commit position is `committed`,
 /// may discard its stores.
-pub async fn may_discard(node_id: u64, committed: Option<LogPosition>, members: &[impl PeerLink], within: Duration) -> bool {
-    let request = InspectRequest { node_id, asks_to_discard: true, committed, ..InspectRequest::default() };
+pub async fn may_discard(
+    node_id: u64,
+    committed: Option<LogPosition>,
+    members: &[impl PeerLink],
+    within: Duration,
+) -> bool {
+    let request =
+        InspectRequest { node_id, asks_to_discard: true, committed, ..InspectRequest::default() };
     let responses = join_all(members.iter().map(|member| member.inspect(request, within))).await;
     responses.into_iter().flatten().any(|response| response.may_discard)
 }
@@ -46,17 +52,29 @@ where
 {
     /// Decides whether the stopped member `node_id` may discard its stores. Only a leader whose
     /// ledger may be copied agrees.
-    pub(super) async fn permit_rebuild(&self, node_id: u64, committed: Option<LogPosition>) -> bool {
-        let can_supply = || self.hears_a_majority() && self.inner.divergence.may_copy_ledger(self.inner.settings.node_id);
+    pub(super) async fn permit_rebuild(
+        &self,
+        node_id: u64,
+        committed: Option<LogPosition>,
+    ) -> bool {
+        let can_supply = || {
+            self.hears_a_majority()
+                && self.inner.divergence.may_copy_ledger(self.inner.settings.node_id)
+        };
         if !can_supply() {
             return false;
         }
         let permit_before = *self.inner.rebuild_permit.lock();
         let others = inspect_all(self).await;
-        let is_starting =
-            |other: &u64| *other != node_id && self.other_members().contains_key(other) && !others.contains_key(other);
+        let is_starting = |other: &u64| {
+            *other != node_id
+                && self.other_members().contains_key(other)
+                && !others.contains_key(other)
+        };
         let is_busy = others.values().any(|other| other.state.is_rebuilding)
-            || permit_before.is_some_and(|(other, since)| is_starting(&other) && since.elapsed() < limits::REBUILD_START_MAX);
+            || permit_before.is_some_and(|(other, since)| {
+                is_starting(&other) && since.elapsed() < limits::REBUILD_START_MAX
+            });
         {
             let mut permit = self.inner.rebuild_permit.lock();
             if (is_busy || *permit != permit_before) && !DiskBug::RepairTogether.is_active() {
@@ -86,13 +104,20 @@ where
         let diverged = self.inner.divergence.diverged();
         let Some(log_index) = self.inner.divergence.diverged_at(me) else { return };
         let is_sound = |node_id: &&u64| {
-            !diverged.contains(node_id) && others.get(node_id).is_some_and(|it| it.same_entries_through >= Some(log_index))
+            !diverged.contains(node_id)
+                && others.get(node_id).is_some_and(|it| it.same_entries_through >= Some(log_index))
         };
-        let has_majority = self.voter_sets().iter().all(|voters| 2 * voters.iter().filter(is_sound).count() > voters.len());
-        let is_next = diverged.first() == Some(&me) && others.values().all(|other| other.state.phase() == RepairPhase::None);
-        let is_allowed = self.inner.log.store().repair_policy().automatic && self.level() >= FeatureLevel::TWO;
+        let has_majority = self
+            .voter_sets()
+            .iter()
+            .all(|voters| 2 * voters.iter().filter(is_sound).count() > voters.len());
+        let is_next = diverged.first() == Some(&me)
+            && others.values().all(|other| other.state.phase() == RepairPhase::None);
+        let is_allowed =
+            self.inner.log.store().repair_policy().automatic && self.level() >= FeatureLevel::TWO;
         let follows = self.hears_leader() && self.leadership().my_term().is_none();
-        if is_allowed && follows && has_majority && (is_next || DiskBug::RepairTogether.is_active()) {
+        if is_allowed && follows && has_majority && (is_next || DiskBug::RepairTogether.is_active())
+        {
             let detail = format!("the ledger differs from the majority's at log index {log_index}");
             self.inner.gate.demand_repair(RepairCause::Divergence, detail);
         }

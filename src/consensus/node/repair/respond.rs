@@ -21,7 +21,10 @@ where
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
     /// A node responds in every state, so that the others can repair it or learn of a fork.
-    pub(crate) async fn on_inspect(&self, request: InspectRequest) -> Result<InspectResponse, PeerError> {
+    pub(crate) async fn on_inspect(
+        &self,
+        request: InspectRequest,
+    ) -> Result<InspectResponse, PeerError> {
         let gate = &self.inner.gate;
         // Either closes the gate, which is all that needs doing.
         let _forked = request.fork.map(|fork| gate.record_fork(fork));
@@ -33,7 +36,8 @@ where
             if request.history_lost && gate.set_history_lost() {
                 tracing::error!(
                     event = "history_lost",
-                    "no member has all entries that may have been acknowledged, so the cluster stays down: see `stampede recover`"
+                    "no member has all entries that may have been acknowledged, so the cluster \
+                     stays down: see `stampede recover`"
                 );
             }
         }
@@ -42,21 +46,37 @@ where
             Some(index) => self.history_point(None, index).await,
             None => None,
         };
-        let may_discard = request.asks_to_discard && self.permit_rebuild(request.node_id, request.committed).await;
+        let may_discard = request.asks_to_discard
+            && self.permit_rebuild(request.node_id, request.committed).await;
         // A node that is about to restart for a repair must not pass for a trusted one.
         let state = gate.demanded_repair().is_none().then(|| self.node_state());
-        Ok(InspectResponse { state, mark: gate.mark_of(request.node_id), fork: gate.fork(), history, may_discard })
+        Ok(InspectResponse {
+            state,
+            mark: gate.mark_of(request.node_id),
+            fork: gate.fork(),
+            history,
+            may_discard,
+        })
     }
 
     /// Saves a vote in the floor's term, through Raft, and only then opens the gate. The vote is
     /// for this node, which does not campaign, so it rules out every other candidate of that term.
     async fn accept_floor(&self, floor: Floor) -> Result<(), PeerError> {
-        let position = floor.position.ok_or_else(|| PeerError::Refused("the floor has no position".to_owned()))?;
+        let position = floor
+            .position
+            .ok_or_else(|| PeerError::Refused("the floor has no position".to_owned()))?;
         if self.inner.log.term() < floor.term {
-            let mut own = VoteRequest::new(vote(floor.term, self.inner.settings.node_id, false), Some(log_id(u64::MAX, 0)));
+            let mut own = VoteRequest::new(
+                vote(floor.term, self.inner.settings.node_id, false),
+                Some(log_id(u64::MAX, 0)),
+            );
             // No leader's lease may prevent it.
             own.leadership_transfer = true;
-            self.inner.raft.vote(own).await.map_err(|error| PeerError::Stopped(error.to_string()))?;
+            self.inner
+                .raft
+                .vote(own)
+                .await
+                .map_err(|error| PeerError::Stopped(error.to_string()))?;
         }
         if self.inner.log.term() < floor.term {
             return Err(PeerError::Refused("the floor's term is not saved yet".to_owned()));
@@ -78,16 +98,21 @@ where
         let (committed, last) = log.committed_and_last();
         let applied = self.inner.ledger.meta().applied.as_ref().map(wire::log_id_of);
         let last = last.max(applied).as_ref().map(wire::position);
-        let terms = [log.term(), last.map_or(0, |last| last.term), repair.map_or(0, |repair| repair.term)];
+        let terms =
+            [log.term(), last.map_or(0, |last| last.term), repair.map_or(0, |repair| repair.term)];
         let acknowledged = gate.marks().into_iter().map(|mark| mark.entries);
         NodeState {
             nonce: gate.run.nonce,
             phase: phase.into(),
             term: terms.into_iter().fold(0, u64::max),
-            leader_term: log.vote().filter(|vote| vote.committed).map_or(0, |vote| vote.leader_id.term),
+            leader_term: log
+                .vote()
+                .filter(|vote| vote.committed)
+                .map_or(0, |vote| vote.leader_id.term),
             last,
             had_synced: repair.and_then(|repair| repair.synced),
-            committed_entries: acknowledged.fold(committed.max(applied).map_or(0, |at| at.index + 1), u64::max),
+            committed_entries: acknowledged
+                .fold(committed.max(applied).map_or(0, |at| at.index + 1), u64::max),
             is_voter: self.voter_sets().iter().any(|voters| voters.contains(&me)),
             leads: self.hears_a_majority(),
             is_rebuilding: gate.is_rebuilding(),
@@ -98,6 +123,10 @@ where
     /// `recover` must then find it in the data directory.
     pub(crate) fn repair_report(&self) -> RepairReport {
         let durable = self.inner.log.store().integrity();
-        RepairReport { current: self.inner.gate.current_repair(), history: durable.repairs, fork: durable.fork }
+        RepairReport {
+            current: self.inner.gate.current_repair(),
+            history: durable.repairs,
+            fork: durable.fork,
+        }
     }
 }

@@ -10,7 +10,10 @@ use crate::storage::{LedgerStore, LogStore};
 
 pub trait Repairs {
     /// The future is boxed, because an inspection may inspect others through the same link type.
-    fn inspected(&self, request: InspectRequest) -> BoxFuture<'_, Result<InspectResponse, PeerError>>;
+    fn inspected(
+        &self,
+        request: InspectRequest,
+    ) -> BoxFuture<'_, Result<InspectResponse, PeerError>>;
 
     fn repairs(&self) -> RepairReport;
 
@@ -25,7 +28,10 @@ where
     P: Peers,
     P::Link: PeerLink<Snapshot = S::Snapshot>,
 {
-    fn inspected(&self, request: InspectRequest) -> BoxFuture<'_, Result<InspectResponse, PeerError>> {
+    fn inspected(
+        &self,
+        request: InspectRequest,
+    ) -> BoxFuture<'_, Result<InspectResponse, PeerError>> {
         Box::pin(self.on_inspect(request))
     }
 

@@ -14,7 +14,9 @@ use crate::consensus::types::TypeConfig;
 use crate::limits;
 use crate::storage::{LedgerStore, LogStore};
 
-pub(in crate::consensus) async fn run<RT: AsyncRuntime, L: LogStore, S: LedgerStore, P: Peers>(node: Arc<Inner<RT, L, S, P>>) {
+pub(in crate::consensus) async fn run<RT: AsyncRuntime, L: LogStore, S: LedgerStore, P: Peers>(
+    node: Arc<Inner<RT, L, S, P>>,
+) {
     if let Err(error) = node.log.estimate_stored_sizes().await {
         node.log.failure().record(error);
         drop(node.raft.shutdown().await);
@@ -36,7 +38,9 @@ pub(in crate::consensus) async fn run<RT: AsyncRuntime, L: LogStore, S: LedgerSt
 }
 
 /// Returns whether a snapshot is due, and the last entry to purge.
-fn decide<RT: AsyncRuntime, L: LogStore, S: LedgerStore, P: Peers>(node: &Inner<RT, L, S, P>) -> (bool, Option<u64>) {
+fn decide<RT: AsyncRuntime, L: LogStore, S: LedgerStore, P: Peers>(
+    node: &Inner<RT, L, S, P>,
+) -> (bool, Option<u64>) {
     let metrics = node.raft.metrics().borrow_watched().clone();
     let members = || metrics.membership_config.nodes();
     let rank = members().filter(|(node_id, _)| **node_id < metrics.id).count() as u64;
@@ -50,5 +54,7 @@ fn decide<RT: AsyncRuntime, L: LogStore, S: LedgerStore, P: Peers>(node: &Inner<
     let floor = node.log.with_sizes(|sizes| policy.catch_up_floor(sizes, ends));
     let matched_end = |node_id| Some(metrics.replication.as_ref()?.get(&node_id)?.next_index());
     let needed = node.catch_ups.advance(floor, ends.applied, matched_end);
-    node.log.with_sizes(|sizes| (policy.is_snapshot_due(sizes, ends, turn), policy.purge_through(sizes, ends, needed)))
+    node.log.with_sizes(|sizes| {
+        (policy.is_snapshot_due(sizes, ends, turn), policy.purge_through(sizes, ends, needed))
+    })
 }

@@ -59,7 +59,8 @@ where
         let settings = &self.inner.settings;
         let now = TypeConfig::<RT>::now();
         // The response to a dead leader's last append may follow the probe.
-        let is_renewal = |heard| heard > at + settings.heartbeat && now <= heard + settings.election_timeout_max;
+        let is_renewal =
+            |heard| heard > at + settings.heartbeat && now <= heard + settings.election_timeout_max;
         self.inner.log.term() == term && self.inner.leader_contact.last().is_some_and(is_renewal)
     }
 
@@ -67,13 +68,26 @@ where
         let raft = &self.inner.raft;
         let leadership = self.leadership();
         let heartbeat = self.inner.settings.heartbeat;
-        let (leader, term) = leadership.current().filter(|(leader, _)| !leadership.is_me(*leader))?;
+        let (leader, term) =
+            leadership.current().filter(|(leader, _)| !leadership.is_me(*leader))?;
         let link = self.inner.links.get(leader, &leadership.member(leader)?);
         link.refuses_connections(heartbeat).await.then_some(())?;
-        tracing::info!(event = "leader_down", leader, term, "the leader refuses connections: not waiting for its lease");
+        tracing::info!(
+            event = "leader_down",
+            leader,
+            term,
+            "the leader refuses connections: not waiting for its lease"
+        );
         *self.inner.leader_probe.gave_up.lock() = Some((term, TypeConfig::<RT>::now()));
         // A transfer to another node only ends the lease, and only that of this vote.
-        raft.handle_transfer_leader(TransferLeaderRequest::new(vote(term, leader, true), leader, None)).await.ok()?.ok()?;
+        raft.handle_transfer_leader(TransferLeaderRequest::new(
+            vote(term, leader, true),
+            leader,
+            None,
+        ))
+        .await
+        .ok()?
+        .ok()?;
 
         // The voters campaign in turn, so that they do not split the vote. A new leader responds
         // only once it has applied its log, so one that is behind lets the others go first.
@@ -88,7 +102,10 @@ where
             TypeConfig::<RT>::sleep(heartbeat / 2 * u32::try_from(turns).ok()?).await;
         }
         TypeConfig::<RT>::sleep(heartbeat / 4 * (2 * u32::try_from(rank).ok()? + 1)).await;
-        if leadership.current() == Some((leader, term)) && self.may_campaign() && !self.inner.draining.is_local_draining() {
+        if leadership.current() == Some((leader, term))
+            && self.may_campaign()
+            && !self.inner.draining.is_local_draining()
+        {
             raft.trigger().elect(true).await.ok()?;
         }
         Some(())

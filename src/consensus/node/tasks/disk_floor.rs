@@ -51,7 +51,9 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore>(
         if handed_over.as_ref().is_some_and(|tried| tried.term == term) {
             continue;
         }
-        let may_hand_over = handed_over.as_ref().is_none_or(|tried| tried.since.elapsed() > limits::DISK_LOW_TRANSFER_INTERVAL);
+        let may_hand_over = handed_over
+            .as_ref()
+            .is_none_or(|tried| tried.since.elapsed() > limits::DISK_LOW_TRANSFER_INTERVAL);
         // A new leader has not had a response from every voter yet.
         let is_new = since.elapsed() <= heard_within;
         let voters = voters(&raft.metrics().borrow_watched(), &disks, heard_within, is_new);
@@ -78,7 +80,11 @@ fn publish_decision(disks: &LowDiskState, term: u64, refuses: bool, voters: &[Vo
         return;
     }
     let of = |pick: fn(&Voter) -> bool| {
-        let picked: Vec<String> = voters.iter().filter(|voter| pick(voter)).map(|voter| voter.node_id.to_string()).collect();
+        let picked: Vec<String> = voters
+            .iter()
+            .filter(|voter| pick(voter))
+            .map(|voter| voter.node_id.to_string())
+            .collect();
         picked.join(",")
     };
     let low = of(|voter| voter.is_low);
@@ -91,7 +97,12 @@ fn publish_decision(disks: &LowDiskState, term: u64, refuses: bool, voters: &[Vo
             "too few nodes have enough disk space: rejecting new orders"
         ),
         false => {
-            tracing::info!(event = "new_orders_taken", low, silent, "enough nodes have disk space: accepting new orders again")
+            tracing::info!(
+                event = "new_orders_taken",
+                low,
+                silent,
+                "enough nodes have disk space: accepting new orders again"
+            )
         }
     }
 }
@@ -103,7 +114,9 @@ fn voters<RT: AsyncRuntime>(
     is_new: bool,
 ) -> Vec<Voter> {
     let next = metrics.last_log_index.map_or(0, |last| last + 1);
-    let matched = |node_id| metrics.replication.as_ref()?.get(&node_id)?.as_ref().map(|matched| matched.index + 1);
+    let matched = |node_id| {
+        metrics.replication.as_ref()?.get(&node_id)?.as_ref().map(|matched| matched.index + 1)
+    };
     let voter = |node_id: u64| match node_id == metrics.id {
         true => Voter { node_id, is_low: disks.is_local_low(), is_reachable: true, lag: 0 },
         false => Voter {

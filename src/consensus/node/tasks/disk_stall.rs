@@ -50,10 +50,15 @@ pub(crate) async fn run<RT: AsyncRuntime, L: LogStore, S: LedgerStore>(
             applied = Progress::default();
         }
         // `|`, not `||`: both trackers must observe their progress on every pass.
-        let is_stalled = synced.is_stalled(log.appends_synced()) | applied.is_stalled(applied_and_committed(&ledger, &log));
+        let is_stalled = synced.is_stalled(log.appends_synced())
+            | applied.is_stalled(applied_and_committed(&ledger, &log));
         // At most once per term: openraft cannot undo a transfer within the term.
         let term = leader_term.filter(|term| is_stalled && stepped_down_in != Some(*term));
-        let Some((term, to)) = term.zip(most_up_to_date_voter(&raft.metrics().borrow_watched(), |_| true)) else { continue };
+        let Some((term, to)) =
+            term.zip(most_up_to_date_voter(&raft.metrics().borrow_watched(), |_| true))
+        else {
+            continue;
+        };
         tracing::warn!(event = "disk_stalled", term, to, "disk stalled: leader is stepping down");
         metrics.disk_stall_step_downs.add(1);
         stepped_down_in = Some(term);
@@ -70,8 +75,13 @@ pub(crate) fn most_up_to_date_voter<RT: AsyncRuntime>(
     may_lead: impl Fn(u64) -> bool,
 ) -> Option<u64> {
     let replication = metrics.replication.as_ref()?;
-    let others = metrics.membership_config.membership().voter_ids().filter(|voter| *voter != metrics.id && may_lead(*voter));
-    others.max_by_key(|voter| (replication.get(voter).copied().flatten(), last_ack(metrics, *voter)))
+    let others = metrics
+        .membership_config
+        .membership()
+        .voter_ids()
+        .filter(|voter| *voter != metrics.id && may_lead(*voter));
+    others
+        .max_by_key(|voter| (replication.get(voter).copied().flatten(), last_ack(metrics, *voter)))
 }
 
 /// Returns the applied and the committed log index.

@@ -46,12 +46,20 @@ where
             next_round = TypeConfig::<RT>::now() + limits::DIGEST_INTERVAL;
             compare_digests(&node).await;
         }
-        let term = node.leadership().my_term().filter(|term| node.ledger_differs() && handed_over_in != Some(*term));
+        let term = node
+            .leadership()
+            .my_term()
+            .filter(|term| node.ledger_differs() && handed_over_in != Some(*term));
         let to = most_up_to_date_voter(&node.inner.raft.metrics().borrow_watched(), |voter| {
             node.inner.divergence.diverged_at(voter).is_none()
         });
         if let Some((term, to)) = term.zip(to) {
-            tracing::warn!(event = "ledger_hand_over", term, to, "leader's ledger differs from the majority's: stepping down");
+            tracing::warn!(
+                event = "ledger_hand_over",
+                term,
+                to,
+                "leader's ledger differs from the majority's: stepping down"
+            );
             // At most once per term: openraft cannot undo a transfer within the term.
             handed_over_in = Some(term);
             if node.inner.raft.trigger().transfer_leader(to).await.is_err() {
@@ -74,23 +82,34 @@ where
     let me = node.inner.settings.node_id;
     let own = node.inner.ledger.meta();
     let Some(log_index) = own.applied.map(|applied| applied.index) else { return };
-    let membership = node.inner.raft.server_metrics().borrow_watched().membership_config.membership().clone();
+    let membership =
+        node.inner.raft.server_metrics().borrow_watched().membership_config.membership().clone();
     let leads = node.leadership().my_term().is_some();
     let ask = |(node_id, member): (&u64, &Member)| {
         let node_id = *node_id;
-let link = node.inner.links.get(node_id, member);
+        let link = node.inner.links.get(node_id, member);
         async move {
             // A member that lags, is down or runs an older version is skipped in this round.
-            let response =
-                link.digest(DigestRequest { log_index }, node.inner.settings.scaled(limits::DIGEST_TIMEOUT)).await.ok()?;
+            let response = link
+                .digest(
+                    DigestRequest { log_index },
+                    node.inner.settings.scaled(limits::DIGEST_TIMEOUT),
+                )
+                .await
+                .ok()?;
             let digest = <[u8; 32]>::try_from(response.digest.as_ref()).ok()?;
             Some((node_id, StateDigest::from_bytes(digest)))
         }
     };
-    let digests = join_all(membership.nodes().filter(|(node_id, _)| **node_id != me).map(ask)).await;
+    let digests =
+        join_all(membership.nodes().filter(|(node_id, _)| **node_id != me).map(ask)).await;
     let held: BTreeMap<_, _> = digests.into_iter().flatten().chain([(me, own.digest)]).collect();
     // The digests also differ after a fork, when the minority may be the one that is right.
-    let others = if held.values().all(|digest| *digest == own.digest) { BTreeMap::new() } else { inspect_all(node).await };
+    let others = if held.values().all(|digest| *digest == own.digest) {
+        BTreeMap::new()
+    } else {
+        inspect_all(node).await
+    };
     if node.inner.gate.fork().is_some() {
         return;
     }

@@ -27,10 +27,15 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore, T: Target<RT>>(
 ) {
     while !stopped.load(Ordering::Acquire) {
         TypeConfig::<RT>::sleep(limits::EXPIRY_POLL_INTERVAL).await;
-        while proposer.leads() && is_due(&ledger, time.now()).await && expire(&proposer, None).await {}
+        while proposer.leads() && is_due(&ledger, time.now()).await && expire(&proposer, None).await
+        {
+        }
         // A read error stops the ledger, and the next apply reports it.
-        let drills =
-            if proposer.leads() { ledger.drills_with_expired(time.now()).await.unwrap_or_default() } else { Vec::new() };
+        let drills = if proposer.leads() {
+            ledger.drills_with_expired(time.now()).await.unwrap_or_default()
+        } else {
+            Vec::new()
+        };
         for drill in drills {
             while expire(&proposer, Some(drill)).await {}
         }
@@ -38,10 +43,14 @@ pub(crate) async fn run<RT: AsyncRuntime, S: LedgerStore, T: Target<RT>>(
 }
 
 /// Returns whether the limit was reached, so that more orders may be due.
-async fn expire<RT: AsyncRuntime, T: Target<RT>>(proposer: &Arc<Proposer<RT, T>>, drill: Option<DrillId>) -> bool {
+async fn expire<RT: AsyncRuntime, T: Target<RT>>(
+    proposer: &Arc<Proposer<RT, T>>,
+    drill: Option<DrillId>,
+) -> bool {
     let command = Command::ExpireOrders { limit: limits::EXPIRE_ORDERS_MAX }.in_drill(drill);
     // Submit as a peer, so that it is never forwarded: a new leader runs its own expiry.
-    let submitted = proposer.submit(vec![command], limits::EXPIRY_PROPOSE_TIMEOUT, Origin::Peer).await;
+    let submitted =
+        proposer.submit(vec![command], limits::EXPIRY_PROPOSE_TIMEOUT, Origin::Peer).await;
     submitted
         .inspect_err(|error| tracing::debug!(event = "orders_not_expired", %error, "failed to expire orders; will retry"))
         .is_ok_and(|submitted| expired(&submitted.replies) == limits::EXPIRE_ORDERS_MAX)
@@ -56,5 +65,8 @@ async fn is_due<S: LedgerStore>(ledger: &S, now: LedgerTime) -> bool {
 }
 
 fn expired(replies: &[crate::domain::Reply]) -> u32 {
-    replies.iter().map(|reply| if let Outcome::OrdersExpired { count } = reply.outcome { count } else { 0 }).sum()
+    replies
+        .iter()
+        .map(|reply| if let Outcome::OrdersExpired { count } = reply.outcome { count } else { 0 })
+        .sum()
 }

@@ -1,14 +1,21 @@
 //! Tests of the portals' shares of the queue, and of their turns.
 
-use super::{CONFIRMATION, Harness, LONG, ME, Submitting, answer, assert_pending, cancel_order, done, place_order, simulate};
+use super::{
+    CONFIRMATION, Harness, LONG, ME, Submitting, answer, assert_pending, cancel_order, done,
+    place_order, simulate,
+};
 use crate::consensus::api::{RetryReason, SubmitError};
 use crate::domain::{Caller, Command, Credential, Role};
 use crate::limits;
 
-const OVERLOADED: SubmitError = SubmitError::Retry { leader: Some(ME), reason: RetryReason::Overloaded };
+const OVERLOADED: SubmitError =
+    SubmitError::Retry { leader: Some(ME), reason: RetryReason::Overloaded };
 
 fn of(portal: &str, command: Command, count: usize) -> Vec<Command> {
-    vec![command.given_by(Caller::new(Role::Portal, portal, Credential::ApiKey).expect("valid")); count]
+    vec![
+        command.given_by(Caller::new(Role::Portal, portal, Credential::ApiKey).expect("valid"));
+        count
+    ]
 }
 
 /// Returns a leader whose only entry in flight waits to be released, and that entry's request.
@@ -28,7 +35,8 @@ async fn queued(harness: &Harness, commands: Vec<Command>, from_peer: bool) -> S
 
 #[test]
 fn portal_that_fills_the_queue_from_any_node_is_shed_alone() {
-    for (fills_from_peer, from_peer) in [(false, false), (false, true), (true, false), (true, true)] {
+    for (fills_from_peer, from_peer) in [(false, false), (false, true), (true, false), (true, true)]
+    {
         simulate(async move {
             let (harness, mut waiting) = stalled().await;
             let flood = of("noisy", cancel_order(), limits::QUEUE_STAMPING_COMMANDS_MAX);
@@ -38,7 +46,8 @@ fn portal_that_fills_the_queue_from_any_node_is_shed_alone() {
                 assert_eq!(answer(shed).await, Err(OVERLOADED));
                 waiting.push(queued(&harness, of("modest", command, count), from_peer).await);
             }
-            let coalesced = [of("noisy", place_order(), 9), of("modest", place_order(), 1)].concat();
+            let coalesced =
+                [of("noisy", place_order(), 9), of("modest", place_order(), 1)].concat();
             waiting.push(queued(&harness, coalesced, true).await);
             assert_pending(waiting);
         });
@@ -49,11 +58,20 @@ fn portal_that_fills_the_queue_from_any_node_is_shed_alone() {
 fn payments_come_before_every_share_and_keep_their_reserve() {
     simulate(async {
         let (harness, mut waiting) = stalled().await;
-        waiting.push(queued(&harness, vec![CONFIRMATION; limits::QUEUE_NEW_ORDER_COMMANDS_MAX], false).await);
-        assert_eq!(answer(harness.submit_all(of("modest", place_order(), 1), LONG, false)).await, Err(OVERLOADED));
-        let up_to_ceiling = limits::QUEUE_COMMANDS_OVERDRAFT_MAX - limits::QUEUE_NEW_ORDER_COMMANDS_MAX;
+        waiting.push(
+            queued(&harness, vec![CONFIRMATION; limits::QUEUE_NEW_ORDER_COMMANDS_MAX], false).await,
+        );
+        assert_eq!(
+            answer(harness.submit_all(of("modest", place_order(), 1), LONG, false)).await,
+            Err(OVERLOADED)
+        );
+        let up_to_ceiling =
+            limits::QUEUE_COMMANDS_OVERDRAFT_MAX - limits::QUEUE_NEW_ORDER_COMMANDS_MAX;
         waiting.push(queued(&harness, of("noisy", cancel_order(), up_to_ceiling), true).await);
-        assert_eq!(answer(harness.submit_all(of("modest", cancel_order(), 1), LONG, false)).await, Err(OVERLOADED));
+        assert_eq!(
+            answer(harness.submit_all(of("modest", cancel_order(), 1), LONG, false)).await,
+            Err(OVERLOADED)
+        );
         waiting.push(queued(&harness, vec![CONFIRMATION], false).await);
         assert_pending(waiting);
     });

@@ -83,11 +83,14 @@ pub(crate) struct ScriptedTarget {
 
 impl ScriptedTarget {
     async fn attempt(&self, commands: &[Command], forwarded_within: Option<Duration>) -> Attempt {
-        self.batches.send(SentBatch { commands: commands.to_vec(), forwarded_within }).expect("the test listens");
+        self.batches
+            .send(SentBatch { commands: commands.to_vec(), forwarded_within })
+            .expect("the test listens");
         self.release.acquire().await.expect("never closed").forget();
         match self.ends.lock().pop_front() {
             Some(ScriptedOutcome::Done(outcome)) => {
-                let reply = Reply { place: Place { log_index: 1, offset: 0 }, replayed: false, outcome };
+                let reply =
+                    Reply { place: Place { log_index: 1, offset: 0 }, replayed: false, outcome };
                 Attempt::Done { term: 1, replies: vec![reply; commands.len()] }
             }
             Some(ScriptedOutcome::NotDone) => Attempt::NotDone(RetryReason::NoLeader),
@@ -107,12 +110,23 @@ impl Target<SimRuntime> for ScriptedTarget {
         self.hears_a_majority
     }
 
-    async fn propose(&self, _term: u64, commands: Vec<Command>, sent: oneshot::Sender<()>) -> (Attempt, ReturnedCommands) {
+    async fn propose(
+        &self,
+        _term: u64,
+        commands: Vec<Command>,
+        sent: oneshot::Sender<()>,
+    ) -> (Attempt, ReturnedCommands) {
         drop(sent);
         (self.attempt(&commands, None).await, Some(commands))
     }
 
-    async fn forward(&self, _leader: u64, _term: u64, commands: &[Command], within: Duration) -> Attempt {
+    async fn forward(
+        &self,
+        _leader: u64,
+        _term: u64,
+        commands: &[Command],
+        within: Duration,
+    ) -> Attempt {
         self.attempt(commands, Some(within)).await
     }
 }
@@ -129,7 +143,10 @@ pub(crate) struct Harness {
 pub(crate) type Submitting = SimJoinHandle<super::request::SubmitResult>;
 
 impl Harness {
-    pub(crate) fn new(leader: Option<u64>, ends: impl IntoIterator<Item = ScriptedOutcome>) -> Self {
+    pub(crate) fn new(
+        leader: Option<u64>,
+        ends: impl IntoIterator<Item = ScriptedOutcome>,
+    ) -> Self {
         Self::with(1, true, leader, ends)
     }
 
@@ -151,10 +168,17 @@ impl Harness {
         let (batch_sender, batches) = mpsc::unbounded_channel();
         let release = Arc::new(Semaphore::new(0));
         let ends = Mutex::new(ends.into_iter().collect());
-        let target = ScriptedTarget { leadership, ends, batches: batch_sender, release: release.clone(), hears_a_majority };
+        let target = ScriptedTarget {
+            leadership,
+            ends,
+            batches: batch_sender,
+            release: release.clone(),
+            hears_a_majority,
+        };
         let metrics = Arc::<Metrics>::default();
         let reads = Arc::new(Semaphore::new(1));
-        let proposer = Proposer::start(target, metrics.clone(), reads.clone(), entries_in_flight_max);
+        let proposer =
+            Proposer::start(target, metrics.clone(), reads.clone(), entries_in_flight_max);
         Self { proposer, metrics, batches, reads, release, leadership: seen_by_others }
     }
 
@@ -162,7 +186,12 @@ impl Harness {
         self.submit_all(vec![CONFIRMATION], within, false)
     }
 
-    pub(crate) fn submit_all(&self, commands: Vec<Command>, within: Duration, from_peer: bool) -> Submitting {
+    pub(crate) fn submit_all(
+        &self,
+        commands: Vec<Command>,
+        within: Duration,
+        from_peer: bool,
+    ) -> Submitting {
         let proposer = self.proposer.clone();
         let sender = move || if from_peer { Origin::Peer } else { Origin::Unary };
         Config::spawn(async move { proposer.submit(commands, within, sender()).await })
@@ -173,12 +202,18 @@ impl Harness {
         self.submit_on_within(stream, command, LONG).await
     }
 
-    pub(crate) async fn submit_on_within(&self, stream: &StreamOrder, command: Command, within: Duration) -> Submitting {
+    pub(crate) async fn submit_on_within(
+        &self,
+        stream: &StreamOrder,
+        command: Command,
+        within: Duration,
+    ) -> Submitting {
         let proposer = self.proposer.clone();
         let stream = stream.clone();
         let (polled, was_polled) = oneshot::channel();
         let submitting = Config::spawn(async move {
-            let mut submitting = std::pin::pin!(proposer.submit(vec![command], within, Origin::Stream(&stream)));
+            let mut submitting =
+                std::pin::pin!(proposer.submit(vec![command], within, Origin::Stream(&stream)));
             let answer = futures_util::poll!(&mut submitting);
             polled.send(()).expect("the test waits");
             assert!(answer.is_pending(), "{answer:?}");
@@ -189,7 +224,11 @@ impl Harness {
     }
 
     pub(crate) async fn next_commands(&mut self) -> Vec<Command> {
-        Config::timeout(LONG, self.batches.recv()).await.expect("something is proposed").expect("the proposer runs").commands
+        Config::timeout(LONG, self.batches.recv())
+            .await
+            .expect("something is proposed")
+            .expect("the proposer runs")
+            .commands
     }
 
     pub(crate) async fn next_batch_len(&mut self) -> usize {

@@ -3,8 +3,8 @@
 use openraft::type_config::TypeConfigExt;
 
 use super::{
-    CONFIRMATION, Config, Harness, LONG, ME, OTHER, SHORT, ScriptedOutcome, answer, assert_pending, cancel_order, done,
-    place_order, simulate,
+    CONFIRMATION, Config, Harness, LONG, ME, OTHER, SHORT, ScriptedOutcome, answer, assert_pending,
+    cancel_order, done, place_order, simulate,
 };
 use crate::consensus::admission::PriorityClass;
 use crate::consensus::api::{RetryReason, SubmitError};
@@ -16,7 +16,11 @@ fn classes_are_shed_from_lowest_to_highest_priority() {
     simulate(async {
         let mut harness = Harness::new(Some(ME), []);
         let mut waiting = vec![harness.submit(LONG)];
-        assert_eq!(harness.next_batch_len().await, 1, "the only in-flight slot is taken by a stalled entry");
+        assert_eq!(
+            harness.next_batch_len().await,
+            1,
+            "the only in-flight slot is taken by a stalled entry"
+        );
         let one_of = |class| match class {
             PriorityClass::Confirmation => vec![CONFIRMATION],
             PriorityClass::Stamping => vec![cancel_order()],
@@ -30,35 +34,57 @@ fn classes_are_shed_from_lowest_to_highest_priority() {
             queued += fill;
             harness.wait_for_queue_depth(queued as u64).await;
             for class in PriorityClass::ALL.into_iter().filter(|class| *class >= full) {
-                assert_eq!(answer(harness.submit_all(one_of(class), LONG, false)).await, Err(OVERLOADED), "{class:?}");
+                assert_eq!(
+                    answer(harness.submit_all(one_of(class), LONG, false)).await,
+                    Err(OVERLOADED),
+                    "{class:?}"
+                );
                 assert!(harness.metrics.shed.of(class).get() > 0);
             }
             for class in PriorityClass::ALL.into_iter().filter(|class| *class < full) {
-                assert_eq!(harness.metrics.shed.of(class).get(), 0, "{class:?} is admitted while {full:?} is shed");
+                assert_eq!(
+                    harness.metrics.shed.of(class).get(),
+                    0,
+                    "{class:?} is admitted while {full:?} is shed"
+                );
             }
         }
         assert_pending(waiting);
     });
 }
 
-const OVERLOADED: SubmitError = SubmitError::Retry { leader: Some(ME), reason: RetryReason::Overloaded };
+const OVERLOADED: SubmitError =
+    SubmitError::Retry { leader: Some(ME), reason: RetryReason::Overloaded };
 
 #[test]
 fn mixed_or_forwarded_orders_cannot_use_the_capacity_reserved_for_payments() {
     simulate(async {
         let mut harness = Harness::new(Some(ME), []);
         let mut waiting = vec![harness.submit(LONG)];
-        assert_eq!(harness.next_batch_len().await, 1, "the only in-flight slot is taken by a stalled entry");
+        assert_eq!(
+            harness.next_batch_len().await,
+            1,
+            "the only in-flight slot is taken by a stalled entry"
+        );
         let full = limits::QUEUE_NEW_ORDER_COMMANDS_MAX;
         waiting.push(harness.submit_all(vec![CONFIRMATION; full], LONG, false));
         harness.wait_for_queue_depth(full as u64).await;
         let mut mixed = vec![place_order(); 999];
         mixed.push(CONFIRMATION);
         for from_peer in [false, true] {
-            assert_eq!(answer(harness.submit_all(mixed.clone(), LONG, from_peer)).await, Err(OVERLOADED));
-            assert_eq!(answer(harness.submit_all(vec![place_order(); 2], LONG, from_peer)).await, Err(OVERLOADED));
+            assert_eq!(
+                answer(harness.submit_all(mixed.clone(), LONG, from_peer)).await,
+                Err(OVERLOADED)
+            );
+            assert_eq!(
+                answer(harness.submit_all(vec![place_order(); 2], LONG, from_peer)).await,
+                Err(OVERLOADED)
+            );
         }
-        waiting.extend([false, true].map(|from_peer| harness.submit_all(vec![CONFIRMATION; 1_000], LONG, from_peer)));
+        waiting.extend(
+            [false, true]
+                .map(|from_peer| harness.submit_all(vec![CONFIRMATION; 1_000], LONG, from_peer)),
+        );
         harness.wait_for_queue_depth(full as u64 + 2_000).await;
         assert_eq!(harness.metrics.shed.of(PriorityClass::Confirmation).get(), 0);
         assert_pending(waiting);
@@ -106,13 +132,22 @@ fn requests_are_proposed_in_priority_order() {
         let mut waiting = vec![harness.submit(LONG)];
         harness.next_batch_len().await;
         let mut queued = 0;
-        for commands in [vec![place_order(); 998], vec![place_order()], vec![cancel_order()], vec![CONFIRMATION]] {
+        for commands in [
+            vec![place_order(); 998],
+            vec![place_order()],
+            vec![cancel_order()],
+            vec![CONFIRMATION],
+        ] {
             queued += commands.len() as u64;
             waiting.push(harness.submit_all(commands, LONG, false));
             harness.wait_for_queue_depth(queued).await;
         }
         harness.release.add_permits(3);
-        assert_eq!(harness.next_commands().await, [CONFIRMATION, cancel_order(), place_order()], "998 more do not fit");
+        assert_eq!(
+            harness.next_commands().await,
+            [CONFIRMATION, cancel_order(), place_order()],
+            "998 more do not fit"
+        );
         assert_eq!(harness.next_batch_len().await, 998);
         for submitting in waiting {
             assert!(answer(submitting).await.is_ok());
@@ -123,8 +158,12 @@ fn requests_are_proposed_in_priority_order() {
 #[test]
 fn failed_stream_batches_are_retried_in_order() {
     simulate(async {
-        let mut harness =
-            Harness::with(2, true, Some(ME), [ScriptedOutcome::NotDone, ScriptedOutcome::NotDone, done(), done()]);
+        let mut harness = Harness::with(
+            2,
+            true,
+            Some(ME),
+            [ScriptedOutcome::NotDone, ScriptedOutcome::NotDone, done(), done()],
+        );
         let stream = StreamOrder::default();
         let order = harness.submit_on(&stream, place_order()).await;
         assert_eq!(harness.next_commands().await, [place_order()]);
@@ -155,7 +194,11 @@ fn forwarded_stream_batches_stay_in_order_and_block_no_other_request() {
         assert_eq!(harness.next_commands().await, [place_order()]);
         let payment = harness.submit_on(&stream, CONFIRMATION).await;
         let alone = harness.submit_all(vec![cancel_order()], LONG, false);
-        assert_eq!(harness.next_commands().await, [cancel_order()], "the payment waits for its order's answer");
+        assert_eq!(
+            harness.next_commands().await,
+            [cancel_order()],
+            "the payment waits for its order's answer"
+        );
         harness.release.add_permits(3);
         assert_eq!(harness.next_commands().await, [CONFIRMATION]);
         for submitting in [order, payment, alone] {
@@ -174,7 +217,11 @@ fn stream_with_a_batch_in_flight_does_not_block_another_stream() {
         assert_eq!(harness.next_commands().await, [place_order()]);
         waiting.push(harness.submit_on(&portal, place_order()).await);
         waiting.push(harness.submit_on(&gateway, CONFIRMATION).await);
-        assert_eq!(harness.next_commands().await, [CONFIRMATION], "and the portal's next order waits");
+        assert_eq!(
+            harness.next_commands().await,
+            [CONFIRMATION],
+            "and the portal's next order waits"
+        );
         assert_eq!(harness.metrics.queued_commands.get(), 1);
         assert_pending(waiting);
     });
@@ -206,7 +253,12 @@ fn stream_resumes_when_its_blocking_batch_expires() {
         let order = harness.submit_on(&stream, place_order()).await;
         assert!(answer(payment).await.is_err(), "its caller is gone");
         harness.release.add_permits(1);
-        assert_eq!(Config::timeout(LONG / 2, harness.next_commands()).await.expect("nothing else wakes it"), [place_order()]);
+        assert_eq!(
+            Config::timeout(LONG / 2, harness.next_commands())
+                .await
+                .expect("nothing else wakes it"),
+            [place_order()]
+        );
         assert_pending([order]);
     });
 }
@@ -223,7 +275,11 @@ fn forwarded_orders_do_not_block_payments() {
         waiting.push(harness.submit_all(vec![place_order()], LONG, false));
         harness.wait_for_queue_depth(1).await;
         waiting.push(harness.submit(LONG));
-        assert_eq!(harness.next_commands().await, [CONFIRMATION], "sent alone: the leader limits each class separately");
+        assert_eq!(
+            harness.next_commands().await,
+            [CONFIRMATION],
+            "sent alone: the leader limits each class separately"
+        );
         assert_pending(waiting);
     });
 }
@@ -233,13 +289,25 @@ fn batch_shed_by_the_leader_is_rejected_without_a_retry() {
     simulate(async {
         let harness = Harness::new(
             Some(OTHER),
-            [ScriptedOutcome::Overloaded, ScriptedOutcome::Unknown, ScriptedOutcome::Overloaded, done()],
+            [
+                ScriptedOutcome::Overloaded,
+                ScriptedOutcome::Unknown,
+                ScriptedOutcome::Overloaded,
+                done(),
+            ],
         );
         harness.release.add_permits(1);
-        let overloaded = SubmitError::Retry { leader: Some(OTHER), reason: RetryReason::Overloaded };
-        assert_eq!(answer(harness.submit_all(vec![place_order()], LONG, false)).await, Err(overloaded));
+        let overloaded =
+            SubmitError::Retry { leader: Some(OTHER), reason: RetryReason::Overloaded };
+        assert_eq!(
+            answer(harness.submit_all(vec![place_order()], LONG, false)).await,
+            Err(overloaded)
+        );
         assert_eq!(harness.metrics.shed.of(PriorityClass::NewOrder).get(), 1);
         harness.release.add_permits(3);
-        assert!(answer(harness.submit(LONG)).await.is_ok(), "a request that may have taken effect is retried");
+        assert!(
+            answer(harness.submit(LONG)).await.is_ok(),
+            "a request that may have taken effect is retried"
+        );
     });
 }

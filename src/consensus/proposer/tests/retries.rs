@@ -3,7 +3,10 @@
 use openraft::async_runtime::watch::WatchSender as _;
 use openraft::type_config::TypeConfigExt;
 
-use super::{Config, Harness, LONG, ME, OTHER, SHORT, ScriptedOutcome, answer, assert_pending, server_metrics, simulate};
+use super::{
+    Config, Harness, LONG, ME, OTHER, SHORT, ScriptedOutcome, answer, assert_pending,
+    server_metrics, simulate,
+};
 use crate::consensus::admission::PriorityClass;
 use crate::consensus::api::{RetryReason, SubmitError, UnknownReason};
 use crate::domain::{Outcome, Refusal};
@@ -14,7 +17,10 @@ fn concurrent_requests_share_one_entry() {
     simulate(async {
         let mut harness = Harness::new(
             Some(ME),
-            [ScriptedOutcome::Done(Outcome::OrderCancelled), ScriptedOutcome::Done(Outcome::OrderCancelled)],
+            [
+                ScriptedOutcome::Done(Outcome::OrderCancelled),
+                ScriptedOutcome::Done(Outcome::OrderCancelled),
+            ],
         );
         let first = harness.submit(LONG);
         assert_eq!(harness.next_batch_len().await, 1, "a lone request is proposed at once");
@@ -65,16 +71,25 @@ fn transient_refusal_after_an_unknown_attempt_is_unknown() {
             let refused = || ScriptedOutcome::Done(Outcome::Refused(refusal));
             let once = Harness::new(Some(ME), [refused()]);
             once.release.add_permits(1);
-            assert!(answer(once.submit(LONG)).await.is_ok(), "{refusal} is final after a single attempt");
+            assert!(
+                answer(once.submit(LONG)).await.is_ok(),
+                "{refusal} is final after a single attempt"
+            );
             let twice = Harness::new(Some(ME), [ScriptedOutcome::Unknown, refused()]);
             twice.release.add_permits(2);
             let answered = answer(twice.submit(LONG)).await;
-            let unknown = SubmitError::Unknown { leader: Some(ME), reason: UnknownReason::LeaderChanged };
+            let unknown =
+                SubmitError::Unknown { leader: Some(ME), reason: UnknownReason::LeaderChanged };
             assert_eq!(answered.as_ref().err(), may_change.then_some(&unknown), "{refusal}");
             assert_eq!(twice.metrics.batches_repeated.get(), 1);
         }
-        let not_done =
-            Harness::new(Some(ME), [ScriptedOutcome::NotDone, ScriptedOutcome::Done(Outcome::Refused(Refusal::OrderUnknown))]);
+        let not_done = Harness::new(
+            Some(ME),
+            [
+                ScriptedOutcome::NotDone,
+                ScriptedOutcome::Done(Outcome::Refused(Refusal::OrderUnknown)),
+            ],
+        );
         not_done.release.add_permits(2);
         assert!(answer(not_done.submit(LONG)).await.is_ok(), "the first attempt had no effect");
         assert_eq!(not_done.metrics.batches_repeated.get(), 0, "its outcome was known");
@@ -101,7 +116,11 @@ fn stalled_leader_is_reported_as_not_in_time_rather_than_no_leader() {
         let unknown = SubmitError::Unknown { leader: Some(ME), reason: UnknownReason::Deadline };
         assert_eq!(answer(harness.submit(SHORT)).await, Err(unknown), "it is in flight");
         let waits = SubmitError::Retry { leader: Some(ME), reason: RetryReason::NotInTime };
-        assert_eq!(answer(harness.submit(SHORT)).await, Err(waits), "the only in-flight slot is taken");
+        assert_eq!(
+            answer(harness.submit(SHORT)).await,
+            Err(waits),
+            "the only in-flight slot is taken"
+        );
         assert_eq!(harness.metrics.not_in_time.of(PriorityClass::Confirmation).get(), 1);
         harness.leadership.send(server_metrics(None)).expect("the proposer looks");
         let no_leader = SubmitError::Retry { leader: None, reason: RetryReason::NoLeader };
@@ -135,7 +154,11 @@ fn leader_without_quorum_reports_no_leader_and_no_hint() {
                 waiting.push(refuses.submit(LONG));
             }
             refuses.wait_for_queue_depth(1).await;
-            assert_eq!(answer(refuses.submit(SHORT)).await, Err(no_leader.clone()), "leader {leader}");
+            assert_eq!(
+                answer(refuses.submit(SHORT)).await,
+                Err(no_leader.clone()),
+                "leader {leader}"
+            );
             assert_pending(waiting);
         }
     });
@@ -161,7 +184,13 @@ fn forward_timeout_doubles_when_the_leader_gives_up_first() {
     simulate(async {
         let mut harness = Harness::new(Some(OTHER), [ScriptedOutcome::Unknown]);
         let submitting = harness.submit(LONG);
-        let first = harness.batches.recv().await.expect("it is sent").forwarded_within.expect("to the leader");
+        let first = harness
+            .batches
+            .recv()
+            .await
+            .expect("it is sent")
+            .forwarded_within
+            .expect("to the leader");
         // The leader gives up slightly before the follower's timeout.
         Config::sleep(first - limits::CALL_DEADLINE_RESERVE).await;
         harness.release.add_permits(1);

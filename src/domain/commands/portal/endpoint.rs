@@ -5,8 +5,8 @@ use crate::domain::decision::{Change, Decision, Outcome, Refusal};
 use crate::domain::ledger::LedgerView;
 use crate::domain::names::LedgerTime;
 use crate::domain::portal::{
-    DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointChange, EndpointState, EndpointTarget, FeedPosition,
-    PortalName,
+    DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointChange, EndpointState,
+    EndpointTarget, FeedPosition, PortalName,
 };
 
 pub(super) fn change<V: LedgerView>(
@@ -17,10 +17,13 @@ pub(super) fn change<V: LedgerView>(
     change: &EndpointChange,
 ) -> Result<Decision, V::Error> {
     let known = view.endpoint(portal)?;
-    if let Some(known) = known.as_ref().filter(|known| (known.version, known.request) == (version, request)) {
+    if let Some(known) =
+        known.as_ref().filter(|known| (known.version, known.request) == (version, request))
+    {
         return Ok(Decision::replayed(known.changed, Outcome::PortalUpdated));
     }
-    let (in_force, revision) = known.as_ref().map_or((0, 0), |known| (known.version, known.revision));
+    let (in_force, revision) =
+        known.as_ref().map_or((0, 0), |known| (known.version, known.revision));
     if in_force.checked_add(1) != Some(version) {
         return Ok(Decision::refused(step.place, Refusal::EndpointStale));
     }
@@ -29,7 +32,11 @@ pub(super) fn change<V: LedgerView>(
     let endpoint = match (known.filter(Endpoint::exists), change) {
         (Some(known), _) => {
             // Only enabling ends a hold, so that an admin can make other changes first.
-            let state = if known.is_held(view.totals()?.restored_at_index) { EndpointState::Disabled } else { known.state };
+            let state = if known.is_held(view.totals()?.restored_at_index) {
+                EndpointState::Disabled
+            } else {
+                known.state
+            };
             apply(step, Endpoint { version, request, changed, revision, state, ..known }, change)
         }
         (None, EndpointChange::Set { target, secret }) => Endpoint {
@@ -56,10 +63,13 @@ pub(super) fn change<V: LedgerView>(
 fn apply(step: Step, mut endpoint: Endpoint, change: &EndpointChange) -> Endpoint {
     let progress = &mut endpoint.progress;
     match change {
-        EndpointChange::Set { target, .. } => (endpoint.target, progress.problem) = (target.clone(), None),
+        EndpointChange::Set { target, .. } => {
+            (endpoint.target, progress.problem) = (target.clone(), None)
+        }
         EndpointChange::RotateSecret { secret, overlap_ms } => {
             let old = std::mem::replace(&mut endpoint.secret, *secret);
-            endpoint.previous_secret = (*overlap_ms > 0).then(|| (old, LedgerTime(step.now.0.saturating_add(*overlap_ms))));
+            endpoint.previous_secret = (*overlap_ms > 0)
+                .then(|| (old, LedgerTime(step.now.0.saturating_add(*overlap_ms))));
         }
         EndpointChange::SetState(state) => {
             endpoint.state = *state;
@@ -76,7 +86,10 @@ fn apply(step: Step, mut endpoint: Endpoint, change: &EndpointChange) -> Endpoin
             progress.failures.retain(|failure| failure.position < *from);
         }
         EndpointChange::RetryFailures => {
-            progress.failures.iter_mut().for_each(|failure| (failure.retries, failure.retry_at) = (0, Some(step.now)));
+            progress
+                .failures
+                .iter_mut()
+                .for_each(|failure| (failure.retries, failure.retry_at) = (0, Some(step.now)));
         }
         EndpointChange::DiscardFailures => progress.failures.clear(),
     }
@@ -91,12 +104,15 @@ pub(super) fn record<V: LedgerView>(
     revision: u64,
     report: &DeliveryReport,
 ) -> Result<Decision, V::Error> {
-    let is_current = |endpoint: &Endpoint| endpoint.revision == revision && endpoint.state == EndpointState::Active;
+    let is_current = |endpoint: &Endpoint| {
+        endpoint.revision == revision && endpoint.state == EndpointState::Active
+    };
     let Some(mut endpoint) = view.endpoint(portal)?.filter(is_current) else {
         return Ok(Decision::refused(step.place, Refusal::EndpointStale));
     };
     let failures = report.failures.clone().unwrap_or(endpoint.progress.failures);
-    endpoint.progress = DeliveryProgress { cursor: report.cursor, failures, problem: report.problem };
+    endpoint.progress =
+        DeliveryProgress { cursor: report.cursor, failures, problem: report.problem };
     endpoint.revision += 1;
     if report.problem == Some(DeliveryProblem::GONE) {
         endpoint.state = EndpointState::Gone;

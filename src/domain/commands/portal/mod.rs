@@ -8,7 +8,11 @@ use crate::domain::decision::Decision;
 use crate::domain::ledger::LedgerView;
 use crate::domain::portal::PortalCommand;
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, command: &PortalCommand) -> Result<Decision, V::Error> {
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    command: &PortalCommand,
+) -> Result<Decision, V::Error> {
     match command {
         PortalCommand::SetQuota { portal, terms } => quota::set(view, step, *portal, *terms),
         PortalCommand::ChangeEndpoint { portal, version, request, change } => {

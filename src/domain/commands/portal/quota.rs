@@ -45,7 +45,8 @@ pub(in crate::domain::commands) fn charge<V: LedgerView>(
     let own = of_portal.terms();
     let default = view.quota_or_unused(QuotaHolder::Default)?.terms();
     // A limit is the most that may be unpaid, so reaching it is allowed.
-    let account_limit = own.account.or(default.account).filter(|_| !PortalBug::IgnoreAccountQuota.is_active());
+    let account_limit =
+        own.account.or(default.account).filter(|_| !PortalBug::IgnoreAccountQuota.is_active());
     Ok(if account_limit.is_some_and(|limit| of_account.unpaid > limit) {
         Err(Refusal::AccountQuotaExceeded)
     } else if own.portal.or(default.portal).is_some_and(|limit| of_portal.unpaid > limit) {

@@ -35,20 +35,30 @@ pub(super) fn decide<V: LedgerView>(
     }
     let is_reversal = payment.has_reversal(reference);
     let is_refund = view.refund(&payment.name)?.is_some_and(|refund| {
-        let is_part = refund.payout.parts.iter().any(|part| part.settlement.reference == *reference);
+        let is_part =
+            refund.payout.parts.iter().any(|part| part.settlement.reference == *reference);
         refund.settled.is_some() || refund.amount == amount || is_part
     });
     let mut decision = if is_refund && !is_reversal {
         settle(view, step, &payment.name, amount, reference)?
-    } else if let Some(decision) = void_and_settle(view, step, &payment, amount, reference)?.filter(|_| !is_reversal) {
+    } else if let Some(decision) =
+        void_and_settle(view, step, &payment, amount, reference)?.filter(|_| !is_reversal)
+    {
         decision
     } else {
-        reverse_payment::decide(view, step, &payment.name, reference, ReversalKind::Refund, ReversedAmount::Part(amount))?
+        reverse_payment::decide(
+            view,
+            step,
+            &payment.name,
+            reference,
+            ReversalKind::Refund,
+            ReversedAmount::Part(amount),
+        )?
     };
     // Once refunds are released, this is a settlement by hand like any other.
-    let due = view
-        .refund(&payment.name)?
-        .filter(|it| it.settled.is_none() && recovery.open.is_none() && !decision.changes.is_empty());
+    let due = view.refund(&payment.name)?.filter(|it| {
+        it.settled.is_none() && recovery.open.is_none() && !decision.changes.is_empty()
+    });
     if let Some(refusal) = due.and_then(|refund| other_payer(&refund, caller)) {
         return Ok(Decision::refused(step.place, refusal));
     }
@@ -66,10 +76,11 @@ fn void_and_settle<V: LedgerView>(
     amount: Rupiah,
     reference: &SettlementReference,
 ) -> Result<Option<Decision>, V::Error> {
-    let order = view.order(payment.order)?.filter(|order| order.is_issued() && order.stamped() == 0);
-    let Some((issue, order)) =
-        order.and_then(|order| Some((order.issue().filter(|it| it.place == payment.recorded)?.clone(), order)))
-    else {
+    let order =
+        view.order(payment.order)?.filter(|order| order.is_issued() && order.stamped() == 0);
+    let Some((issue, order)) = order.and_then(|order| {
+        Some((order.issue().filter(|it| it.place == payment.recorded)?.clone(), order))
+    }) else {
         return Ok(None);
     };
     let policy = policy_in_force(view, &view.totals()?)?;

@@ -25,7 +25,9 @@ pub(super) fn decide<V: LedgerView>(
         RecoveryCommand::Resume => phases::resume(view, step),
         RecoveryCommand::Finish => phases::finish(view, step),
         RecoveryCommand::RestoreSale(sale) => restore_sale::decide(view, step, sale),
-        RecoveryCommand::RestoreStamping(stamping) => restore_stamping::decide(view, step, *stamping),
+        RecoveryCommand::RestoreStamping(stamping) => {
+            restore_stamping::decide(view, step, *stamping)
+        }
         RecoveryCommand::RestoreSeal(sealed) => restore_stamping::restore_seal(view, step, *sealed),
         RecoveryCommand::ReapplyPayment { payment } => restore_sale::reapply(view, step, payment),
         RecoveryCommand::RecordLostPayout { payment, amount, reference } => {
@@ -37,7 +39,10 @@ pub(super) fn decide<V: LedgerView>(
 
 /// Refuses a command that a rehearsal or a hold does not admit. It refuses repeats too, because
 /// their replies have genuine codes.
-pub(super) fn refusal<V: LedgerView>(view: &V, command: &Command) -> Result<Option<Refusal>, V::Error> {
+pub(super) fn refusal<V: LedgerView>(
+    view: &V,
+    command: &Command,
+) -> Result<Option<Refusal>, V::Error> {
     let is_traffic = match command {
         Command::PlaceOrder { .. }
         | Command::RecordPayment { .. }
@@ -51,7 +56,10 @@ pub(super) fn refusal<V: LedgerView>(view: &V, command: &Command) -> Result<Opti
         | Command::Document(_) => true,
         Command::SettleRefund { .. } => false,
         Command::Refund(command) => match **command {
-            RefundCommand::Of(_, RefundStep::OpenDispute { .. } | RefundStep::FailTransfer { .. }) => true,
+            RefundCommand::Of(
+                _,
+                RefundStep::OpenDispute { .. } | RefundStep::FailTransfer { .. },
+            ) => true,
             RefundCommand::Of(..) => false,
             RefundCommand::SetPolicy(_) => return Ok(None),
         },
@@ -61,7 +69,10 @@ pub(super) fn refusal<V: LedgerView>(view: &V, command: &Command) -> Result<Opti
             | RecoveryCommand::RestoreStamping(_)
             | RecoveryCommand::RestoreSeal(_)
             | RecoveryCommand::RecordLostPayout { .. } => false,
-            RecoveryCommand::Begin(_) | RecoveryCommand::Resume | RecoveryCommand::Finish | RecoveryCommand::SetLeases(_) => {
+            RecoveryCommand::Begin(_)
+            | RecoveryCommand::Resume
+            | RecoveryCommand::Finish
+            | RecoveryCommand::SetLeases(_) => {
                 return Ok(None);
             }
         },

@@ -7,13 +7,19 @@ use crate::domain::ledger::LedgerView;
 use crate::domain::names::Rupiah;
 use crate::domain::recovery::{OpenRecovery, RecoveryTerms, SerialLeases};
 
-pub(super) fn begin<V: LedgerView>(view: &V, step: Step, terms: RecoveryTerms) -> Result<Decision, V::Error> {
+pub(super) fn begin<V: LedgerView>(
+    view: &V,
+    step: Step,
+    terms: RecoveryTerms,
+) -> Result<Decision, V::Error> {
     let mut totals = view.totals()?;
     let series = view.series_list()?;
     // A replacement may have doubled a stamp of an earlier lost history, so it stays in the count.
     let used = totals.stampings.saturating_sub(totals.recovery.counts.surplus_stamps);
-    let stamps = totals.serials_issued.saturating_sub(used) + series.iter().map(|it| it.recovery.replacements).sum::<u64>();
-    let face_value = series.iter().map(|series| series.face_value.as_idr()).max().unwrap_or_default();
+    let stamps = totals.serials_issued.saturating_sub(used)
+        + series.iter().map(|it| it.recovery.replacements).sum::<u64>();
+    let face_value =
+        series.iter().map(|series| series.face_value.as_idr()).max().unwrap_or_default();
     let value = Rupiah::from_idr(stamps.saturating_mul(face_value)).min(totals.issued_value());
 
     let needs_new_key = terms.needs_new_key || awaits_new_key(&totals);
@@ -21,9 +27,16 @@ pub(super) fn begin<V: LedgerView>(view: &V, step: Step, terms: RecoveryTerms) -
     recovery.counts.unconfirmed_stamps = stamps;
     recovery.counts.unconfirmed_value = value;
     recovery.began_at_index = step.place.log_index;
-    recovery.terms = RecoveryTerms { is_rehearsal: terms.is_rehearsal || recovery.terms.is_rehearsal, needs_new_key, ..terms };
-    recovery.open.get_or_insert(OpenRecovery { since_index: step.place.log_index, since: step.now });
-    recovery.leases = SerialLeases { revision: recovery.leases.revision + 1, target: None, record: 0 };
+    recovery.terms = RecoveryTerms {
+        is_rehearsal: terms.is_rehearsal || recovery.terms.is_rehearsal,
+        needs_new_key,
+        ..terms
+    };
+    recovery
+        .open
+        .get_or_insert(OpenRecovery { since_index: step.place.log_index, since: step.now });
+    recovery.leases =
+        SerialLeases { revision: recovery.leases.revision + 1, target: None, record: 0 };
     let changes = set_leases::without_ceilings(series).chain([Change::Totals(totals)]);
     Ok(Decision::done(step.place, done(), changes.collect()))
 }
@@ -50,8 +63,11 @@ pub(super) fn finish<V: LedgerView>(view: &V, step: Step) -> Result<Decision, V:
     if recovery.terms.holds_traffic {
         return Ok(Decision::refused(step.place, Refusal::TrafficHeld));
     }
-    let Some(open) = recovery.open.take() else { return Ok(Decision::replayed(step.place, done())) };
+    let Some(open) = recovery.open.take() else {
+        return Ok(Decision::replayed(step.place, done()));
+    };
     recovery.finished_at = step.now;
-    recovery.void_delay_ms = recovery.void_delay_ms.saturating_add(step.now.0.saturating_sub(open.since.0));
+    recovery.void_delay_ms =
+        recovery.void_delay_ms.saturating_add(step.now.0.saturating_sub(open.since.0));
     Ok(Decision::done(step.place, done(), vec![Change::Totals(totals)]))
 }

@@ -19,21 +19,35 @@ use crate::domain::series::{SerialRange, Series};
 /// The reason of the correction with which a refund becomes stamps. It is stored.
 const REASON: &str = "its order was lost in a restore";
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, sale: &LostSale) -> Result<Decision, V::Error> {
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    sale: &LostSale,
+) -> Result<Decision, V::Error> {
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
-    let Some(series) = view.series(sale.serials.series)? else { return refused(Refusal::SeriesUnknown) };
+    let Some(series) = view.series(sale.serials.series)? else {
+        return refused(Refusal::SeriesUnknown);
+    };
     let known = view.order(sale.order)?;
     let is_known = known.is_some();
-    let Some(order) = known.or_else(|| Some(expired_order(step, sale, sale.account.clone()?, &series))) else {
+    let Some(order) =
+        known.or_else(|| Some(expired_order(step, sale, sale.account.clone()?, &series)))
+    else {
         return refused(Refusal::OrderUnknown);
     };
     if sale.account.as_ref().is_some_and(|account| *account != order.account) {
         return refused(Refusal::ReceiptConflict);
     }
-    let report = Report { name: &sale.payment, order: sale.order, amount: sale.amount, details: &sale.details };
+    let report = Report {
+        name: &sale.payment,
+        order: sale.order,
+        amount: sale.amount,
+        details: &sale.details,
+    };
     let found = record_payment::find_recorded(view, step, &report)?;
-    let is_its_issue =
-        |issue: &&Issue| order.serials() == Some(sale.serials) || issue.paid_by == sale.payment || found.is_some();
+    let is_its_issue = |issue: &&Issue| {
+        order.serials() == Some(sale.serials) || issue.paid_by == sale.payment || found.is_some()
+    };
     if let Some(issue) = order.issue().filter(is_its_issue) {
         return Ok(Decision::replayed(issue.place, done()));
     }
@@ -41,15 +55,23 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, sale: &LostSale) -> Re
     let claim = claim(view, &series, sale.serials, sale.order)?;
     let is_priced = sale.amount.minus(sale.details.fee) == price;
     let is_of_other_order = found.as_ref().is_some_and(|payment| payment.order != sale.order);
-    if !view.totals()?.recovery.has_begun() || !is_priced || is_of_other_order || claim == Claim::Other {
+    if !view.totals()?.recovery.has_begun()
+        || !is_priced
+        || is_of_other_order
+        || claim == Claim::Other
+    {
         return refused(Refusal::ReceiptConflict);
     }
 
-    let is_same_order = (order.series, order.quantity) == (sale.serials.series, sale.serials.quantity);
-    let is_payable = matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired { .. });
-    let serials = Some(sale.serials).filter(|_| is_same_order && is_payable && claim == Claim::None);
+    let is_same_order =
+        (order.series, order.quantity) == (sale.serials.series, sale.serials.quantity);
+    let is_payable =
+        matches!(order.state, OrderState::AwaitingPayment | OrderState::Expired { .. });
+    let serials =
+        Some(sale.serials).filter(|_| is_same_order && is_payable && claim == Claim::None);
     let mut draft = Draft::new(view);
-    let mut effects = SaleEffects { order: order.id, placed: None, corrected: None, recorded: None };
+    let mut effects =
+        SaleEffects { order: order.id, placed: None, corrected: None, recorded: None };
     if !is_known {
         let mut totals = view.totals()?;
         totals.count_order(None, &order);
@@ -58,8 +80,17 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, sale: &LostSale) -> Re
     }
     let recorded = match found {
         None => record(&mut draft, step, &report, serials, &mut effects)?,
-        Some(payment) if is_payable && is_waiting(view, &payment)? && pays(&payment, sale, price) => {
-            let recorded = record_again(&mut draft, step, &payment, payment.amount.minus(price), serials, &mut effects)?;
+        Some(payment)
+            if is_payable && is_waiting(view, &payment)? && pays(&payment, sale, price) =>
+        {
+            let recorded = record_again(
+                &mut draft,
+                step,
+                &payment,
+                payment.amount.minus(price),
+                serials,
+                &mut effects,
+            )?;
             // Only an order on other terms can stay unissued. Its refund is then left as it is.
             if recorded.is_ok() && !is_issue(&effects) {
                 return Ok(Decision::replayed(payment.recorded, done()));
@@ -85,15 +116,27 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, sale: &LostSale) -> Re
 }
 
 /// Refused unless it issues the order, so the payment is never left with another reason.
-pub(super) fn reapply<V: LedgerView>(view: &V, step: Step, name: &PaymentName) -> Result<Decision, V::Error> {
+pub(super) fn reapply<V: LedgerView>(
+    view: &V,
+    step: Step,
+    name: &PaymentName,
+) -> Result<Decision, V::Error> {
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
-    let Some(payment) = find_payment(view, step, name)? else { return refused(Refusal::PaymentUnknown) };
-    let is_early = view.totals()?.recovery.open.is_some_and(|open| payment.recorded.log_index > open.since_index);
-    if !is_early || payment.outcome != PaymentOutcome::OrderUnknown || !is_waiting(view, &payment)? {
+    let Some(payment) = find_payment(view, step, name)? else {
+        return refused(Refusal::PaymentUnknown);
+    };
+    let is_early = view
+        .totals()?
+        .recovery
+        .open
+        .is_some_and(|open| payment.recorded.log_index > open.since_index);
+    if !is_early || payment.outcome != PaymentOutcome::OrderUnknown || !is_waiting(view, &payment)?
+    {
         return refused(Refusal::RefundUnknown);
     }
     let mut draft = Draft::new(view);
-    let mut effects = SaleEffects { order: payment.order, placed: None, corrected: None, recorded: None };
+    let mut effects =
+        SaleEffects { order: payment.order, placed: None, corrected: None, recorded: None };
     // A notification may list a fee that the seller bears. Only the order shows that.
     let is_price = view.order(payment.order)?.is_some_and(|order| order.amount == payment.amount);
     let fee = if is_price { Rupiah::ZERO } else { payment.fee };
@@ -135,11 +178,19 @@ pub(super) enum Claim {
     Other,
 }
 
-pub(super) fn claim<V: LedgerView>(view: &V, series: &Series, serials: SerialRange, order: OrderId) -> Result<Claim, V::Error> {
+pub(super) fn claim<V: LedgerView>(
+    view: &V,
+    series: &Series,
+    serials: SerialRange,
+    order: OrderId,
+) -> Result<Claim, V::Error> {
     let mut claim = Claim::None;
     for number in serials.numbers() {
-        let is_unissued = series.is_skipped(number) || (series.next_number()..series.end_number()).contains(&number);
-        let Some(number) = StampNumber::new(number).ok().filter(|_| is_unissued) else { return Ok(Claim::Other) };
+        let is_unissued = series.is_skipped(number)
+            || (series.next_number()..series.end_number()).contains(&number);
+        let Some(number) = StampNumber::new(number).ok().filter(|_| is_unissued) else {
+            return Ok(Claim::Other);
+        };
         match view.holder(series.code, number)? {
             Some(holder) if holder != order => return Ok(Claim::Other),
             Some(_) => claim = Claim::Own,
@@ -153,14 +204,17 @@ pub(super) fn claim<V: LedgerView>(view: &V, series: &Series, serials: SerialRan
 fn is_waiting<V: LedgerView>(view: &V, payment: &Payment) -> Result<bool, V::Error> {
     let is_unapplied = !matches!(payment.outcome, PaymentOutcome::Applied(_));
     let is_untouched = payment.reversals.is_empty() && payment.undone_reversals().next().is_none();
-    let is_here = |it: Refund| it.settled.is_none() && it.payout.open_attempt().is_none() && it.payout.claim.is_none();
+    let is_here = |it: Refund| {
+        it.settled.is_none() && it.payout.open_attempt().is_none() && it.payout.claim.is_none()
+    };
     Ok(is_unapplied && is_untouched && view.refund(&payment.name)?.is_some_and(is_here))
 }
 
 /// Whether the recorded amount is that of the sale. A statement may have given it without its fee,
 /// or without naming the fee.
 fn pays(payment: &Payment, sale: &LostSale, price: Rupiah) -> bool {
-    payment.amount == sale.amount || [payment.amount, payment.amount.minus(payment.fee)].contains(&price)
+    payment.amount == sale.amount
+        || [payment.amount, payment.amount.minus(payment.fee)].contains(&price)
 }
 
 const fn is_issue(effects: &SaleEffects) -> bool {
@@ -177,7 +231,8 @@ fn record<V: LedgerView>(
     let decision = record_payment::record_new(&draft.view, step, report, serials)?;
     Ok(match draft.take(decision)? {
         Outcome::PaymentRecorded(outcome) => {
-            effects.recorded = Some((report.name.clone(), report.amount, report.details.fee, outcome));
+            effects.recorded =
+                Some((report.name.clone(), report.amount, report.details.fee, outcome));
             Ok(())
         }
         other => Err(refusal_of(&other)),
@@ -194,17 +249,27 @@ fn record_again<V: LedgerView>(
     effects: &mut SaleEffects,
 ) -> Result<Result<(), Refusal>, V::Error> {
     let reason = CorrectionReason::new(REASON).expect("one short line");
-    let decision = correct_entry::decide(&draft.view, step, &payment.name, payment.recorded, &reason)?;
+    let decision =
+        correct_entry::decide(&draft.view, step, &payment.name, payment.recorded, &reason)?;
     let correction = match draft.take(decision)? {
         Outcome::EntryCorrected(correction) => *correction,
         other => return Ok(Err(refusal_of(&other))),
     };
     effects.corrected = Some(correction);
     let details = PaymentDetails { fee, ..payment.details() };
-    let report = Report { name: &payment.name, order: payment.order, amount: payment.amount, details: &details };
+    let report = Report {
+        name: &payment.name,
+        order: payment.order,
+        amount: payment.amount,
+        details: &details,
+    };
     record(draft, step, &report, serials, effects)
 }
 
 fn refusal_of(outcome: &Outcome) -> Refusal {
-    if let Outcome::Refused(refusal) = outcome { *refusal } else { unreachable!("a step has its own outcome, or is refused") }
+    if let Outcome::Refused(refusal) = outcome {
+        *refusal
+    } else {
+        unreachable!("a step has its own outcome, or is refused")
+    }
 }

@@ -19,16 +19,25 @@ use crate::domain::stamping::{Origin, SealedFile, Stamping, StampingRecovery};
 use crate::limits;
 use crate::planted::RestoreBug;
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, lost: LostStamping) -> Result<Decision, V::Error> {
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    lost: LostStamping,
+) -> Result<Decision, V::Error> {
     let refused = |refusal| Ok(Decision::refused(step.place, refusal));
-    let Some(mut series) = view.series(lost.series)? else { return refused(Refusal::SeriesUnknown) };
+    let Some(mut series) = view.series(lost.series)? else {
+        return refused(Refusal::SeriesUnknown);
+    };
     let Some(mut order) = view.order(lost.order)? else { return refused(Refusal::OrderUnknown) };
     let earlier = view.stamping(lost.order, stamping_key(lost.document, lost.reference))?;
-    if let Some(earlier) = earlier.filter(|earlier| earlier.serials().any(|serial| serial == (lost.series, lost.number))) {
+    if let Some(earlier) = earlier
+        .filter(|earlier| earlier.serials().any(|serial| serial == (lost.series, lost.number)))
+    {
         return Ok(Decision::replayed(earlier.place, done()));
     }
     let mut totals = view.totals()?;
-    let is_unconfirmed = totals.recovery.is_unconfirmed(&order, &series_of_order(view, order.series)?);
+    let is_unconfirmed =
+        totals.recovery.is_unconfirmed(&order, &series_of_order(view, order.series)?);
     let is_free = if order.holds(lost.series, lost.number) {
         // Any other order uses its own serials, and so could use this one again.
         is_unconfirmed && view.document(lost.series, lost.number)?.is_none()
@@ -57,7 +66,16 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, lost: LostStamping) ->
         totals.stampings += 1;
         let LostStamping { order, document, series, number, at, reference } = lost;
         let recovery = StampingRecovery { origin, ..StampingRecovery::default() };
-        Stamping { order, document, series, number, place: step.place, at: at.min(step.now), recovery, reference }
+        Stamping {
+            order,
+            document,
+            series,
+            number,
+            place: step.place,
+            at: at.min(step.now),
+            recovery,
+            reference,
+        }
     };
     if series.seal_if_reached(lost.number.get()) {
         changes.push(Change::Series(series));
@@ -72,11 +90,19 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, lost: LostStamping) ->
     Ok(Decision::done(step.place, done(), changes))
 }
 
-pub(super) fn restore_seal<V: LedgerView>(view: &V, step: Step, sealed: SealedFile) -> Result<Decision, V::Error> {
+pub(super) fn restore_seal<V: LedgerView>(
+    view: &V,
+    step: Step,
+    sealed: SealedFile,
+) -> Result<Decision, V::Error> {
     let decision = record_seal::decide(view, step, sealed, limits::SEALS_RESTORED_MAX)?;
     // A ledger that was never restored cannot lack a genuine seal.
     let is_put_back = !decision.changes.is_empty() && view.totals()?.recovery.has_begun();
-    Ok(if decision.reply.replayed || is_put_back { decision } else { Decision::refused(step.place, Refusal::ReceiptConflict) })
+    Ok(if decision.reply.replayed || is_put_back {
+        decision
+    } else {
+        Decision::refused(step.place, Refusal::ReceiptConflict)
+    })
 }
 
 fn use_stamp(order: &mut Order, counts: &mut RecoveryCounts) -> Origin {

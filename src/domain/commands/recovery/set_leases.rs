@@ -6,7 +6,11 @@ use crate::domain::ledger::LedgerView;
 use crate::domain::recovery::{LeaseChange, SerialLeases};
 use crate::domain::series::Series;
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, change: &LeaseChange) -> Result<Decision, V::Error> {
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    change: &LeaseChange,
+) -> Result<Decision, V::Error> {
     let mut totals = view.totals()?;
     if change.revision != totals.recovery.leases.revision {
         return Ok(Decision::refused(step.place, Refusal::LeaseStale));
@@ -22,8 +26,11 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, change: &LeaseChange) 
             changes.push(Change::Series(series));
         }
     }
-    totals.recovery.leases =
-        SerialLeases { revision: change.revision + 1, target: change.target.clone(), record: change.record };
+    totals.recovery.leases = SerialLeases {
+        revision: change.revision + 1,
+        target: change.target.clone(),
+        record: change.record,
+    };
     changes.push(Change::Totals(totals));
     Ok(Decision::done(step.place, done(), changes))
 }

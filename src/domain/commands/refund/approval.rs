@@ -21,12 +21,22 @@ pub(super) fn decide<V: LedgerView>(
     payment: &PaymentName,
     entry: &ManualEntry,
 ) -> Result<Decision, V::Error> {
-    let Some(by) = caller.copied() else { return Ok(Decision::refused(step.place, Refusal::CallerUnknown)) };
-    let is_same = |known: &Approval| known.entry == *entry && known.by.name() == by.name() && known.is_valid_at(step.now);
+    let Some(by) = caller.copied() else {
+        return Ok(Decision::refused(step.place, Refusal::CallerUnknown));
+    };
+    let is_same = |known: &Approval| {
+        known.entry == *entry && known.by.name() == by.name() && known.is_valid_at(step.now)
+    };
     if let Some(known) = view.approval(payment)?.filter(is_same) {
         return Ok(Decision::replayed(known.place, done()));
     }
-    let approval = Approval { payment: payment.clone(), entry: entry.clone(), by, place: step.place, at: step.now };
+    let approval = Approval {
+        payment: payment.clone(),
+        entry: entry.clone(),
+        by,
+        place: step.place,
+        at: step.now,
+    };
     Ok(Decision::done(step.place, done(), vec![Change::Approval(Box::new(approval))]))
 }
 
@@ -42,14 +52,22 @@ pub(in crate::domain::commands) fn require<V: LedgerView>(
         return Ok(decision);
     }
     let Some((payment, entry)) = command.manual_entry() else { return Ok(decision) };
-    let Some(threshold) = view.totals()?.payouts.policy.second_clerk_above else { return Ok(decision) };
+    let Some(threshold) = view.totals()?.payouts.policy.second_clerk_above else {
+        return Ok(decision);
+    };
     // The threshold itself needs no approval.
     if amount_of(view, step, payment, &entry, &decision.reply.outcome)? <= threshold {
         return Ok(decision);
     }
-    let approves = |it: Approval| it.entry == entry && it.by.name() != caller.name() && it.is_valid_at(step.now);
+    let approves = |it: Approval| {
+        it.entry == entry && it.by.name() != caller.name() && it.is_valid_at(step.now)
+    };
     let is_approved = view.approval(payment)?.is_some_and(approves);
-    Ok(if is_approved { decision } else { Decision::refused(step.place, Refusal::ApprovalRequired) })
+    Ok(if is_approved {
+        decision
+    } else {
+        Decision::refused(step.place, Refusal::ApprovalRequired)
+    })
 }
 
 fn amount_of<V: LedgerView>(
@@ -63,8 +81,12 @@ fn amount_of<V: LedgerView>(
     let of_payment = |amount: fn(&Payment) -> Rupiah| payment.as_ref().map_or(Rupiah::ZERO, amount);
     // Sums count, or a large entry could be made in parts, or a small one again and again.
     Ok(match (entry, outcome) {
-        (_, Outcome::PaymentReversed(reversed)) => of_payment(Payment::reversed).plus(reversed.reversal.amount),
-        (ManualEntry::Payment { amount, .. } | ManualEntry::Settlement { amount, .. }, _) => *amount,
+        (_, Outcome::PaymentReversed(reversed)) => {
+            of_payment(Payment::reversed).plus(reversed.reversal.amount)
+        }
+        (ManualEntry::Payment { amount, .. } | ManualEntry::Settlement { amount, .. }, _) => {
+            *amount
+        }
         (_, Outcome::EntryCorrected(correction)) => correction.amount,
         (ManualEntry::FailedTransfer { .. }, Outcome::Refund(outcome)) => match &**outcome {
             RefundOutcome::TransferFailed(failed) if failed.failure.amount > Rupiah::ZERO => {
@@ -75,7 +97,8 @@ fn amount_of<V: LedgerView>(
             _ => of_payment(|payment| payment.amount),
         },
         _ => {
-            let refund = payment.as_ref().map(|payment| view.refund(&payment.name)).transpose()?.flatten();
+            let refund =
+                payment.as_ref().map(|payment| view.refund(&payment.name)).transpose()?.flatten();
             refund.map_or(Rupiah::ZERO, |refund| refund.amount)
         }
     })

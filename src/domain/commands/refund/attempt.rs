@@ -25,7 +25,9 @@ impl Owed {
             Some(Remedy::Destination) => obstacle.remedy() == Remedy::Retry,
             _ => false,
         };
-        let is_current = self.refund.settled.is_none() && payout.open_attempt().is_none() && payout.attempts() == attempts;
+        let is_current = self.refund.settled.is_none()
+            && payout.open_attempt().is_none()
+            && payout.attempts() == attempts;
         if !is_current || is_taken_back || !obstacle.is_stored() {
             return Err(Refusal::AttemptStale);
         }
@@ -33,13 +35,19 @@ impl Owed {
         Ok(self.commit())
     }
 
-    pub(super) fn start(mut self, number: u32, channel: Channel, amount: Rupiah) -> Result<Decision, Refusal> {
+    pub(super) fn start(
+        mut self,
+        number: u32,
+        channel: Channel,
+        amount: Rupiah,
+    ) -> Result<Decision, Refusal> {
         if let Some(known) = &self.refund.payout.attempt
             && (known.number, known.channel, known.amount) == (number, channel, amount)
         {
             return Ok(Self::replayed(known.started));
         }
-        let is_next_link = channel == Channel::Refund || channel == Channel::Link(self.refund.payout.links.saturating_add(1));
+        let is_next_link = channel == Channel::Refund
+            || channel == Channel::Link(self.refund.payout.links.saturating_add(1));
         if !self.is_new(number) || !is_next_link || self.refund.amount != amount {
             return Err(Refusal::AttemptStale);
         }
@@ -61,7 +69,9 @@ impl Owed {
     pub(super) fn resend(mut self, number: u32, sends: u32) -> Result<Decision, Refusal> {
         let attempt = self.open_attempt(number)?;
         // Once the gateway has accepted a request, another could only pay twice.
-        let is_current = attempt.sends == sends && attempt.reference.is_none() && attempt.amount == self.refund.amount;
+        let is_current = attempt.sends == sends
+            && attempt.reference.is_none()
+            && attempt.amount == self.refund.amount;
         if !is_current || self.refund.settled.is_some() {
             return Err(Refusal::AttemptStale);
         }
@@ -77,7 +87,8 @@ impl Owed {
             }
             self.totals.payouts.spend(attempt.amount, self.step.now);
         }
-        self.refund.payout.attempt = Some(Attempt { sends: sends.saturating_add(1), sent_at: self.step.now, ..attempt });
+        self.refund.payout.attempt =
+            Some(Attempt { sends: sends.saturating_add(1), sent_at: self.step.now, ..attempt });
         Ok(self.commit())
     }
 
@@ -92,10 +103,13 @@ impl Owed {
             return Err(Refusal::TransferFailed);
         }
         // The gateway may turn out to be paying an attempt that was given up.
-        let is_given_up =
-            |it: &Attempt| it.number == number && matches!(it.state, AttemptState::Failed | AttemptState::Abandoned);
+        let is_given_up = |it: &Attempt| {
+            it.number == number
+                && matches!(it.state, AttemptState::Failed | AttemptState::Abandoned)
+        };
         if self.is_new(number)
-            || (self.refund.settled.is_none() && self.refund.payout.attempt.as_ref().is_some_and(is_given_up))
+            || (self.refund.settled.is_none()
+                && self.refund.payout.attempt.as_ref().is_some_and(is_given_up))
         {
             self.open(number, channel, amount, Some(reference.clone()));
             return Ok(self.commit());
@@ -104,7 +118,8 @@ impl Owed {
         match &attempt.reference {
             Some(known) if known == reference => Ok(Self::replayed(self.step.place)),
             None if attempt.channel == channel => {
-                self.refund.payout.attempt = Some(Attempt { reference: Some(reference.clone()), ..attempt });
+                self.refund.payout.attempt =
+                    Some(Attempt { reference: Some(reference.clone()), ..attempt });
                 Ok(self.commit())
             }
             _ => Err(Refusal::AttemptStale),
@@ -118,12 +133,19 @@ impl Owed {
         obstacle: Obstacle,
         reference: Option<&SettlementReference>,
     ) -> Result<Decision, Refusal> {
-        if self.refund.payout.attempt.as_ref().is_some_and(|it| (it.number, it.state) == (number, AttemptState::Failed)) {
+        if self
+            .refund
+            .payout
+            .attempt
+            .as_ref()
+            .is_some_and(|it| (it.number, it.state) == (number, AttemptState::Failed))
+        {
             return Ok(Self::replayed(self.step.place));
         }
         let attempt = self.open_attempt(number)?;
         // The proposer must have seen the transfer that the gateway accepted.
-        let is_current = attempt.sends == sends && attempt.reference.as_ref().is_none_or(|known| Some(known) == reference);
+        let is_current = attempt.sends == sends
+            && attempt.reference.as_ref().is_none_or(|known| Some(known) == reference);
         if !is_current || !obstacle.is_stored() {
             return Err(Refusal::AttemptStale);
         }
@@ -132,12 +154,19 @@ impl Owed {
         self.refund.payout.fail_attempt(obstacle);
 
         let payment = &self.payment;
-        let unknown = reference.filter(|it| payment.failure(it).is_none() && !payment.has_reversal(it));
-        let remembered = unknown.filter(|_| payment.failures.len() < limits::UNRECORDED_FAILURES_MAX).map(|reference| {
-            let mut payment = payment.clone();
-            payment.failures.push(FailedTransfer::unrecorded(reference.clone(), self.step.place, self.step.now));
-            Change::Payment(payment)
-        });
+        let unknown =
+            reference.filter(|it| payment.failure(it).is_none() && !payment.has_reversal(it));
+        let remembered = unknown
+            .filter(|_| payment.failures.len() < limits::UNRECORDED_FAILURES_MAX)
+            .map(|reference| {
+                let mut payment = payment.clone();
+                payment.failures.push(FailedTransfer::unrecorded(
+                    reference.clone(),
+                    self.step.place,
+                    self.step.now,
+                ));
+                Change::Payment(payment)
+            });
         let mut decision = self.commit();
         decision.changes.splice(0..0, remembered);
         Ok(decision)
@@ -147,11 +176,18 @@ impl Owed {
     /// history may have used them.
     fn is_new(&self, number: u32) -> bool {
         let payout = &self.refund.payout;
-        self.refund.settled.is_none() && payout.open_attempt().is_none() && number > payout.attempts()
+        self.refund.settled.is_none()
+            && payout.open_attempt().is_none()
+            && number > payout.attempts()
     }
 
     pub(super) fn open_attempt(&self, number: u32) -> Result<Attempt, Refusal> {
-        self.refund.payout.open_attempt().filter(|attempt| attempt.number == number).cloned().ok_or(Refusal::AttemptStale)
+        self.refund
+            .payout
+            .open_attempt()
+            .filter(|attempt| attempt.number == number)
+            .cloned()
+            .ok_or(Refusal::AttemptStale)
     }
 
     pub(super) fn check_hold(&self) -> Result<(), Refusal> {
@@ -162,12 +198,27 @@ impl Owed {
         }
     }
 
-    fn open(&mut self, number: u32, channel: Channel, amount: Rupiah, reference: Option<SettlementReference>) {
+    fn open(
+        &mut self,
+        number: u32,
+        channel: Channel,
+        amount: Rupiah,
+        reference: Option<SettlementReference>,
+    ) {
         let started = self.step.place;
         let now = self.step.now;
         let state = AttemptState::Open;
         self.totals.payouts.spend(amount, now);
-        self.refund.payout.attempt =
-            Some(Attempt { number, channel, amount, state, started, started_at: now, sends: 1, sent_at: now, reference });
+        self.refund.payout.attempt = Some(Attempt {
+            number,
+            channel,
+            amount,
+            state,
+            started,
+            started_at: now,
+            sends: 1,
+            sent_at: now,
+            reference,
+        });
     }
 }

@@ -9,10 +9,16 @@ use crate::domain::payment::payout::{AttemptState, Claim, Payout};
 use crate::limits;
 
 impl Owed {
-    pub(super) fn claim(mut self, batch: &SettlementReference, caller: Option<&Caller>) -> Result<Decision, Refusal> {
+    pub(super) fn claim(
+        mut self,
+        batch: &SettlementReference,
+        caller: Option<&Caller>,
+    ) -> Result<Decision, Refusal> {
         self.check_waiting()?;
         if let Some(claim) = &self.refund.payout.claim {
-            let is_repeat = claim.batch == *batch && claim.is_held_by(caller) && claim.amount == self.refund.amount;
+            let is_repeat = claim.batch == *batch
+                && claim.is_held_by(caller)
+                && claim.amount == self.refund.amount;
             // A repeat tells the clerk to pay, so a hold that began since then refuses it.
             return if is_repeat {
                 self.check_hold().map(|()| Self::replayed(claim.place))
@@ -45,7 +51,8 @@ impl Owed {
         if self.refund.payout.claim.is_some() {
             return Err(Refusal::RefundClaimed);
         }
-        let retried = Payout { obstacle: None, failures: 0, is_released: true, ..self.refund.payout.clone() };
+        let retried =
+            Payout { obstacle: None, failures: 0, is_released: true, ..self.refund.payout.clone() };
         if retried == self.refund.payout {
             return Ok(Self::replayed(self.step.place));
         }
@@ -55,7 +62,13 @@ impl Owed {
 
     /// The attempt still counts against the cap, because only the clerk says that it paid nothing.
     pub(super) fn abandon(mut self, number: u32) -> Result<Decision, Refusal> {
-        if self.refund.payout.attempt.as_ref().is_some_and(|it| (it.number, it.state) == (number, AttemptState::Abandoned)) {
+        if self
+            .refund
+            .payout
+            .attempt
+            .as_ref()
+            .is_some_and(|it| (it.number, it.state) == (number, AttemptState::Abandoned))
+        {
             return Ok(Self::replayed(self.step.place));
         }
         let attempt = self.open_attempt(number)?;

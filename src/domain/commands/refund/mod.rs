@@ -27,24 +27,38 @@ pub(super) fn decide<V: LedgerView>(
     command: &RefundCommand,
 ) -> Result<Decision, V::Error> {
     let (name, action) = match command {
-        RefundCommand::SetPolicy(policy) => return Ok(set_policy(view.totals()?, step, caller, *policy)),
-        RefundCommand::Of(name, RefundStep::Approve(entry)) => return approval::decide(view, step, caller, name, entry),
+        RefundCommand::SetPolicy(policy) => {
+            return Ok(set_policy(view.totals()?, step, caller, *policy));
+        }
+        RefundCommand::Of(name, RefundStep::Approve(entry)) => {
+            return approval::decide(view, step, caller, name, entry);
+        }
         RefundCommand::Of(name, action) => (name, action),
     };
     let Some(payment) = find_payment(view, step, name)? else {
         return Ok(Decision::refused(step.place, Refusal::PaymentUnknown));
     };
     match action {
-        RefundStep::OpenDispute { reference } => return Ok(fail_transfer::open_dispute(step, payment, reference)),
+        RefundStep::OpenDispute { reference } => {
+            return Ok(fail_transfer::open_dispute(step, payment, reference));
+        }
         RefundStep::FailTransfer { reference } => {
-            return fail_transfer::decide(view, step, caller, PaidRecords::of(view, payment)?, reference);
+            return fail_transfer::decide(
+                view,
+                step,
+                caller,
+                PaidRecords::of(view, payment)?,
+                reference,
+            );
         }
         RefundStep::RecordPayout { number, paid, reference } => {
             return record_payout::decide(view, step, payment, *number, *paid, reference);
         }
         _ => {}
     }
-    let Some(refund) = view.refund(&payment.name)? else { return Ok(Decision::refused(step.place, Refusal::RefundUnknown)) };
+    let Some(refund) = view.refund(&payment.name)? else {
+        return Ok(Decision::refused(step.place, Refusal::RefundUnknown));
+    };
     let owed = Owed { step, payment, refund, totals: view.totals()? };
     let decided = match action {
         RefundStep::Claim { batch } => owed.claim(batch, caller),
@@ -54,8 +68,12 @@ pub(super) fn decide<V: LedgerView>(
         RefundStep::Defer { attempts, obstacle } => owed.defer(*attempts, *obstacle),
         RefundStep::Start { number, channel, amount } => owed.start(*number, *channel, *amount),
         RefundStep::Resend { number, sends } => owed.resend(*number, *sends),
-        RefundStep::Accept { number, channel, amount, reference } => owed.accept(*number, *channel, *amount, reference),
-        RefundStep::Fail { number, sends, obstacle, reference } => owed.fail(*number, *sends, *obstacle, reference.as_ref()),
+        RefundStep::Accept { number, channel, amount, reference } => {
+            owed.accept(*number, *channel, *amount, reference)
+        }
+        RefundStep::Fail { number, sends, obstacle, reference } => {
+            owed.fail(*number, *sends, *obstacle, reference.as_ref())
+        }
         RefundStep::Approve(_)
         | RefundStep::OpenDispute { .. }
         | RefundStep::FailTransfer { .. }
@@ -69,7 +87,12 @@ fn done() -> Outcome {
 }
 
 /// Only the policy in force is kept, so an older version is refused even if it is a repeat.
-fn set_policy(mut totals: Totals, step: Step, caller: Option<&Caller>, policy: RefundPolicy) -> Decision {
+fn set_policy(
+    mut totals: Totals,
+    step: Step,
+    caller: Option<&Caller>,
+    policy: RefundPolicy,
+) -> Decision {
     let refused = |refusal| Decision::refused(step.place, refusal);
     let in_force = totals.payouts.policy;
     if policy == in_force {
@@ -107,6 +130,10 @@ impl Owed {
 
     /// Stores the refund and the totals.
     fn commit(self) -> Decision {
-        Decision::done(self.step.place, done(), vec![Change::Refund(self.refund), Change::Totals(self.totals)])
+        Decision::done(
+            self.step.place,
+            done(),
+            vec![Change::Refund(self.refund), Change::Totals(self.totals)],
+        )
     }
 }

@@ -19,9 +19,13 @@ pub(super) fn decide<V: LedgerView>(
     paid: PaidOut,
     reference: &SettlementReference,
 ) -> Result<Decision, V::Error> {
-    let Some(before) = view.refund(&payment.name)? else { return Ok(Decision::refused(step.place, Refusal::RefundUnknown)) };
+    let Some(before) = view.refund(&payment.name)? else {
+        return Ok(Decision::refused(step.place, Refusal::RefundUnknown));
+    };
     let mut decision = match paid {
-        PaidOut::Refund(amount) => reverse_payment::decide_payout(view, step, payment, reference, amount)?,
+        PaidOut::Refund(amount) => {
+            reverse_payment::decide_payout(view, step, payment, reference, amount)?
+        }
         PaidOut::Link(_, amount) => pay_by_link(view, step, payment, &before, amount, reference)?,
     };
     if matches!(decision.reply.outcome, Outcome::Refused(_)) {
@@ -32,7 +36,12 @@ pub(super) fn decide<V: LedgerView>(
         Some(Change::Refund(refund)) => refund,
         _ => before.clone(),
     };
-    if let Some(attempt) = refund.payout.attempt.as_mut().filter(|it| (it.number, it.state) == (number, AttemptState::Open)) {
+    if let Some(attempt) = refund
+        .payout
+        .attempt
+        .as_mut()
+        .filter(|it| (it.number, it.state) == (number, AttemptState::Open))
+    {
         attempt.reference = Some(reference.clone());
         refund.payout.end_attempt(AttemptState::Paid);
     }
@@ -65,7 +74,13 @@ fn pay_by_link<V: LedgerView>(
         payment.paid_links.push(reference.clone());
     }
     if refund.settled.is_some() || amount > refund.amount || payment.has_reversal(reference) {
-        return reverse_payment::decide_payout(view, step, payment, reference, ReversedAmount::Part(amount));
+        return reverse_payment::decide_payout(
+            view,
+            step,
+            payment,
+            reference,
+            ReversedAmount::Part(amount),
+        );
     }
     let mut decision = if amount == refund.amount {
         settle::settle(view, step, &payment.name, amount, reference)?

@@ -20,27 +20,46 @@ pub(in crate::domain::commands) fn decide<V: LedgerView>(
     reference: &SettlementReference,
 ) -> Result<Decision, V::Error> {
     let decision = settle(view, step, payment, amount, reference)?;
-    let is_known = matches!(decision.reply.outcome, Outcome::Refused(Refusal::TransferFailed | Refusal::RefundReused { .. }));
-    let Some(mut refund) = view.refund(payment)?.filter(|it| it.settled.is_none() && !decision.reply.replayed && !is_known)
+    let is_known = matches!(
+        decision.reply.outcome,
+        Outcome::Refused(Refusal::TransferFailed | Refusal::RefundReused { .. })
+    );
+    let Some(mut refund) = view
+        .refund(payment)?
+        .filter(|it| it.settled.is_none() && !decision.reply.replayed && !is_known)
     else {
         return Ok(decision);
     };
     // A lost history may have paid any refund, also that of a payment which was recorded again.
-    let is_held = view.totals()?.recovery.open.is_some() && !RestoreBug::SettleWhileOpen.is_active();
-    if let Some(refusal) = other_payer(&refund, caller).or(is_held.then_some(Refusal::RecoveryOpen)) {
+    let is_held =
+        view.totals()?.recovery.open.is_some() && !RestoreBug::SettleWhileOpen.is_active();
+    if let Some(refusal) = other_payer(&refund, caller).or(is_held.then_some(Refusal::RecoveryOpen))
+    {
         return Ok(Decision::refused(step.place, refusal));
     }
     // More has fallen due since the clerk claimed it.
-    if refund.payout.claim.take().is_some_and(|claim| claim.amount == amount && amount < refund.amount) {
+    if refund
+        .payout
+        .claim
+        .take()
+        .is_some_and(|claim| claim.amount == amount && amount < refund.amount)
+    {
         return settle_part(view, step, refund, amount, reference);
     }
     Ok(decision)
 }
 
 /// Returns why `caller` cannot record a payout of this refund: someone else may be paying it.
-pub(in crate::domain::commands) fn other_payer(refund: &Refund, caller: Option<&Caller>) -> Option<Refusal> {
+pub(in crate::domain::commands) fn other_payer(
+    refund: &Refund,
+    caller: Option<&Caller>,
+) -> Option<Refusal> {
     let is_claimed = refund.payout.claim.as_ref().is_some_and(|claim| !claim.is_held_by(caller));
-    refund.payout.open_attempt().map(|_| Refusal::AttemptOpen).or(is_claimed.then_some(Refusal::RefundClaimed))
+    refund
+        .payout
+        .open_attempt()
+        .map(|_| Refusal::AttemptOpen)
+        .or(is_claimed.then_some(Refusal::RefundClaimed))
 }
 
 /// Records a payout of less than is due.
@@ -56,7 +75,11 @@ pub(super) fn settle_part<V: LedgerView>(
     refund.settle_part(PaidPart { settlement, amount });
     let mut totals = view.totals()?;
     totals.refunded = totals.refunded.plus(amount);
-    Ok(Decision::done(step.place, Outcome::RefundSettled, vec![Change::Refund(refund), Change::Totals(totals)]))
+    Ok(Decision::done(
+        step.place,
+        Outcome::RefundSettled,
+        vec![Change::Refund(refund), Change::Totals(totals)],
+    ))
 }
 
 /// Settles whether or not the refund is held, claimed or in flight.
@@ -70,11 +93,16 @@ pub(in crate::domain::commands) fn settle<V: LedgerView>(
     let Some(mut refund) = view.refund(name)? else {
         return Ok(Decision::refused(step.place, Refusal::RefundUnknown));
     };
-    if let Some(decision) = view.payment(name)?.and_then(|payment| repeated(step, &payment, &refund, amount, reference)) {
+    if let Some(decision) =
+        view.payment(name)?.and_then(|payment| repeated(step, &payment, &refund, amount, reference))
+    {
         return Ok(decision);
     }
     if let Some(settled) = &refund.settled {
-        let differs = first_unequal([("amount_idr", refund.amount == amount), ("reference", settled.reference == *reference)]);
+        let differs = first_unequal([
+            ("amount_idr", refund.amount == amount),
+            ("reference", settled.reference == *reference),
+        ]);
         return Ok(match differs {
             Some(field) => Decision::refused(step.place, Refusal::RefundReused { field }),
             None => Decision::replayed(settled.place, Outcome::RefundSettled),
@@ -88,7 +116,11 @@ pub(in crate::domain::commands) fn settle<V: LedgerView>(
     let mut totals = view.totals()?;
     totals.count_settlement(&refund);
     totals.payouts.waits.count(step.level, &refund);
-    Ok(Decision::done(step.place, Outcome::RefundSettled, vec![Change::Refund(refund), Change::Totals(totals)]))
+    Ok(Decision::done(
+        step.place,
+        Outcome::RefundSettled,
+        vec![Change::Refund(refund), Change::Totals(totals)],
+    ))
 }
 
 /// Answers a request whose reference has failed, or has already paid this refund or a part of it.
@@ -102,7 +134,10 @@ pub(super) fn repeated(
     if payment.failure(reference).is_some() {
         return Some(Decision::refused(step.place, Refusal::TransferFailed));
     }
-    let known = refund.payouts_by_hand(payment).into_iter().find(|part| part.settlement.reference == *reference)?;
+    let known = refund
+        .payouts_by_hand(payment)
+        .into_iter()
+        .find(|part| part.settlement.reference == *reference)?;
     Some(if known.amount == amount {
         Decision::replayed(known.settlement.place, Outcome::RefundSettled)
     } else {

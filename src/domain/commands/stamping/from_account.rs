@@ -22,12 +22,17 @@ pub(in crate::domain::commands) fn decide<V: LedgerView>(
     document: DocumentDigest,
     reference: Option<DocumentRef>,
 ) -> Result<Decision, V::Error> {
-    let outcome = |Stamping { order, series, number, .. }| Outcome::StampedFromAccount { order, series, number };
-    let earlier = view.account_stamping(account, reference.map_or(document, DocumentRef::index_key))?;
+    let outcome = |Stamping { order, series, number, .. }| Outcome::StampedFromAccount {
+        order,
+        series,
+        number,
+    };
+    let earlier =
+        view.account_stamping(account, reference.map_or(document, DocumentRef::index_key))?;
     let earlier = earlier.filter(|_| !RepeatBug::StampFromAccountAgain.is_active());
-    if let Some(earlier) =
-        earlier.filter(|earlier| earlier.document == document || !DocumentBug::IgnoreKnownReference.is_active())
-    {
+    if let Some(earlier) = earlier.filter(|earlier| {
+        earlier.document == document || !DocumentBug::IgnoreKnownReference.is_active()
+    }) {
         // A receipt may have put the reference back on this document, after it was used again.
         let same = if earlier.document == document {
             Some(earlier)
@@ -36,7 +41,10 @@ pub(in crate::domain::commands) fn decide<V: LedgerView>(
         };
         return Ok(match same.filter(|same| same.document == document) {
             Some(same) => Decision::replayed(same.place, outcome(same)),
-            None => Decision::refused(step.place, Refusal::DocumentRefReused { field: "document_sha256" }),
+            None => Decision::refused(
+                step.place,
+                Refusal::DocumentRefReused { field: "document_sha256" },
+            ),
         });
     }
     let Some(order) = view.next_unused(account, None)? else {

@@ -26,7 +26,10 @@ pub(in crate::domain::commands) fn decide<V: LedgerView>(
     let outcome = |Stamping { series, number, .. }| Outcome::DocumentStamped { series, number };
     let Some(order) = view.order(id)? else { return refused(Refusal::OrderUnknown) };
     if let Some(earlier) = earlier_stamping(view, step, &order, document, reference)? {
-        return match first_unequal([("document_sha256", earlier.document == document), ("order_id", earlier.order == id)]) {
+        return match first_unequal([
+            ("document_sha256", earlier.document == document),
+            ("order_id", earlier.order == id),
+        ]) {
             Some(field) => refused(Refusal::DocumentRefReused { field }),
             None => Ok(Decision::replayed(earlier.place, outcome(earlier))),
         };
@@ -57,11 +60,14 @@ fn earlier_stamping<V: LedgerView>(
         (Some(same), _) => Ok(Some(same)),
         (None, Some(reference)) => {
             let earlier = view.account_stamping(&order.account, reference.index_key())?;
-            Ok(earlier.filter(|earlier| earlier.document == document || !DocumentBug::IgnoreKnownReference.is_active()))
+            Ok(earlier.filter(|earlier| {
+                earlier.document == document || !DocumentBug::IgnoreKnownReference.is_active()
+            }))
         }
         // A retry that omits its reference must not use a second stamp.
         (None, None) if step.level >= FeatureLevel::TWO && order.stamped() > 0 => {
-            let earliest = view.account_stamping(&order.account, order_index_key(order.id, document))?;
+            let earliest =
+                view.account_stamping(&order.account, order_index_key(order.id, document))?;
             Ok(earliest.filter(|earliest| earliest.document == document))
         }
         (None, None) => Ok(None),

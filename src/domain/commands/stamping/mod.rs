@@ -11,7 +11,11 @@ use crate::domain::ledger::LedgerView;
 use crate::domain::stamping::{DocumentCommand, StampSource};
 use crate::limits;
 
-pub(super) fn decide<V: LedgerView>(view: &V, step: Step, command: &DocumentCommand) -> Result<Decision, V::Error> {
+pub(super) fn decide<V: LedgerView>(
+    view: &V,
+    step: Step,
+    command: &DocumentCommand,
+) -> Result<Decision, V::Error> {
     match command {
         DocumentCommand::Stamp { source: StampSource::Order(order), document, reference } => {
             from_order::decide(view, step, *order, *document, Some(*reference))
@@ -19,6 +23,8 @@ pub(super) fn decide<V: LedgerView>(view: &V, step: Step, command: &DocumentComm
         DocumentCommand::Stamp { source: StampSource::Account(account), document, reference } => {
             from_account::decide(view, step, account, *document, Some(*reference))
         }
-        DocumentCommand::RecordSeal(sealed) => record_seal::decide(view, step, *sealed, limits::SEALS_MAX),
+        DocumentCommand::RecordSeal(sealed) => {
+            record_seal::decide(view, step, *sealed, limits::SEALS_MAX)
+        }
     }
 }

@@ -25,8 +25,16 @@ pub(super) fn use_next_stamp<V: LedgerView>(
     let number = order.stamp_number(order.stamped()).expect("the order has an unused stamp");
     let series = order.series;
     let recovery = StampingRecovery::default();
-    let mut stamping =
-        Stamping { order: order.id, document, series, number, place: step.place, at: step.now, recovery, reference };
+    let mut stamping = Stamping {
+        order: order.id,
+        document,
+        series,
+        number,
+        place: step.place,
+        at: step.now,
+        recovery,
+        reference,
+    };
     // Releases accepted any digest, so one may equal the derived key. Its record must stay.
     if reference.is_some() && view.stamping(order.id, stamping.key())?.is_some() {
         return Ok(Err(Refusal::DocumentRefReused { field: "document_sha256" }));
@@ -36,7 +44,9 @@ pub(super) fn use_next_stamp<V: LedgerView>(
     if totals.recovery.has_begun() && !RestoreBug::ReuseUnconfirmedStamps.is_active() {
         let own = series_of_order(view, order.series)?;
         if totals.recovery.is_unconfirmed(&order, &own) {
-            let Some(mut series) = series_with_stock(view, own)? else { return Ok(Err(Refusal::NoReplacement)) };
+            let Some(mut series) = series_with_stock(view, own)? else {
+                return Ok(Err(Refusal::NoReplacement));
+            };
             if !totals.recovery.lease_covers(&series, series.reserved + 1) {
                 return Ok(Err(Refusal::LeaseExhausted));
             }
@@ -60,5 +70,8 @@ fn series_with_stock<V: LedgerView>(view: &V, own: Series) -> Result<Option<Seri
     if own.free() > 0 {
         return Ok(Some(own));
     }
-    Ok(view.series_list()?.into_iter().find(|series| series.face_value == own.face_value && series.free() > 0))
+    Ok(view
+        .series_list()?
+        .into_iter()
+        .find(|series| series.face_value == own.face_value && series.free() > 0))
 }

@@ -18,7 +18,8 @@ pub(in crate::domain::commands) fn decide<V: LedgerView>(
     if view.stamping_with(series, number)?.is_none_or(|stamping| stamping.document != document) {
         return Ok(Decision::refused(step.place, Refusal::StampNotOnDocument));
     }
-    let mut seals = view.seals(series, number)?.unwrap_or(Seals { series, number, files: Vec::new() });
+    let mut seals =
+        view.seals(series, number)?.unwrap_or(Seals { series, number, files: Vec::new() });
     let mut count = 0;
     for earlier in &seals.files {
         count += 1;
@@ -30,5 +31,9 @@ pub(in crate::domain::commands) fn decide<V: LedgerView>(
         return Ok(Decision::refused(step.place, Refusal::SealsFull));
     }
     seals.files.push(Seal { file, place: step.place, at: step.now });
-    Ok(Decision::done(step.place, Outcome::SealRecorded { count: count + 1 }, vec![Change::Seals(seals)]))
+    Ok(Decision::done(
+        step.place,
+        Outcome::SealRecorded { count: count + 1 },
+        vec![Change::Seals(seals)],
+    ))
 }

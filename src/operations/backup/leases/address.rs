@@ -31,7 +31,8 @@ impl Address {
         };
         let path = std::path::absolute(path).unwrap_or_else(|_| path.clone());
         let stat = tokio::fs::metadata(&path).await.ok();
-        let born = stat.as_ref().and_then(|stat| stat.created().ok()?.duration_since(UNIX_EPOCH).ok());
+        let born =
+            stat.as_ref().and_then(|stat| stat.created().ok()?.duration_since(UNIX_EPOCH).ok());
         Self {
             location: Location::Folder(path),
             inode: stat.map(|stat| stat.ino()),
@@ -56,7 +57,9 @@ impl fmt::Display for Address {
             (Location::S3 { .. }, ..) => self.location.fmt(f),
             (location, None, _) => write!(f, "{location}#"),
             (location, Some(inode), None) => write!(f, "{location}#{inode}"),
-            (location, Some(inode), Some(born_at_ns)) => write!(f, "{location}#{inode}-{born_at_ns}"),
+            (location, Some(inode), Some(born_at_ns)) => {
+                write!(f, "{location}#{inode}-{born_at_ns}")
+            }
         }
     }
 }
@@ -105,10 +108,17 @@ mod tests {
     #[test]
     fn moved_folder_is_the_same_and_a_copy_is_not() {
         let is_same = |a: &str, b: &str| a.parse::<Address>().unwrap().is_same(&b.parse().unwrap());
-        for (a, b) in [("/a#7-9", "/b#7-9"), ("/a#7-9", "/a#7"), ("/a#7-9", "/a#"), ("s3://b/x", "s3://b/x/")] {
+        for (a, b) in
+            [("/a#7-9", "/b#7-9"), ("/a#7-9", "/a#7"), ("/a#7-9", "/a#"), ("s3://b/x", "s3://b/x/")]
+        {
             assert!(is_same(a, b), "{a} {b}");
         }
-        for (a, b) in [("/a#7-9", "/a#8-9"), ("/a#7-9", "/a#7-10"), ("/a#2", "/b#2"), ("s3://b/x", "s3://c/x")] {
+        for (a, b) in [
+            ("/a#7-9", "/a#8-9"),
+            ("/a#7-9", "/a#7-10"),
+            ("/a#2", "/b#2"),
+            ("s3://b/x", "s3://c/x"),
+        ] {
             assert!(!is_same(a, b), "{a} {b}");
         }
     }

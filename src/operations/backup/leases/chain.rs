@@ -70,7 +70,8 @@ impl Chain {
     pub(crate) async fn read(search: Search) -> Self {
         let mut lineage = BTreeSet::from([search.cluster_id.clone()]);
         let known = search.known.target.as_deref().and_then(|text| text.parse::<Address>().ok());
-        let mut queue: VecDeque<_> = search.targets.iter().cloned().chain(known.map(|known| known.location)).collect();
+        let mut queue: VecDeque<_> =
+            search.targets.iter().cloned().chain(known.map(|known| known.location)).collect();
         // It is read last, when the lineage is known.
         let mut own_target = search.own_target.clone();
         let mut chain = Self { search, links: Vec::new(), own: None, notes: Vec::new() };
@@ -78,7 +79,9 @@ impl Chain {
         while let Some(location) = queue.pop_front().or_else(|| own_target.take()) {
             let address = Address::of(&location).await;
             let is_own = chain.search.own_target.as_ref() == Some(&location);
-            if visited.iter().any(|seen| seen.is_same(&address)) || visited.len() == LEASE_CHAIN_TARGETS_MAX {
+            if visited.iter().any(|seen| seen.is_same(&address))
+                || visited.len() == LEASE_CHAIN_TARGETS_MAX
+            {
                 continue;
             }
             visited.push(address);
@@ -86,12 +89,17 @@ impl Chain {
                 Ok(log) => log,
                 Err(failure) if is_own && failure.code == Code::NotFound => continue,
                 Err(failure) => {
-                    chain.notes.push(format!("the lease log in {location} was not read: {}", failure.message));
+                    chain.notes.push(format!(
+                        "the lease log in {location} was not read: {}",
+                        failure.message
+                    ));
                     continue;
                 }
             };
             if let Some(stranger) = stranger(&log, &lineage).await {
-                chain.notes.push(format!("{location} belongs to the unrelated cluster {stranger}, and is left alone"));
+                chain.notes.push(format!(
+                    "{location} belongs to the unrelated cluster {stranger}, and is left alone"
+                ));
                 if let Some(own) = &chain.search.own_target
                     && Address::of(own).await.is_same(&log.address)
                 {
@@ -101,8 +109,14 @@ impl Chain {
             }
             if let Some(record) = &log.newest {
                 lineage.extend(record.lineage().cloned());
-                let of_restores = record.restores.iter().filter_map(|restore| restore.backup_target.as_ref());
-                queue.extend(next_of(&log).into_iter().chain(of_restores).map(|address| address.location.clone()));
+                let of_restores =
+                    record.restores.iter().filter_map(|restore| restore.backup_target.as_ref());
+                queue.extend(
+                    next_of(&log)
+                        .into_iter()
+                        .chain(of_restores)
+                        .map(|address| address.location.clone()),
+                );
             }
             chain.links.push(Link { log, writes: None });
         }
@@ -121,8 +135,11 @@ impl Chain {
         let starts = self.links.iter().filter(|link| link.log.newest.is_some());
         let ends: Vec<_> = starts.map(|link| self.end_from(link)).collect::<Result<_, _>>()?;
         if ends.is_empty() {
-            let known = self.search.known.target.as_deref().and_then(|text| text.parse::<Address>().ok());
-            return Err(known.map_or(Doubt::NoLease, |known| Doubt::Unreachable { target: known.location.to_string() }));
+            let known =
+                self.search.known.target.as_deref().and_then(|text| text.parse::<Address>().ok());
+            return Err(known.map_or(Doubt::NoLease, |known| Doubt::Unreachable {
+                target: known.location.to_string(),
+            }));
         }
         ends.into_iter().try_for_each(|(link, record)| self.check_end(link, record))
     }
@@ -134,16 +151,27 @@ impl Chain {
             let record = link.log.newest.as_ref().ok_or(Doubt::NoLease)?;
             let here = &link.log.address.location;
             let Some(next) = next_of(&link.log) else { return Ok((link, record)) };
-            let found = self.links.iter().find(|link| link.log.newest.is_some() && link.log.address.is_same(next));
+            let found = self
+                .links
+                .iter()
+                .find(|link| link.log.newest.is_some() && link.log.address.is_same(next));
             link = match found {
                 Some(found) => found,
                 None if self.is_unused(record) && !link.log.is_copy() => return Ok((link, record)),
-                None if record.continued_in.is_some() => return Err(Doubt::Unreachable { target: next.location.to_string() }),
-                None => return Err(Doubt::Copy { target: here.to_string(), original: next.location.to_string() }),
+                None if record.continued_in.is_some() => {
+                    return Err(Doubt::Unreachable { target: next.location.to_string() });
+                }
+                None => {
+                    return Err(Doubt::Copy {
+                        target: here.to_string(),
+                        original: next.location.to_string(),
+                    });
+                }
             };
         }
         // Two targets point at each other: the cluster was moving between them.
-        let holder = start.log.newest.as_ref().map(|record| record.holder.clone()).unwrap_or_default();
+        let holder =
+            start.log.newest.as_ref().map(|record| record.holder.clone()).unwrap_or_default();
         Err(Doubt::Unbounded { target: start.log.address.location.to_string(), holder })
     }
 
@@ -155,8 +183,10 @@ impl Chain {
         }
         // Each change of the ledger's leases follows a record that names the revision before it.
         // That change keeps the ledger in this log, unless an operator has abandoned it.
-        let newest_revision = record.revision.saturating_add(u64::from(self.known_number(&link.log) > 0));
-        let is_outdated = record.holder == self.search.cluster_id && known.revision > newest_revision;
+        let newest_revision =
+            record.revision.saturating_add(u64::from(self.known_number(&link.log) > 0));
+        let is_outdated =
+            record.holder == self.search.cluster_id && known.revision > newest_revision;
         if is_outdated || record.number < self.known_number(&link.log) {
             return Err(Doubt::Lost { target });
         }
@@ -169,14 +199,21 @@ impl Chain {
 
     /// Whether `record` is the mark of a proven restore whose cluster has issued nothing.
     fn is_unused(&self, record: &Record) -> bool {
-        let is_proven = |restore: &RestoreMark| restore.cluster_id == record.holder && restore.was_proven;
-        self.search.unused_restores.contains(&record.holder) && record.restores.iter().any(is_proven)
+        let is_proven =
+            |restore: &RestoreMark| restore.cluster_id == record.holder && restore.was_proven;
+        self.search.unused_restores.contains(&record.holder)
+            && record.restores.iter().any(is_proven)
     }
 
     /// Returns the highest number in `log` that the surviving history knows, or 0.
     pub(super) fn known_number(&self, log: &Log) -> u64 {
-        let known = self.search.known.target.as_deref().and_then(|text| text.parse::<Address>().ok());
-        if known.is_some_and(|known| known.is_same(&log.address)) { self.search.known.record } else { 0 }
+        let known =
+            self.search.known.target.as_deref().and_then(|text| text.parse::<Address>().ok());
+        if known.is_some_and(|known| known.is_same(&log.address)) {
+            self.search.known.record
+        } else {
+            0
+        }
     }
 
     /// Returns every series that a log knows, oldest first, with its highest ceiling. A series that
@@ -223,9 +260,12 @@ pub(super) fn next_of(log: &Log) -> Option<&Address> {
 /// Returns the cluster that `log` or its target belongs to, if that is none of `lineage`.
 pub(super) async fn stranger(log: &Log, lineage: &BTreeSet<String>) -> Option<String> {
     match &log.newest {
-        Some(record) => record.lineage().all(|id| !lineage.contains(id)).then(|| record.holder.clone()),
+        Some(record) => {
+            record.lineage().all(|id| !lineage.contains(id)).then(|| record.holder.clone())
+        }
         None => {
-            let owner = super::log::in_time(&log.address.location, catalog::owner(&log.target)).await;
+            let owner =
+                super::log::in_time(&log.address.location, catalog::owner(&log.target)).await;
             owner.ok().map(|owner| owner.cluster_id).filter(|id| !lineage.contains(id))
         }
     }

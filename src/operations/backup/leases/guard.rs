@@ -14,7 +14,9 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::log::{Log, in_time};
 use super::task::Task;
-use crate::limits::{HISTORY_FIRST_RESPONSE_WAIT, HISTORY_READ_TIMEOUT, LEASE_RETRY_DELAY, LEASE_TICK};
+use crate::limits::{
+    HISTORY_FIRST_RESPONSE_WAIT, HISTORY_READ_TIMEOUT, LEASE_RETRY_DELAY, LEASE_TICK,
+};
 use crate::operations::backup::catalog;
 use crate::operations::backup::history::Known;
 use crate::operations::backup::location::Location;
@@ -49,7 +51,13 @@ impl Task {
                 self.conclude(checked, &guard);
             }
             // Evidence that waits for a leader is compared as soon as there is one.
-            let is_ready = || if guard.is_contradicted { self.node.leader_term().is_some() } else { self.node.hears_leader() };
+            let is_ready = || {
+                if guard.is_contradicted {
+                    self.node.leader_term().is_some()
+                } else {
+                    self.node.hears_leader()
+                }
+            };
             let until = Instant::now() + pause;
             loop {
                 let waits = guard.known.is_some() && self.stats.is_held();
@@ -65,17 +73,30 @@ impl Task {
     async fn check(&self, location: &Location, guard: &mut Guard) -> Result<(), Failure> {
         let log = self.read_or_release(location, guard).await?;
         self.check_mark(&log)?;
-        let foreign = log.newest.iter().filter(|record| record.holder != self.cluster_id()).flat_map(|record| &record.series);
-        *self.stats.hints.foreign_series.lock() = foreign.map(|series| (series.terms.clone(), series.ceiling)).collect();
-        let is_old = |at: Instant| self.node.leader_term().is_some() && at.elapsed() >= self.settings.check_interval;
+        let foreign = log
+            .newest
+            .iter()
+            .filter(|record| record.holder != self.cluster_id())
+            .flat_map(|record| &record.series);
+        *self.stats.hints.foreign_series.lock() =
+            foreign.map(|series| (series.terms.clone(), series.ceiling)).collect();
+        let is_old = |at: Instant| {
+            self.node.leader_term().is_some() && at.elapsed() >= self.settings.check_interval
+        };
         if !guard.compared_at.is_none_or(is_old) {
             return Ok(());
         }
         let known = match guard.known.take() {
             Some(known) => known,
-            None => timeout(HISTORY_READ_TIMEOUT, Known::read(&log.target, &self.cluster_id())).await.unwrap_or_else(|_| {
-                Err(Failure::new(Code::TimedOut, format!("{location} was not read in time"), "run `stampede backup prune`"))
-            })?,
+            None => timeout(HISTORY_READ_TIMEOUT, Known::read(&log.target, &self.cluster_id()))
+                .await
+                .unwrap_or_else(|_| {
+                    Err(Failure::new(
+                        Code::TimedOut,
+                        format!("{location} was not read in time"),
+                        "run `stampede backup prune`",
+                    ))
+                })?,
         };
         let known = guard.known.insert(known);
         if known.cluster_id.is_empty() {
@@ -89,7 +110,9 @@ impl Task {
             Ok(()) => *guard = Guard { compared_at: Some(Instant::now()), ..Guard::default() },
             Err(failure) if failure.code == Code::RefusedForSafety => guard.is_contradicted = true,
             // The leader has just changed, or the members' ledgers disagree.
-            Err(_) if guard.undecided_since.get_or_insert_with(Instant::now).elapsed() < HISTORY_FIRST_RESPONSE_WAIT => {}
+            Err(_)
+                if guard.undecided_since.get_or_insert_with(Instant::now).elapsed()
+                    < HISTORY_FIRST_RESPONSE_WAIT => {}
             Err(failure) => return Err(failure),
         }
         Ok(())
@@ -99,7 +122,9 @@ impl Task {
     async fn note_foreign_keys(&self, log: &Log) -> Result<(), Failure> {
         let mut keys = BTreeSet::new();
         if !log.newest.as_ref().is_some_and(|record| record.is_bounded && record.knows_all_series) {
-            let backups = in_time(&log.address.location, catalog::read_manifests(&log.target, BACKUPS)).await?;
+            let backups =
+                in_time(&log.address.location, catalog::read_manifests(&log.target, BACKUPS))
+                    .await?;
             for backup in backups.into_iter().filter_map(|(_, backup)| backup.ok()) {
                 keys.extend(backup.manifest.key_checks());
             }
@@ -116,7 +141,10 @@ impl Task {
         }
         if !guard.is_contradicted {
             let next = "check the target, and the network or the mount that leads to it";
-            self.conclude(Err(Failure::new(Code::TimedOut, format!("{location} does not respond"), next)), guard);
+            self.conclude(
+                Err(Failure::new(Code::TimedOut, format!("{location} does not respond"), next)),
+                guard,
+            );
         }
         read.await
     }
@@ -124,9 +152,15 @@ impl Task {
     /// Publishes the result of a check, and ends the hold unless the comparison is still to come.
     fn conclude(&self, checked: Result<(), Failure>, guard: &Guard) {
         let ends_hold = checked.is_err() || guard.compared_at.is_some();
-        let before = std::mem::replace(&mut *self.stats.check_failure.lock(), checked.clone().err());
+        let before =
+            std::mem::replace(&mut *self.stats.check_failure.lock(), checked.clone().err());
         if let (None, Err(Failure { message, next, .. })) = (before, checked) {
-            tracing::warn!(event = "history_unchecked", reason = message, next, "the history is not compared with the target");
+            tracing::warn!(
+                event = "history_unchecked",
+                reason = message,
+                next,
+                "the history is not compared with the target"
+            );
         }
         if ends_hold && self.stats.hints.is_held.swap(false, Ordering::AcqRel) {
             self.node.hold_proposals(false);

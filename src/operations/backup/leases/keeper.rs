@@ -73,7 +73,8 @@ impl<'a> Keeper<'a> {
         let now = Instant::now();
         self.sales.observe(&series, now);
         let window = self.task.settings.lease_ahead.as_secs_f64();
-        let rate = |series: &Series| (series.code, self.sales.expected(series, now) as f64 / window);
+        let rate =
+            |series: &Series| (series.code, self.sales.expected(series, now) as f64 / window);
         *self.task.stats.rates.lock() = series.iter().map(rate).collect();
         self.update_demands(&view, now)?;
         Ok(Some((recovery.leases, series)))
@@ -83,7 +84,8 @@ impl<'a> Keeper<'a> {
         for command in self.task.node.take_beyond_lease() {
             let (order, series, quantity) = match command.action() {
                 Command::PlaceOrder { order, series, quantity, .. } => (*order, *series, *quantity),
-                Command::RecordPayment { order, .. } | Command::RecordDetailedPayment { order, .. } => {
+                Command::RecordPayment { order, .. }
+                | Command::RecordDetailedPayment { order, .. } => {
                     let Some(placed) = view.order(*order)? else { continue };
                     (*order, placed.series, placed.quantity)
                 }
@@ -96,7 +98,9 @@ impl<'a> Keeper<'a> {
             }
         }
         for (series, demand) in std::mem::take(&mut self.demands) {
-            let is_met = view.order(demand.order)?.is_some_and(|order| order.is_awaiting_payment() || order.issue().is_some());
+            let is_met = view
+                .order(demand.order)?
+                .is_some_and(|order| order.is_awaiting_payment() || order.issue().is_some());
             if !is_met && now - demand.at < LEASE_DEMAND_LIFETIME {
                 self.demands.insert(series, demand);
             }
@@ -109,8 +113,11 @@ impl<'a> Keeper<'a> {
         let interval = self.task.settings.poll_interval;
         let awaits_upgrade = self.task.node.ledger().meta().cluster.level < FeatureLevel::TWO;
         stats.awaits_upgrade.store(awaits_upgrade, Ordering::Relaxed);
-        let is_settled = self.settled.is_some_and(|(a, b, at)| (a, b) == (term, leases.revision) && at.elapsed() < interval);
-        if awaits_upgrade || Instant::now() < self.retry_at || is_settled && !self.is_short(series) {
+        let is_settled = self
+            .settled
+            .is_some_and(|(a, b, at)| (a, b) == (term, leases.revision) && at.elapsed() < interval);
+        if awaits_upgrade || Instant::now() < self.retry_at || is_settled && !self.is_short(series)
+        {
             return;
         }
         self.settled = None;
@@ -123,11 +130,17 @@ impl<'a> Keeper<'a> {
             Err(_) if self.task.node.leader_term() != Some(term) => {}
             Err(failure) => {
                 let is_urgent = leases.target.is_some() && self.is_short(series);
-                self.retry_at = Instant::now() + if is_urgent { interval.min(LEASE_RETRY_DELAY) } else { interval };
+                self.retry_at = Instant::now()
+                    + if is_urgent { interval.min(LEASE_RETRY_DELAY) } else { interval };
                 stats.failures.add(1);
                 if stats.lease_failure.lock().replace(failure.clone()).is_none() {
                     let Failure { message, next, .. } = failure;
-                    tracing::warn!(event = "lease_failed", reason = message, next, "the serial lease is not kept");
+                    tracing::warn!(
+                        event = "lease_failed",
+                        reason = message,
+                        next,
+                        "the serial lease is not kept"
+                    );
                 }
             }
         }
@@ -135,8 +148,12 @@ impl<'a> Keeper<'a> {
 
     /// Returns the stock of `series` with its refused order, and the size of its next lease.
     fn need(&self, series: &Series) -> (Stock, u64) {
-        let stock = Stock::of(series).with_order(self.demands.get(&series.code).map_or(0, |demand| demand.quantity));
-        (stock, self.sales.expected(series, Instant::now()).max(self.task.settings.lease_stamps_min))
+        let stock = Stock::of(series)
+            .with_order(self.demands.get(&series.code).map_or(0, |demand| demand.quantity));
+        (
+            stock,
+            self.sales.expected(series, Instant::now()).max(self.task.settings.lease_stamps_min),
+        )
     }
 
     pub(super) fn is_short(&self, series: &[Series]) -> bool {

@@ -43,10 +43,20 @@ pub(super) fn key(number: u64) -> String {
 }
 
 /// Gives up on `work` after the timeout of a request.
-pub(super) async fn in_time<T>(location: &Location, work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+pub(super) async fn in_time<T>(
+    location: &Location,
+    work: impl Future<Output = Result<T, Failure>>,
+) -> Result<T, Failure> {
     timeout(LEASE_REQUEST_TIMEOUT, work).await.unwrap_or_else(|_| {
-        let message = format!("{location} did not respond within {}", humantime::format_duration(LEASE_REQUEST_TIMEOUT));
-        Err(Failure::new(Code::TimedOut, message, "check the target, and the network or the mount that leads to it"))
+        let message = format!(
+            "{location} did not respond within {}",
+            humantime::format_duration(LEASE_REQUEST_TIMEOUT)
+        );
+        Err(Failure::new(
+            Code::TimedOut,
+            message,
+            "check the target, and the network or the mount that leads to it",
+        ))
     })
 }
 
@@ -55,7 +65,9 @@ async fn open_with(
     location: &Location,
     open: impl FnOnce() -> Result<Target, Failure> + Send + 'static,
 ) -> Result<Target, Failure> {
-    let lost = |error| Err(Failure::new(Code::Failed, format!("cannot open {location}: {error}"), "try again"));
+    let lost = |error| {
+        Err(Failure::new(Code::Failed, format!("cannot open {location}: {error}"), "try again"))
+    };
     in_time(location, async { tokio::task::spawn_blocking(open).await.unwrap_or_else(lost) }).await
 }
 
@@ -66,7 +78,10 @@ impl Log {
     }
 
     /// Like [`Self::at`], but creates a missing folder unless its volume is not mounted.
-    pub(super) async fn create_at(location: &Location, data_dir: Option<PathBuf>) -> Result<Self, Failure> {
+    pub(super) async fn create_at(
+        location: &Location,
+        data_dir: Option<PathBuf>,
+    ) -> Result<Self, Failure> {
         let volume = Volume::new(location.clone(), data_dir);
         Self::read(open_with(location, move || volume.open_or_create()).await?, location).await
     }
@@ -76,14 +91,23 @@ impl Log {
         let read = async {
             let address = Address::of(location).await;
             let objects = target.list(LEASES).await?;
-            let names = objects.iter().filter_map(|object| object.name.strip_suffix(".json").filter(|name| name.len() == 20));
+            let names = objects.iter().filter_map(|object| {
+                object.name.strip_suffix(".json").filter(|name| name.len() == 20)
+            });
             // No record could follow the highest number.
-            let numbers: Vec<u64> = names.filter_map(|name| name.parse().ok()).filter(|number| *number < u64::MAX).collect();
+            let numbers: Vec<u64> = names
+                .filter_map(|name| name.parse().ok())
+                .filter(|number| *number < u64::MAX)
+                .collect();
             let last_number = numbers.last().copied().unwrap_or(0);
             let mut log = Self { target, address, last_number, newest: None, damage: None };
             for number in numbers.into_iter().rev().take(LEASE_DAMAGED_RECORDS_MAX) {
                 let what = format!("{} in {location}", key(number));
-                let bytes = log.target.get_up_to(&key(number), BACKUP_MANIFEST_BYTES_MAX).await?.unwrap_or_default();
+                let bytes = log
+                    .target
+                    .get_up_to(&key(number), BACKUP_MANIFEST_BYTES_MAX)
+                    .await?
+                    .unwrap_or_default();
                 match Record::decode(&what, number, &bytes) {
                     Ok(record) => return Ok(Self { newest: Some(record), ..log }),
                     Err(damage) => log.damage = log.damage.or(Some(damage)),
@@ -109,11 +133,14 @@ impl Log {
         let create = || in_time(location, self.target.create(PROBE, content()));
         match create().await {
             Ok(false) => return Ok(Writes::Conditional),
-            Ok(true) => return Ok(if create().await? { Writes::Plain } else { Writes::Conditional }),
+            Ok(true) => {
+                return Ok(if create().await? { Writes::Plain } else { Writes::Conditional });
+            }
             Err(failure) if failure.code == Code::TimedOut => return Err(failure),
             Err(_) => {}
         }
-        // Stores report a condition that they lack in many ways. A plain write tells it from an outage.
+        // Stores report a condition that they lack in many ways. A plain write tells it from an
+        // outage.
         in_time(location, self.target.put(PROBE, content())).await?;
         Ok(if create().await == Ok(false) { Writes::Conditional } else { Writes::Plain })
     }
@@ -123,7 +150,12 @@ impl Log {
     ///
     /// # Errors
     /// The write failed. The record may exist all the same.
-    pub(super) async fn append(&self, record: Record, known: u64, writes: Writes) -> Result<Option<u64>, Failure> {
+    pub(super) async fn append(
+        &self,
+        record: Record,
+        known: u64,
+        writes: Writes,
+    ) -> Result<Option<u64>, Failure> {
         let number = self.last_number.max(known).saturating_add(1);
         let key = key(number);
         let bytes = Record { number, ..record }.encode();

@@ -116,16 +116,31 @@ impl TryFrom<StoredSeries> for LeasedSeries {
         hex::decode_to_slice(&stored.key_check, &mut key_check)?;
         let code = SeriesCode::new(&stored.code)?;
         let first = StampNumber::new(stored.first_number)?;
-        let terms = SeriesTerms::new(code, first, stored.capacity, stored.face_value_idr, stored.payment_window_ms, key_check)?;
+        let terms = SeriesTerms::new(
+            code,
+            first,
+            stored.capacity,
+            stored.face_value_idr,
+            stored.payment_window_ms,
+            key_check,
+        )?;
         Ok(Self { terms, ceiling: stored.ceiling })
     }
 }
 
 /// Returns the terms with which `series` was opened, without a floor.
 pub(crate) fn terms_of(series: &Series) -> SeriesTerms {
-    let Series { code, first_number, capacity, face_value, payment_window_ms, key_check, .. } = *series;
-    SeriesTerms::new(code, first_number, capacity, face_value.as_idr(), payment_window_ms, key_check)
-        .expect("the series was opened with these terms")
+    let Series { code, first_number, capacity, face_value, payment_window_ms, key_check, .. } =
+        *series;
+    SeriesTerms::new(
+        code,
+        first_number,
+        capacity,
+        face_value.as_idr(),
+        payment_window_ms,
+        key_check,
+    )
+    .expect("the series was opened with these terms")
 }
 
 /// Adds `more` to `series`. Of two with one code, the one with the higher ceiling stays.
@@ -139,7 +154,8 @@ pub(super) fn raise(series: &mut Vec<LeasedSeries>, more: impl IntoIterator<Item
     }
 }
 
-/// Adds those of `more` that `restores` lack. The order is that of the logs, which no clock changes.
+/// Adds those of `more` that `restores` lack. The order is that of the logs, which no clock
+/// changes.
 pub(super) fn add_restores(restores: &mut Vec<RestoreMark>, more: &[RestoreMark]) {
     for restore in more {
         if restores.iter().all(|known| known.cluster_id != restore.cluster_id) {
@@ -171,14 +187,18 @@ impl Record {
 
     /// Returns the ids of the holder, and of all clusters that the restores made or continued.
     pub(super) fn lineage(&self) -> impl Iterator<Item = &String> {
-        let restored = self.restores.iter().flat_map(|restore| [&restore.cluster_id, &restore.from_cluster_id]);
+        let restored = self
+            .restores
+            .iter()
+            .flat_map(|restore| [&restore.cluster_id, &restore.from_cluster_id]);
         restored.chain([&self.holder])
     }
 
     /// The checksum is the first value, and covers the text with a placeholder in its place.
     pub(super) fn encode(&self) -> Vec<u8> {
         let blank = Self { checksum: NO_CHECKSUM.to_owned(), ..self.clone() };
-        let text = serde_json::to_string_pretty(&blank).expect("a record has only strings and integers");
+        let text =
+            serde_json::to_string_pretty(&blank).expect("a record has only strings and integers");
         text.replacen(NO_CHECKSUM, &hash_of(text.as_bytes()), 1).into_bytes()
     }
 
@@ -186,7 +206,9 @@ impl Record {
     pub(super) fn decode(what: &str, number: u64, bytes: &[u8]) -> Result<Self, String> {
         let record: Self = decode_versioned(what, bytes).map_err(|failure| failure.message)?;
         let blank = String::from_utf8_lossy(bytes).replacen(&record.checksum, NO_CHECKSUM, 1);
-        if hash_of(blank.as_bytes()) != record.checksum || has_control_character(&serde_json::json!(record)) {
+        if hash_of(blank.as_bytes()) != record.checksum
+            || has_control_character(&serde_json::json!(record))
+        {
             return Err(format!("{what} is altered: it differs from its checksum"));
         }
         if record.number != number {
@@ -202,7 +224,14 @@ mod tests {
 
     #[test]
     fn any_altered_byte_or_name_is_noticed() {
-        let terms = SeriesTerms::new(SeriesCode::new("CPA").unwrap(), StampNumber::new(0).unwrap(), 900, 10, 60_000, [7; 8]);
+        let terms = SeriesTerms::new(
+            SeriesCode::new("CPA").unwrap(),
+            StampNumber::new(0).unwrap(),
+            900,
+            10,
+            60_000,
+            [7; 8],
+        );
         let series = vec![LeasedSeries { terms: terms.unwrap(), ceiling: 450 }];
         let record = Record { number: 3, series, ..Record::new("a", &"/a#1-2".parse().unwrap()) };
         let bytes = record.encode();

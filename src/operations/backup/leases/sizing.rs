@@ -18,12 +18,20 @@ pub(super) struct Stock {
 
 impl Stock {
     pub(super) fn of(series: &Series) -> Self {
-        Self { next_number: series.next_number(), reserved: series.reserved, end_number: series.end_number() }
+        Self {
+            next_number: series.next_number(),
+            reserved: series.reserved,
+            end_number: series.end_number(),
+        }
     }
 
     /// Counts an order that was refused as if it were placed, if the stock allows it.
     pub(super) fn with_order(self, quantity: u64) -> Self {
-        if quantity <= self.free() { Self { reserved: self.reserved + quantity, ..self } } else { self }
+        if quantity <= self.free() {
+            Self { reserved: self.reserved + quantity, ..self }
+        } else {
+            self
+        }
     }
 
     /// The lowest ceiling under which every open order can be paid.
@@ -43,7 +51,9 @@ impl Stock {
 
     /// Whether less than half of a lease of `wanted` stamps is left below `ceiling`.
     pub(super) fn is_short(self, ceiling: u64, wanted: u64) -> bool {
-        ceiling.checked_sub(self.promised()).is_none_or(|room| 2 * room < self.ceiling(wanted) - self.promised())
+        ceiling
+            .checked_sub(self.promised())
+            .is_none_or(|room| 2 * room < self.ceiling(wanted) - self.promised())
     }
 }
 
@@ -67,9 +77,13 @@ impl Sales {
 
     pub(super) fn observe(&mut self, series: &[Series], now: Instant) {
         // A node that has not received its ledger yet would count all of it as new.
-        let is_due = self.samples.back().is_none_or(|(at, _)| now - *at >= self.window / LEASE_RATE_SAMPLES);
+        let is_due =
+            self.samples.back().is_none_or(|(at, _)| now - *at >= self.window / LEASE_RATE_SAMPLES);
         if is_due && !series.is_empty() {
-            self.samples.push_back((now, series.iter().map(|series| (series.code, used(series))).collect()));
+            self.samples.push_back((
+                now,
+                series.iter().map(|series| (series.code, used(series))).collect(),
+            ));
         }
         while self.samples.get(1).is_some_and(|(at, _)| now - *at >= self.window) {
             self.samples.pop_front();
@@ -81,7 +95,8 @@ impl Sales {
         let Some((since, before)) = self.samples.front() else { return 0 };
         let sold = used(series).saturating_sub(before.get(&series.code).copied().unwrap_or(0));
         let elapsed = (now - *since).max(self.window.min(LEASE_RATE_WINDOW_MIN));
-        u64::try_from(u128::from(sold) * self.window.as_millis() / elapsed.as_millis()).unwrap_or(u64::MAX)
+        u64::try_from(u128::from(sold) * self.window.as_millis() / elapsed.as_millis())
+            .unwrap_or(u64::MAX)
     }
 }
 
@@ -95,7 +110,11 @@ mod tests {
         assert_eq!([10, 50, 9_000].map(|wanted| stock.ceiling(wanted)), [130, 170, 170]);
         assert_eq!([119, 124, 125].map(|ceiling| stock.is_short(ceiling, 10)), [true, true, false]);
         assert_eq!([100, 101].map(|quantity| stock.with_order(quantity).ceiling(10)), [220, 130]);
-        assert_eq!(Stock { next_number: 220, ..stock }.ceiling(10), 220, "a sealed series with open orders");
+        assert_eq!(
+            Stock { next_number: 220, ..stock }.ceiling(10),
+            220,
+            "a sealed series with open orders"
+        );
     }
 
     #[test]

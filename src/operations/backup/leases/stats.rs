@@ -54,9 +54,19 @@ impl LeaseStats {
         };
         let lease = self.lease_failure.lock().clone();
         let check = self.check_failure.lock().clone();
-        let lease = lease.map(|it| problem(LEASE_FAILING, format!("the serial lease is not kept: {}", it.message), &it.next));
+        let lease = lease.map(|it| {
+            problem(
+                LEASE_FAILING,
+                format!("the serial lease is not kept: {}", it.message),
+                &it.next,
+            )
+        });
         let check = check.map(|it| {
-            problem("history_unchecked", format!("the history is not compared with the target: {}", it.message), &it.next)
+            problem(
+                "history_unchecked",
+                format!("the history is not compared with the target: {}", it.message),
+                &it.next,
+            )
         });
         let upgrade = self.awaits_upgrade.load(Ordering::Relaxed).then(|| {
             let next = "upgrade every node, then run `stampede upgrade finalize`";

@@ -64,7 +64,9 @@ impl Chain {
                     self.links.push(Link { log, writes: None });
                 }
                 Ok(_) => {}
-                Err(failure) => self.notes.push(format!("the new cluster's target was not opened: {}", failure.message)),
+                Err(failure) => self
+                    .notes
+                    .push(format!("the new cluster's target was not opened: {}", failure.message)),
             }
         }
         for link in &mut self.links {
@@ -85,16 +87,20 @@ impl Chain {
         let lease = successor.lease_stamps.filter(|_| has_lease);
         let mut takeover = Takeover::default();
         if successor.lease_stamps.is_some() && !has_lease {
-            let note = "the new cluster starts without a serial lease: its backup.target takes no conditional write";
+            let note = "the new cluster starts without a serial lease: its backup.target takes no \
+                        conditional write";
             takeover.notes.push(note.to_owned());
         }
-        let first_lease: Vec<_> = successor.series.iter().map(|series| series.leased(lease.unwrap_or(0))).collect();
+        let first_lease: Vec<_> =
+            successor.series.iter().map(|series| series.leased(lease.unwrap_or(0))).collect();
         let mut series = self.series();
         let mut restores = self.restores();
         record::raise(&mut series, first_lease.iter().cloned());
         restores.push(self.mark_of(successor, is_proven));
         let mut links: Vec<_> = self.links.iter().collect();
-        links.sort_by_key(|link| (link.log.newest.is_none() || next_of(&link.log).is_some(), !is_own(link)));
+        links.sort_by_key(|link| {
+            (link.log.newest.is_none() || next_of(&link.log).is_some(), !is_own(link))
+        });
         for link in links {
             let log = &link.log;
             let location = &link.log.address.location;
@@ -108,30 +114,36 @@ impl Chain {
                 ..Record::new(&successor.cluster_id, &log.address)
             };
             let is_bounded = record.is_bounded;
-            let written = match link.writes.clone().unwrap_or_else(|| Err("it was not probed".to_owned())) {
-                Ok(writes) => log.append(record, self.known_number(log), writes).await,
-                Err(cause) => {
-                    takeover.notes.push(format!("{location} was not marked: {cause}"));
-                    continue;
-                }
-            };
+            let written =
+                match link.writes.clone().unwrap_or_else(|| Err("it was not probed".to_owned())) {
+                    Ok(writes) => log.append(record, self.known_number(log), writes).await,
+                    Err(cause) => {
+                        takeover.notes.push(format!("{location} was not marked: {cause}"));
+                        continue;
+                    }
+                };
             match written {
                 Ok(Some(number)) => {
                     takeover.marked.push(location.to_string());
                     if is_bounded {
-                        takeover.lease = Some(change(successor, &log.address, number, &first_lease));
+                        takeover.lease =
+                            Some(change(successor, &log.address, number, &first_lease));
                     }
                 }
                 Ok(None) => return Err(overtaken(log)),
                 Err(failure) if is_bounded || is_proven => return Err(failure),
-                Err(failure) => takeover.notes.push(format!("{location} was not marked: {}", failure.message)),
+                Err(failure) => {
+                    takeover.notes.push(format!("{location} was not marked: {}", failure.message))
+                }
             }
         }
         Ok(takeover)
     }
 
     fn own_link(&self) -> Option<&Link> {
-        self.own.as_ref().and_then(|own| self.links.iter().find(|link| link.log.address.is_same(own)))
+        self.own
+            .as_ref()
+            .and_then(|own| self.links.iter().find(|link| link.log.address.is_same(own)))
     }
 
     pub(crate) fn mark_of(&self, successor: &Successor, was_proven: bool) -> RestoreMark {
@@ -141,7 +153,11 @@ impl Chain {
             from_cluster_id: self.search.cluster_id.clone(),
             at_ms: clock::unix_ms(),
             was_proven,
-            floors: successor.series.iter().map(|series| (series.terms.code().to_string(), series.next_number)).collect(),
+            floors: successor
+                .series
+                .iter()
+                .map(|series| (series.terms.code().to_string(), series.next_number))
+                .collect(),
             backup_target: self.own.clone(),
             members: successor.members.clone(),
         }
@@ -150,18 +166,38 @@ impl Chain {
 
 impl SuccessorSeries {
     fn leased(&self, stamps: u64) -> LeasedSeries {
-        let stock = Stock { next_number: self.next_number, reserved: self.reserved, end_number: self.terms.end_number() };
+        let stock = Stock {
+            next_number: self.next_number,
+            reserved: self.reserved,
+            end_number: self.terms.end_number(),
+        };
         LeasedSeries { terms: self.terms.clone(), ceiling: stock.ceiling(stamps) }
     }
 }
 
-fn change(successor: &Successor, target: &Address, record: u64, series: &[LeasedSeries]) -> LeaseChange {
+fn change(
+    successor: &Successor,
+    target: &Address,
+    record: u64,
+    series: &[LeasedSeries],
+) -> LeaseChange {
     let ceilings = series.iter().map(|series| (series.terms.code(), series.ceiling)).collect();
-    LeaseChange { revision: successor.revision, target: Some(target.to_string().into()), record, ceilings }
+    LeaseChange {
+        revision: successor.revision,
+        target: Some(target.to_string().into()),
+        record,
+        ceilings,
+    }
 }
 
 fn overtaken(log: &Log) -> Failure {
-    let message =
-        format!("the lease log in {} changed meanwhile: a cluster or another restore is using it", log.address.location);
-    Failure::new(Code::RefusedForSafety, message, "stop the old cluster and any other restore, and repeat the command")
+    let message = format!(
+        "the lease log in {} changed meanwhile: a cluster or another restore is using it",
+        log.address.location
+    );
+    Failure::new(
+        Code::RefusedForSafety,
+        message,
+        "stop the old cluster and any other restore, and repeat the command",
+    )
 }

@@ -70,9 +70,15 @@ impl Task {
     pub(super) fn check_mark(&self, log: &Log) -> Result<(), Failure> {
         let cluster_id = self.cluster_id();
         let location = &log.address.location;
-        let mark = log.newest.as_ref().filter(|it| it.holder != cluster_id && it.lineage().any(|id| *id == cluster_id));
-        let Some(mark) = mark.filter(|_| !RestoreBug::IgnoreRestoreMark.is_active()) else { return Ok(()) };
-        let message = format!("a restore has marked {location}: cluster {} continues this one", mark.holder);
+        let mark = log
+            .newest
+            .as_ref()
+            .filter(|it| it.holder != cluster_id && it.lineage().any(|id| *id == cluster_id));
+        let Some(mark) = mark.filter(|_| !RestoreBug::IgnoreRestoreMark.is_active()) else {
+            return Ok(());
+        };
+        let message =
+            format!("a restore has marked {location}: cluster {} continues this one", mark.holder);
         self.halt(HaltCause::RestoredElsewhere, &message);
         Err(Failure::new(Code::RefusedForSafety, message, "see `stampede status`"))
     }
@@ -84,14 +90,21 @@ impl Task {
     /// As [`Self::compare`].
     pub(super) async fn check_record(&self, log: &Log) -> Result<(), Failure> {
         let own = log.newest.as_ref().filter(|record| record.holder == self.cluster_id());
-        let Some((number, point)) = own.and_then(|record| Some((record.number, record.history.as_ref()?))) else {
+        let Some((number, point)) =
+            own.and_then(|record| Some((record.number, record.history.as_ref()?)))
+        else {
             return Ok(());
         };
         let mut audit_hash = AuditHash::GENESIS;
         // The checksum has passed, so the text is what a node wrote.
         let _valid = hex::decode_to_slice(&point.audit_head, &mut audit_hash.0);
-        let points = vec![Point { log_index: point.log_index, audit_hash, source: format!("lease record {number}") }];
-        self.compare(&Known { points, last_index: Some(point.log_index), ..Known::default() }, log).await
+        let points = vec![Point {
+            log_index: point.log_index,
+            audit_hash,
+            source: format!("lease record {number}"),
+        }];
+        self.compare(&Known { points, last_index: Some(point.log_index), ..Known::default() }, log)
+            .await
     }
 
     /// Compares the ledger with what was read from a target before. Only the leader halts on a
@@ -104,7 +117,12 @@ impl Task {
             Err(failure) if failure.code == Code::RefusedForSafety => failure,
             other => return other,
         };
-        let is_rehearsal = self.node.ledger().view().totals().is_ok_and(|totals| totals.recovery.terms.is_rehearsal);
+        let is_rehearsal = self
+            .node
+            .ledger()
+            .view()
+            .totals()
+            .is_ok_and(|totals| totals.recovery.terms.is_rehearsal);
         if is_rehearsal || RestoreBug::IgnoreArchiveAhead.is_active() {
             return Ok(());
         }
@@ -117,7 +135,11 @@ impl Task {
     fn halt(&self, cause: HaltCause, reason: &str) {
         if !self.node.is_halted() {
             self.node.halt(cause);
-            tracing::error!(event = "history_contradicted", reason, "the backup target knows another history");
+            tracing::error!(
+                event = "history_contradicted",
+                reason,
+                "the backup target knows another history"
+            );
         }
     }
 }

@@ -40,7 +40,12 @@ impl Tasks<'_> {
                     self.stats.archive_failures.add(1);
                     if !std::mem::replace(&mut is_failing, true) {
                         self.is_check_due.set(true);
-                        tracing::warn!(event = "archive_failed", reason = message, next, "archiving the audit record failed");
+                        tracing::warn!(
+                            event = "archive_failed",
+                            reason = message,
+                            next,
+                            "archiving the audit record failed"
+                        );
                     }
                 }
             }
@@ -51,25 +56,39 @@ impl Tasks<'_> {
     /// archive starts after the oldest backup, so that it continues all of them.
     async fn find_end(&self) -> Result<Option<(Target, u64)>, Failure> {
         let (target, owner) = self.claim().await?;
-        let backups: Vec<_> = catalog::entries(&target, &owner).await?.into_iter().filter_map(|(_, it)| it.ok()).collect();
-        let Some(oldest) = backups.first().map(|oldest| oldest.manifest.state.log_index) else { return Ok(None) };
+        let backups: Vec<_> = catalog::entries(&target, &owner)
+            .await?
+            .into_iter()
+            .filter_map(|(_, it)| it.ok())
+            .collect();
+        let Some(oldest) = backups.first().map(|oldest| oldest.manifest.state.log_index) else {
+            return Ok(None);
+        };
         let known = Known::with_backups(&target, &owner.cluster_id, &backups).await?;
         known.check_ledger(&target, self.source).await?;
         Ok(Some((target, known.archived_index.map_or(oldest, |archived| archived.max(oldest)))))
     }
 
     /// Archives every record that is committed now, and returns the new end.
-    async fn archive(&self, known: Option<(Target, u64)>) -> Result<Option<(Target, u64)>, Failure> {
+    async fn archive(
+        &self,
+        known: Option<(Target, u64)>,
+    ) -> Result<Option<(Target, u64)>, Failure> {
         let found = if known.is_some() { known } else { self.find_end().await? };
         let Some((target, mut last_index)) = found else { return Ok(None) };
         self.archived_through.set(Some(last_index));
         // Reading the owner also notices a target that was emptied or unmounted.
         let owner = self.owner_of(&target).await?;
         let began_at_ms = clock::unix_ms();
-        let end = self.source.catch_up(Consistency::Linearizable, CALL_DEADLINE_DEFAULT).await.map_err(of_node)?;
+        let end = self
+            .source
+            .catch_up(Consistency::Linearizable, CALL_DEADLINE_DEFAULT)
+            .await
+            .map_err(of_node)?;
         let mut throttle = Throttle::new(self.schedule.bytes_per_second);
         while last_index < end {
-            last_index = self.write_segment(&target, &owner, last_index + 1..=end, &mut throttle).await?;
+            last_index =
+                self.write_segment(&target, &owner, last_index + 1..=end, &mut throttle).await?;
             self.archived_through.set(Some(last_index));
         }
         if self.is_whole.get() {
@@ -93,7 +112,11 @@ impl Tasks<'_> {
             let mut page = self.source.audit_page(next).await.map_err(of_node)?;
             page.truncate(usize::try_from(indexes.end() - next + 1).unwrap_or(usize::MAX));
             if page.is_empty() || self.is_halted() {
-                return Err(Failure::new(Code::Unhealthy, "the ledger is not available", "see `stampede status`"));
+                return Err(Failure::new(
+                    Code::Unhealthy,
+                    "the ledger is not available",
+                    "see `stampede status`",
+                ));
             }
             let page_bytes: usize = page.iter().map(Vec::len).sum();
             throttle.admit(page_bytes as u64).await;
@@ -101,7 +124,8 @@ impl Tasks<'_> {
             next = next + page.len() as u64;
             records.extend(page);
         }
-        let segment = Segment::write(target, &owner.cluster_id, records, &self.settings.recipients).await?;
+        let segment =
+            Segment::write(target, &owner.cluster_id, records, &self.settings.recipients).await?;
         // Without encryption, the same records have the same name, so this replaced a damaged copy.
         self.damaged.borrow_mut().remove(&segment.key());
         Ok(segment.last_index)
@@ -115,7 +139,15 @@ impl Tasks<'_> {
         for gap in gaps {
             let mut first_index = *gap.start();
             while gap.contains(&first_index) && left > 0 {
-                match self.write_segment(&survey.target, &survey.owner, first_index..=*gap.end(), &mut throttle).await {
+                match self
+                    .write_segment(
+                        &survey.target,
+                        &survey.owner,
+                        first_index..=*gap.end(),
+                        &mut throttle,
+                    )
+                    .await
+                {
                     Ok(last_index) => {
                         tracing::info!(
                             event = "archive_repaired",
@@ -128,7 +160,12 @@ impl Tasks<'_> {
                     }
                     Err(Failure { message, next, .. }) => {
                         self.stats.archive_failures.add(1);
-                        tracing::warn!(event = "archive_failed", reason = message, next, "repairing the audit archive failed");
+                        tracing::warn!(
+                            event = "archive_failed",
+                            reason = message,
+                            next,
+                            "repairing the audit archive failed"
+                        );
                         return;
                     }
                 }

@@ -8,7 +8,9 @@ use super::super::create::{Options, Plan, create_with};
 use super::super::history::{Known, of_node};
 use super::checks::Survey;
 use super::{Task, Tasks};
-use crate::limits::{BACKUP_POLL_INTERVAL, BACKUP_RETRY_DELAY, BACKUP_TAKEOVER_DELAY_MAX, BACKUP_TAKEOVER_DELAY_MIN};
+use crate::limits::{
+    BACKUP_POLL_INTERVAL, BACKUP_RETRY_DELAY, BACKUP_TAKEOVER_DELAY_MAX, BACKUP_TAKEOVER_DELAY_MIN,
+};
 use crate::operations::exit::{Code, Failure};
 
 impl Tasks<'_> {
@@ -22,7 +24,8 @@ impl Tasks<'_> {
                 continue;
             }
             // A target that loses whatever is written must not be filled with backups.
-            let pause = BACKUP_POLL_INTERVAL.saturating_mul(2_u32.saturating_pow(self.repairs_in_a_row.get()) - 1);
+            let pause = BACKUP_POLL_INTERVAL
+                .saturating_mul(2_u32.saturating_pow(self.repairs_in_a_row.get()) - 1);
             if last_attempt.elapsed() < pause.min(self.stats.interval) {
                 continue;
             }
@@ -33,7 +36,12 @@ impl Tasks<'_> {
             self.settings.problems.set(Task::Backup, result.as_ref().err());
             if let Err(Failure { message, next, code }) = result {
                 self.stats.backup_failures.add(1);
-                tracing::warn!(event = "backup_failed", reason = message, next, "a scheduled backup failed");
+                tracing::warn!(
+                    event = "backup_failed",
+                    reason = message,
+                    next,
+                    "a scheduled backup failed"
+                );
                 // If the target has just gone, the check reports it, and says when it is back.
                 if code != Code::NotFound {
                     sleep(BACKUP_RETRY_DELAY.min(self.stats.interval)).await;
@@ -48,11 +56,15 @@ impl Tasks<'_> {
     }
 
     fn is_due(&self, survey: &Survey) -> bool {
-        let Some(newest) = survey.backups.last().filter(|_| survey.damage.is_none()) else { return self.leads() };
+        let Some(newest) = survey.backups.last().filter(|_| survey.damage.is_none()) else {
+            return self.leads();
+        };
         if newest.manifest.node_id == self.source.identity().node_id {
             return survey.age() >= self.stats.interval;
         }
-        self.leads() && !survey.is_backup_running && survey.age() >= self.stats.interval + self.takeover_delay()
+        self.leads()
+            && !survey.is_backup_running
+            && survey.age() >= self.stats.interval + self.takeover_delay()
     }
 
     /// Reads the target again, because another node may have taken the backup since the check.
@@ -63,21 +75,37 @@ impl Tasks<'_> {
         if !self.is_due(&survey) {
             return Ok(());
         }
-        let known = Known::with_backups(&survey.target, &survey.owner.cluster_id, &survey.backups).await?;
+        let known =
+            Known::with_backups(&survey.target, &survey.owner.cluster_id, &survey.backups).await?;
         known.check_ledger(&survey.target, self.source).await?;
         let pinned = self.source.pin().await.map_err(of_node)?;
         let read = async |range| {
             if self.is_halted() {
-                return Err(Failure::new(Code::Unhealthy, "the cluster has halted", "see `stampede status`"));
+                return Err(Failure::new(
+                    Code::Unhealthy,
+                    "the cluster has halted",
+                    "see `stampede status`",
+                ));
             }
             pinned.read(range).await.map_err(of_node)
         };
         let options = Options { bytes_per_second: self.schedule.bytes_per_second, is_full: false };
         let damaged = self.damaged.borrow().clone();
-        let plan = Plan { options, recipients: &self.settings.recipients, known: &known, damaged: &damaged };
+        let plan = Plan {
+            options,
+            recipients: &self.settings.recipients,
+            known: &known,
+            damaged: &damaged,
+        };
         let created = create_with(&survey.target, pinned.header.clone(), read, &plan, &()).await?;
         let backup = &created.backup;
-        for key in backup.manifest.files.iter().map(|file| backup.file_key(file)).filter(|key| damaged.contains(key)) {
+        for key in backup
+            .manifest
+            .files
+            .iter()
+            .map(|file| backup.file_key(file))
+            .filter(|key| damaged.contains(key))
+        {
             self.damaged.borrow_mut().remove(&key);
         }
         if self.leads() && !self.is_whole.get() {

@@ -126,7 +126,12 @@ impl Schedule {
             archived_through: Cell::default(),
             repairs_in_a_row: Cell::default(),
         };
-        tokio::join!(tasks.keep_checking(), tasks.keep_scrubbing(), tasks.keep_backing_up(), tasks.keep_archiving());
+        tokio::join!(
+            tasks.keep_checking(),
+            tasks.keep_scrubbing(),
+            tasks.keep_backing_up(),
+            tasks.keep_archiving()
+        );
     }
 }
 
@@ -167,7 +172,13 @@ impl Tasks<'_> {
     async fn claim(&self) -> Result<(Target, Owner), Failure> {
         let target = self.volume.open_or_create()?;
         let identity = self.source.identity();
-        let owner = catalog::claim(&target, &identity.cluster_id, &identity.cluster_name, &self.settings.recipients).await?;
+        let owner = catalog::claim(
+            &target,
+            &identity.cluster_id,
+            &identity.cluster_name,
+            &self.settings.recipients,
+        )
+        .await?;
         self.volume.remember()?;
         Ok((target, owner))
     }
@@ -176,7 +187,12 @@ impl Tasks<'_> {
     async fn owner_of(&self, target: &Target) -> Result<Owner, Failure> {
         let owner = catalog::owner(target).await?;
         let identity = self.source.identity();
-        owner.admit(target, &identity.cluster_id, &identity.cluster_name, &self.settings.recipients)?;
+        owner.admit(
+            target,
+            &identity.cluster_id,
+            &identity.cluster_name,
+            &self.settings.recipients,
+        )?;
         Ok(owner)
     }
 }

@@ -20,7 +20,9 @@ impl Tasks<'_> {
         let mut cursors = [start; 2];
         loop {
             sleep(BACKUP_POLL_INTERVAL).await;
-            if let Some(survey) = self.last_survey().filter(|survey| self.leads() && !survey.backups.is_empty()) {
+            if let Some(survey) =
+                self.last_survey().filter(|survey| self.leads() && !survey.backups.is_empty())
+            {
                 self.scrub(&survey, &mut cursors).await;
                 drop(survey);
                 sleep(self.settings.check_interval).await;
@@ -37,7 +39,12 @@ impl Tasks<'_> {
         }
         for segment in share(&survey.segments, next_segment, |segment| segment.size_bytes) {
             throttle.admit(segment.size_bytes).await;
-            self.note(survey, segment.key(), segment.check(&survey.target, &survey.owner.cluster_id).await).await;
+            self.note(
+                survey,
+                segment.key(),
+                segment.check(&survey.target, &survey.owner.cluster_id).await,
+            )
+            .await;
         }
     }
 
@@ -50,7 +57,11 @@ impl Tasks<'_> {
             Err(Failure { message, .. }) => {
                 let is_new = self.damaged.borrow_mut().insert(key);
                 if is_new {
-                    tracing::warn!(event = "backup_object_damaged", reason = message, "an object of the target is damaged");
+                    tracing::warn!(
+                        event = "backup_object_damaged",
+                        reason = message,
+                        "an object of the target is damaged"
+                    );
                 }
                 is_new
             }
@@ -62,7 +73,11 @@ impl Tasks<'_> {
 }
 
 /// Returns the objects of one round, and moves `cursor` past them.
-fn share<'a, T>(objects: &'a [T], cursor: &mut usize, size_bytes: impl Fn(&T) -> u64) -> Vec<&'a T> {
+fn share<'a, T>(
+    objects: &'a [T],
+    cursor: &mut usize,
+    size_bytes: impl Fn(&T) -> u64,
+) -> Vec<&'a T> {
     let mut share = Vec::new();
     let mut bytes = 0;
     while share.len() < objects.len().min(BACKUP_SCRUB_OBJECTS_MAX) && bytes < BACKUP_SCRUB_BYTES {
@@ -82,7 +97,8 @@ mod tests {
     fn rounds_are_bounded_and_reach_every_object() {
         let sizes = [BACKUP_SCRUB_BYTES, 1, 2, BACKUP_SCRUB_BYTES + 1];
         let mut cursor = 5;
-        let mut round = || share(&sizes, &mut cursor, |size| *size).into_iter().copied().collect::<Vec<_>>();
+        let mut round =
+            || share(&sizes, &mut cursor, |size| *size).into_iter().copied().collect::<Vec<_>>();
         assert_eq!([round(), round()], [&sizes[1..], &sizes[..1]]);
         assert!(share(&[0; 0], &mut cursor, |size| *size).is_empty());
     }

@@ -7,10 +7,17 @@ use crate::operations::health::tests::member;
 fn new_leader_reports_no_lag_for_a_peer_that_has_not_responded() {
     let lag = |matched, heard| {
         let peer = crate::consensus::MemberStatus { matched, heard: Some(heard), ..member(3) };
-        consensus::replication_lag(&NodeStatus { role: crate::consensus::Role::Leader, members: vec![peer], ..healthy() }, 3)
+        consensus::replication_lag(
+            &NodeStatus { role: crate::consensus::Role::Leader, members: vec![peer], ..healthy() },
+            3,
+        )
     };
     let lags = [lag(None, false), lag(Some(7), false), lag(None, true)];
-    assert_eq!(lags.map(|lag| lag.to_string()), ["NaN", "3", "10"], "dead before the election, dead since, empty");
+    assert_eq!(
+        lags.map(|lag| lag.to_string()),
+        ["NaN", "3", "10"],
+        "dead before the election, dead since, empty"
+    );
 }
 
 #[test]

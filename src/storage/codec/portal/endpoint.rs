@@ -5,37 +5,57 @@ use prost::Message;
 
 use crate::domain::LedgerTime;
 use crate::domain::portal::{
-    DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointChange, EndpointState, EndpointTarget, FailedDelivery,
-    FeedPosition, PortalCommand, PortalName, SecretSeed,
+    DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointChange, EndpointState,
+    EndpointTarget, FailedDelivery, FeedPosition, PortalCommand, PortalName, SecretSeed,
 };
 use crate::proto::storage as proto;
 use crate::proto::storage::change_endpoint::Change as Kind;
 use crate::storage::StorageError;
-use crate::storage::codec::{checked, corrupt, fixed_bytes, message, place, place_to_proto, required};
+use crate::storage::codec::{
+    checked, corrupt, fixed_bytes, message, place, place_to_proto, required,
+};
 
 /// Stored as their positions here, counted from 1.
 const STATES: [EndpointState; 4] =
     [EndpointState::Active, EndpointState::Disabled, EndpointState::Gone, EndpointState::Removed];
 
-pub(super) fn change_to_proto(version: u32, request: [u8; 16], change: &EndpointChange) -> proto::ChangeEndpoint {
+pub(super) fn change_to_proto(
+    version: u32,
+    request: [u8; 16],
+    change: &EndpointChange,
+) -> proto::ChangeEndpoint {
     let (kind, secret) = match change {
-        EndpointChange::Set { target, secret } => (Kind::Set(target_to_proto(target)), Some(*secret)),
-        EndpointChange::RotateSecret { secret, overlap_ms } => (Kind::RotateOverlapMs(*overlap_ms), Some(*secret)),
+        EndpointChange::Set { target, secret } => {
+            (Kind::Set(target_to_proto(target)), Some(*secret))
+        }
+        EndpointChange::RotateSecret { secret, overlap_ms } => {
+            (Kind::RotateOverlapMs(*overlap_ms), Some(*secret))
+        }
         EndpointChange::SetState(state) => (Kind::State(state_to_proto(*state)), None),
         EndpointChange::Replay(from) => (Kind::Replay(position_to_proto(*from)), None),
         EndpointChange::RetryFailures => (Kind::RetryFailures(proto::Done {}), None),
         EndpointChange::DiscardFailures => (Kind::DiscardFailures(proto::Done {}), None),
     };
     let request = Bytes::copy_from_slice(&request);
-    proto::ChangeEndpoint { version, request, secret: secret.map(seed_to_proto), change: Some(kind) }
+    proto::ChangeEndpoint {
+        version,
+        request,
+        secret: secret.map(seed_to_proto),
+        change: Some(kind),
+    }
 }
 
-pub(super) fn change_from_proto(portal: PortalName, command: &proto::ChangeEndpoint) -> Result<PortalCommand, StorageError> {
+pub(super) fn change_from_proto(
+    portal: PortalName,
+    command: &proto::ChangeEndpoint,
+) -> Result<PortalCommand, StorageError> {
     let what = "endpoint command";
     let secret = || seed(what, required(what, "secret", command.secret.as_ref())?);
     let change = match required(what, "change", command.change.as_ref())? {
         Kind::Set(set) => EndpointChange::Set { target: target(set.clone()), secret: secret()? },
-        Kind::RotateOverlapMs(overlap_ms) => EndpointChange::RotateSecret { secret: secret()?, overlap_ms: *overlap_ms },
+        Kind::RotateOverlapMs(overlap_ms) => {
+            EndpointChange::RotateSecret { secret: secret()?, overlap_ms: *overlap_ms }
+        }
         Kind::State(number) => EndpointChange::SetState(state(what, *number)?),
         Kind::Replay(from) => EndpointChange::Replay(position(what, Some(*from))?),
         Kind::RetryFailures(_) => EndpointChange::RetryFailures,
@@ -54,7 +74,10 @@ pub(super) fn report_to_proto(revision: u64, report: &DeliveryReport) -> proto::
     }
 }
 
-pub(super) fn report_from_proto(portal: PortalName, command: &proto::RecordDeliveries) -> Result<PortalCommand, StorageError> {
+pub(super) fn report_from_proto(
+    portal: PortalName,
+    command: &proto::RecordDeliveries,
+) -> Result<PortalCommand, StorageError> {
     let what = "delivery command";
     let report = DeliveryReport {
         cursor: position(what, command.cursor)?,
@@ -86,7 +109,8 @@ pub(crate) fn encode_endpoint(endpoint: &Endpoint) -> Vec<u8> {
 pub(crate) fn decode_endpoint(bytes: &[u8]) -> Result<Endpoint, StorageError> {
     let what = "endpoint record";
     let record: proto::EndpointRecord = message(what, bytes)?;
-    let previous = record.previous_secret.as_ref().map(|previous| seed(what, previous)).transpose()?;
+    let previous =
+        record.previous_secret.as_ref().map(|previous| seed(what, previous)).transpose()?;
     Ok(Endpoint {
         portal: checked(what, "portal", PortalName::new(&record.portal))?,
         version: record.version,
@@ -106,7 +130,10 @@ pub(crate) fn decode_endpoint(bytes: &[u8]) -> Result<Endpoint, StorageError> {
 }
 
 fn state_to_proto(state: EndpointState) -> u32 {
-    (1..).zip(STATES).find_map(|(number, listed)| (listed == state).then_some(number)).expect("every state is listed")
+    (1..)
+        .zip(STATES)
+        .find_map(|(number, listed)| (listed == state).then_some(number))
+        .expect("every state is listed")
 }
 
 fn state(what: &str, number: u32) -> Result<EndpointState, StorageError> {
@@ -119,24 +146,36 @@ fn target_to_proto(target: &EndpointTarget) -> proto::EndpointTarget {
     proto::EndpointTarget { url, account_prefix, allowed_networks, ca_pem }
 }
 
-fn target(proto::EndpointTarget { url, account_prefix, allowed_networks, ca_pem }: proto::EndpointTarget) -> EndpointTarget {
+fn target(
+    proto::EndpointTarget { url, account_prefix, allowed_networks, ca_pem }: proto::EndpointTarget,
+) -> EndpointTarget {
     EndpointTarget { url, account_prefix, allowed_networks, ca_pem }
 }
 
 fn seed_to_proto(seed: SecretSeed) -> proto::SecretSeed {
-    proto::SecretSeed { key_check: Bytes::copy_from_slice(&seed.key), salt: Bytes::copy_from_slice(&seed.salt) }
+    proto::SecretSeed {
+        key_check: Bytes::copy_from_slice(&seed.key),
+        salt: Bytes::copy_from_slice(&seed.salt),
+    }
 }
 
 fn seed(what: &str, seed: &proto::SecretSeed) -> Result<SecretSeed, StorageError> {
-    Ok(SecretSeed { key: fixed_bytes(what, "key_check", &seed.key_check)?, salt: fixed_bytes(what, "salt", &seed.salt)? })
+    Ok(SecretSeed {
+        key: fixed_bytes(what, "key_check", &seed.key_check)?,
+        salt: fixed_bytes(what, "salt", &seed.salt)?,
+    })
 }
 
 const fn position_to_proto(FeedPosition { log_index, event }: FeedPosition) -> proto::FeedPosition {
     proto::FeedPosition { log_index, event }
 }
 
-fn position(what: &str, position: Option<proto::FeedPosition>) -> Result<FeedPosition, StorageError> {
-    required(what, "position", position).map(|proto::FeedPosition { log_index, event }| FeedPosition { log_index, event })
+fn position(
+    what: &str,
+    position: Option<proto::FeedPosition>,
+) -> Result<FeedPosition, StorageError> {
+    required(what, "position", position)
+        .map(|proto::FeedPosition { log_index, event }| FeedPosition { log_index, event })
 }
 
 fn failures_to_proto(failures: &[FailedDelivery]) -> proto::FailedDeliveries {
@@ -149,7 +188,10 @@ fn failures_to_proto(failures: &[FailedDelivery]) -> proto::FailedDeliveries {
     proto::FailedDeliveries { failures: failures.iter().map(stored).collect() }
 }
 
-fn failures(what: &str, list: &proto::FailedDeliveries) -> Result<Vec<FailedDelivery>, StorageError> {
+fn failures(
+    what: &str,
+    list: &proto::FailedDeliveries,
+) -> Result<Vec<FailedDelivery>, StorageError> {
     let read = |failure: &proto::FailedDelivery| {
         Ok(FailedDelivery {
             position: position(what, failure.position)?,

@@ -6,7 +6,9 @@ use prost::Message;
 
 pub(crate) use self::endpoint::{decode_endpoint, encode_endpoint};
 use super::{checked, corrupt, message, place, place_to_proto, required};
-use crate::domain::portal::{Limit, PortalCommand, PortalName, Quota, QuotaHolder, QuotaSetting, QuotaTerms};
+use crate::domain::portal::{
+    Limit, PortalCommand, PortalName, Quota, QuotaHolder, QuotaSetting, QuotaTerms,
+};
 use crate::domain::{AccountId, LedgerTime};
 use crate::proto::storage as proto;
 use crate::proto::storage::portal_command::Command as Kind;
@@ -16,24 +18,38 @@ use crate::storage::StorageError;
 
 pub(super) fn command_to_proto(command: &PortalCommand) -> proto::PortalCommand {
     let (portal, kind) = match command {
-        PortalCommand::SetQuota { portal, terms } => (*portal, Kind::SetQuota(terms_to_proto(*terms))),
-        PortalCommand::ChangeEndpoint { portal, version, request, change } => {
-            (Some(*portal), Kind::ChangeEndpoint(endpoint::change_to_proto(*version, *request, change)))
+        PortalCommand::SetQuota { portal, terms } => {
+            (*portal, Kind::SetQuota(terms_to_proto(*terms)))
         }
+        PortalCommand::ChangeEndpoint { portal, version, request, change } => (
+            Some(*portal),
+            Kind::ChangeEndpoint(endpoint::change_to_proto(*version, *request, change)),
+        ),
         PortalCommand::RecordDeliveries { portal, revision, report } => {
             (Some(*portal), Kind::RecordDeliveries(endpoint::report_to_proto(*revision, report)))
         }
     };
-    proto::PortalCommand { portal: portal.map(|portal| portal.to_string()).unwrap_or_default(), command: Some(kind) }
+    proto::PortalCommand {
+        portal: portal.map(|portal| portal.to_string()).unwrap_or_default(),
+        command: Some(kind),
+    }
 }
 
-pub(super) fn command_from_proto(command: &proto::PortalCommand) -> Result<PortalCommand, StorageError> {
+pub(super) fn command_from_proto(
+    command: &proto::PortalCommand,
+) -> Result<PortalCommand, StorageError> {
     let what = "portal command";
     let portal = optional_name(what, &command.portal)?;
     Ok(match required(what, "command", command.command.as_ref())? {
-        Kind::SetQuota(terms) => PortalCommand::SetQuota { portal, terms: terms_from_proto(what, terms)? },
-        Kind::ChangeEndpoint(change) => endpoint::change_from_proto(required(what, "portal", portal)?, change)?,
-        Kind::RecordDeliveries(report) => endpoint::report_from_proto(required(what, "portal", portal)?, report)?,
+        Kind::SetQuota(terms) => {
+            PortalCommand::SetQuota { portal, terms: terms_from_proto(what, terms)? }
+        }
+        Kind::ChangeEndpoint(change) => {
+            endpoint::change_from_proto(required(what, "portal", portal)?, change)?
+        }
+        Kind::RecordDeliveries(report) => {
+            endpoint::report_from_proto(required(what, "portal", portal)?, report)?
+        }
     })
 }
 
@@ -61,26 +77,49 @@ pub(crate) fn decode_quota(bytes: &[u8]) -> Result<Quota, StorageError> {
     let what = "quota record";
     let record: proto::QuotaRecord = message(what, bytes)?;
     let holder = match required(what, "holder", record.holder)? {
-        Holder::AccountId(account) => QuotaHolder::Account(checked(what, "account_id", AccountId::new(&account))?),
+        Holder::AccountId(account) => {
+            QuotaHolder::Account(checked(what, "account_id", AccountId::new(&account))?)
+        }
         Holder::Default(_) => QuotaHolder::Default,
-        Holder::Portal(portal) => QuotaHolder::Portal(checked(what, "portal", PortalName::new(&portal))?),
+        Holder::Portal(portal) => {
+            QuotaHolder::Portal(checked(what, "portal", PortalName::new(&portal))?)
+        }
     };
-    let setting = |terms| Ok(QuotaSetting { terms: terms_from_proto(what, terms)?, place: place(what, "set", record.set)? });
+    let setting = |terms| {
+        Ok(QuotaSetting {
+            terms: terms_from_proto(what, terms)?,
+            place: place(what, "set", record.set)?,
+        })
+    };
     let setting = record.terms.as_ref().map(setting).transpose()?;
-    Ok(Quota { holder, unpaid: record.unpaid, expires_by: LedgerTime(record.expires_by_ms), setting })
+    Ok(Quota {
+        holder,
+        unpaid: record.unpaid,
+        expires_by: LedgerTime(record.expires_by_ms),
+        setting,
+    })
 }
 
 fn terms_to_proto(terms: QuotaTerms) -> proto::QuotaTerms {
     let limit = |limit| match limit {
         Limit::Inherited => None,
-        Limit::Unlimited => Some(proto::QuotaLimit { limit: Some(LimitKind::Unlimited(proto::Done {})) }),
+        Limit::Unlimited => {
+            Some(proto::QuotaLimit { limit: Some(LimitKind::Unlimited(proto::Done {})) })
+        }
         Limit::Stamps(stamps) => Some(proto::QuotaLimit { limit: Some(LimitKind::Stamps(stamps)) }),
     };
-    proto::QuotaTerms { version: terms.version, portal: limit(terms.portal), account: limit(terms.account) }
+    proto::QuotaTerms {
+        version: terms.version,
+        portal: limit(terms.portal),
+        account: limit(terms.account),
+    }
 }
 
 fn terms_from_proto(what: &str, terms: &proto::QuotaTerms) -> Result<QuotaTerms, StorageError> {
-    let limit = |field, limit: Option<proto::QuotaLimit>| match limit.map(|it| required(what, field, it.limit)).transpose()? {
+    let limit = |field, limit: Option<proto::QuotaLimit>| match limit
+        .map(|it| required(what, field, it.limit))
+        .transpose()?
+    {
         None => Ok(Limit::Inherited),
         Some(LimitKind::Unlimited(_)) => Ok(Limit::Unlimited),
         Some(LimitKind::Stamps(stamps)) => checked(what, field, Limit::of(stamps)),
@@ -88,5 +127,9 @@ fn terms_from_proto(what: &str, terms: &proto::QuotaTerms) -> Result<QuotaTerms,
     if terms.version == 0 {
         return Err(corrupt(what, "version is 0"));
     }
-    Ok(QuotaTerms { version: terms.version, portal: limit("portal", terms.portal)?, account: limit("account", terms.account)? })
+    Ok(QuotaTerms {
+        version: terms.version,
+        portal: limit("portal", terms.portal)?,
+        account: limit("account", terms.account)?,
+    })
 }

@@ -8,7 +8,9 @@ use crate::limits;
 /// Merges one run of small neighbours, if there are more than `files_max` files. Blocks. As with
 /// any compaction, a failure changes nothing and is reported to the next flush.
 pub(in crate::storage::ledger) fn merge_small_files(db: &DB, files_max: usize) {
-    let Some(mut files) = db.live_files().ok().filter(|files| files.len() > files_max) else { return };
+    let Some(mut files) = db.live_files().ok().filter(|files| files.len() > files_max) else {
+        return;
+    };
     let last_level = files.iter().map(|file| file.level).max();
     files.retain(|file| Some(file.level) == last_level);
     files.sort_by(|one, other| one.start_key.cmp(&other.start_key));
@@ -24,14 +26,17 @@ pub(in crate::storage::ledger) fn merge_small_files(db: &DB, files_max: usize) {
 fn longest_run(files: &[LiveFile]) -> Option<&[LiveFile]> {
     let is_small = |file: &LiveFile| (file.size as u64) < limits::LEDGER_TABLE_BYTES / 4;
     let table = |file: &LiveFile| file.start_key.as_ref().and_then(|key| key.first().copied());
-    let runs = files.chunk_by(|one, next| is_small(one) && is_small(next) && table(one) == table(next));
+    let runs =
+        files.chunk_by(|one, next| is_small(one) && is_small(next) && table(one) == table(next));
     let worthwhile = runs.filter_map(|run| {
         let sums = run.iter().scan(0, |bytes, file| {
             *bytes += file.size as u64;
             Some(*bytes)
         });
-        let (bytes, count) = sums.take_while(|bytes| *bytes <= limits::LEDGER_TABLE_BYTES).zip(1..).last()?;
-        (count >= limits::LEDGER_MERGE_FILES_MIN || bytes >= limits::LEDGER_TABLE_BYTES / 2).then(|| &run[..count])
+        let (bytes, count) =
+            sums.take_while(|bytes| *bytes <= limits::LEDGER_TABLE_BYTES).zip(1..).last()?;
+        (count >= limits::LEDGER_MERGE_FILES_MIN || bytes >= limits::LEDGER_TABLE_BYTES / 2)
+            .then(|| &run[..count])
     });
     worthwhile.max_by_key(|run| run.len())
 }
@@ -54,7 +59,13 @@ mod tests {
             buffer.put(&keys::audit(index), b"record");
             flush(&db, &buffer).unwrap();
         }
-        let files = || db.live_files().unwrap().iter().map(|file| (file.level, file.num_entries)).collect::<Vec<_>>();
+        let files = || {
+            db.live_files()
+                .unwrap()
+                .iter()
+                .map(|file| (file.level, file.num_entries))
+                .collect::<Vec<_>>()
+        };
         merge_small_files(&db, count);
         assert_eq!(files().iter().filter(|(level, _)| *level == 6).count(), count);
         merge_small_files(&db, count - 1);

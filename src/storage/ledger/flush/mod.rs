@@ -46,10 +46,16 @@ pub(super) fn flush(generation: &Generation, buffer: &WriteBuffer) -> Result<(),
 }
 
 /// Returns false, and writes no file, if the tables have no changes.
-fn write_file(path: &Path, buffer: &WriteBuffer, tables: RangeInclusive<u8>) -> Result<bool, StorageError> {
+fn write_file(
+    path: &Path,
+    buffer: &WriteBuffer,
+    tables: RangeInclusive<u8>,
+) -> Result<bool, StorageError> {
     // After a crash this name may be a second link to a live file, which must not be overwritten.
     match fs::remove_file(path) {
-        Err(error) if error.kind() != ErrorKind::NotFound => return Err(io("write the ledger")(error)),
+        Err(error) if error.kind() != ErrorKind::NotFound => {
+            return Err(io("write the ledger")(error));
+        }
         Ok(()) | Err(_) => {}
     }
     let has_look_ups = keys::has_look_ups(*tables.start());
@@ -107,7 +113,8 @@ mod tests {
     fn tables_with_random_keys_are_compacted_in_turn() {
         let dir = tempfile::tempdir().unwrap();
         let db = Generation::open_current(dir.path(), MemoryBudget::default()).unwrap();
-        let tables = [Table::Payments, Table::UnappliedPayments, Table::UnusedOrders].map(|table| table as u8);
+        let tables = [Table::Payments, Table::UnappliedPayments, Table::UnusedOrders]
+            .map(|table| table as u8);
         let trigger = usize::try_from(limits::LEDGER_COMPACTION_FILES).unwrap();
         for _ in 0..2 * trigger {
             let buffer = WriteBuffer::default();
@@ -118,7 +125,12 @@ mod tests {
             flush(&db, &buffer).unwrap();
             db.wait_for_compact(&WaitForCompactOptions::default()).unwrap();
             let files = db.live_files().unwrap();
-            let in_level_0 = |table| files.iter().filter(|it| it.level == 0 && it.start_key == Some(vec![table, 0])).count();
+            let in_level_0 = |table| {
+                files
+                    .iter()
+                    .filter(|it| it.level == 0 && it.start_key == Some(vec![table, 0]))
+                    .count()
+            };
             let counts = tables.map(in_level_0);
             assert!(counts.iter().all(|count| *count <= trigger * 2 / 3), "{counts:?}");
         }

@@ -46,12 +46,23 @@ pub(crate) struct IndexFault {
 impl fmt::Display for IndexFault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { index: Index { is_of_drills, tag }, stored_entries, expected_entries } = *self;
-        let name = INDEXES.iter().find(|(table, _)| *table as u8 == tag).map_or("unknown entries", |(_, name)| name);
-        write!(f, "the index of {name} (table {tag:02x}{}) ", if is_of_drills { " of the drill ledgers" } else { "" })?;
+        let name = INDEXES
+            .iter()
+            .find(|(table, _)| *table as u8 == tag)
+            .map_or("unknown entries", |(_, name)| name);
+        write!(
+            f,
+            "the index of {name} (table {tag:02x}{}) ",
+            if is_of_drills { " of the drill ledgers" } else { "" }
+        )?;
         match stored_entries.cmp(&expected_entries) {
-            std::cmp::Ordering::Less => write!(f, "lacks entries: it has {stored_entries} of {expected_entries}"),
+            std::cmp::Ordering::Less => {
+                write!(f, "lacks entries: it has {stored_entries} of {expected_entries}")
+            }
             std::cmp::Ordering::Equal => write!(f, "has wrong entries"),
-            std::cmp::Ordering::Greater => write!(f, "has extra entries: {stored_entries} instead of {expected_entries}"),
+            std::cmp::Ordering::Greater => {
+                write!(f, "has extra entries: {stored_entries} instead of {expected_entries}")
+            }
         }
     }
 }
@@ -73,7 +84,9 @@ impl LedgerScan {
 }
 
 /// Checks the indexes of a snapshot without modifying `dir`.
-pub(in crate::storage) fn index_faults_of_checkpoint(dir: &Path) -> Result<Vec<IndexFault>, StorageError> {
+pub(in crate::storage) fn index_faults_of_checkpoint(
+    dir: &Path,
+) -> Result<Vec<IndexFault>, StorageError> {
     faults_of_database(&open_checkpoint(dir)?)
 }
 
@@ -81,7 +94,10 @@ pub(in crate::storage) fn index_faults_of_checkpoint(dir: &Path) -> Result<Vec<I
 /// that a load builds are rightly missing or stale.
 pub(super) fn faults_of_database(db: &DB) -> Result<Vec<IndexFault>, StorageError> {
     let is_complete = rebuild::is_complete(db, &view::stored_meta(db)?)?;
-    Ok(faults(db)?.into_iter().filter(|fault| is_complete || !fault.index.is_built_at_start()).collect())
+    Ok(faults(db)?
+        .into_iter()
+        .filter(|fault| is_complete || !fault.index.is_built_at_start())
+        .collect())
 }
 
 fn faults(source: &impl ReadSource) -> Result<Vec<IndexFault>, StorageError> {
@@ -103,12 +119,19 @@ fn faults(source: &impl ReadSource) -> Result<Vec<IndexFault>, StorageError> {
         }
     }
     tallies.retain(|_, tally| tally.difference != StateDigest::default() || tally.has_broken_group);
-    let fault =
-        |(index, Tally { stored_entries, expected_entries, .. })| IndexFault { index, stored_entries, expected_entries };
+    let fault = |(index, Tally { stored_entries, expected_entries, .. })| IndexFault {
+        index,
+        stored_entries,
+        expected_entries,
+    };
     Ok(tallies.into_iter().map(fault).collect())
 }
 
-fn subtract_stored(records: &Records<'_, impl ReadSource>, table: Table, tally: &mut Tally) -> Result<(), StorageError> {
+fn subtract_stored(
+    records: &Records<'_, impl ReadSource>,
+    table: Table,
+    tally: &mut Tally,
+) -> Result<(), StorageError> {
     let mut groups = GroupCheck::default();
     for_each_row(records, table, |key, value| {
         groups.take(table, key, value, |key, value| {
@@ -127,10 +150,19 @@ mod tests {
 
     #[test]
     fn every_table_outside_the_digest_is_checked() {
-        let others =
-            [Table::Audit, Table::Corrections, Table::Drills, Table::Approvals, Table::Seals, Table::Quotas, Table::Endpoints]
-                .map(|table| table as u8);
-        let is_other = |tag: &u8| others.contains(tag) || rebuild::RETIRED.iter().any(|table| *table as u8 == *tag);
+        let others = [
+            Table::Audit,
+            Table::Corrections,
+            Table::Drills,
+            Table::Approvals,
+            Table::Seals,
+            Table::Quotas,
+            Table::Endpoints,
+        ]
+        .map(|table| table as u8);
+        let is_other = |tag: &u8| {
+            others.contains(tag) || rebuild::RETIRED.iter().any(|table| *table as u8 == *tag)
+        };
         let derived = (Table::Policies as u8 + 1..=Table::LAST as u8).filter(|tag| !is_other(tag));
         assert!(derived.eq(INDEXES.map(|(table, _)| table as u8)));
     }

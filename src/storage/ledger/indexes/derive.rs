@@ -46,7 +46,9 @@ pub(super) fn for_each_entry(
     for_each_row(records, Table::Orders, |_, value| of_order(&decode_order(value)?, &mut add))?;
     for_each_row(records, Table::Payments, |key, value| {
         let payment = decode_payment(value)?;
-        payment.alias_names().try_for_each(|alias| add(keys::alias(&alias), payment.name.payment_id.as_str().as_bytes()))?;
+        payment.alias_names().try_for_each(|alias| {
+            add(keys::alias(&alias), payment.name.payment_id.as_str().as_bytes())
+        })?;
         unapplied_key(None, &payment).map_or(Ok(()), |unapplied| add(unapplied, key))
     })?;
     for_each_row(records, Table::Refunds, |key, value| {
@@ -61,23 +63,34 @@ pub(super) fn for_each_entry(
             order = view::order(records, stamping.order)?;
         }
         let order = order.as_ref().ok_or_else(stamping_without_order)?;
-        holder_keys(order, &stamping).try_for_each(|key| add(key, &keys::holder_value(order.id, 1)))?;
+        holder_keys(order, &stamping)
+            .try_for_each(|key| add(key, &keys::holder_value(order.id, 1)))?;
         let value = keys::account_stamping_value(&stamping);
         let plain = |key| keys::account_stamping(&order.account, key, Some(stamping.place));
         stamping.account_keys().try_for_each(|key| add(plain(key), &value))?;
-        stamping.serials().try_for_each(|(series, number)| add(keys::document(series, number), stamping.key().as_bytes()))
+        stamping.serials().try_for_each(|(series, number)| {
+            add(keys::document(series, number), stamping.key().as_bytes())
+        })
     })
 }
 
-fn of_order(order: &Order, add: &mut impl FnMut(Vec<u8>, &[u8]) -> Result<(), StorageError>) -> Result<(), StorageError> {
+fn of_order(
+    order: &Order,
+    add: &mut impl FnMut(Vec<u8>, &[u8]) -> Result<(), StorageError>,
+) -> Result<(), StorageError> {
     add(keys::placed_order(&order.account, order.placed), order.id.as_bytes())?;
     if order.is_awaiting_payment() {
         add(keys::expiry(order.expires_at, order.id), &[])?;
     }
     let Some(issue) = order.issue() else { return Ok(()) };
-    add(keys::holder(order.series, issue.first), &keys::holder_value(order.id, order.quantity.get()))?;
+    add(
+        keys::holder(order.series, issue.first),
+        &keys::holder_value(order.id, order.quantity.get()),
+    )?;
     let entry = Entry::of(order).filter(|entry| entry.stamps > 0);
-    entry.map_or(Ok(()), |entry| add(keys::unused_order(&order.account, Some(entry.issued)), &entry.encode()))
+    entry.map_or(Ok(()), |entry| {
+        add(keys::unused_order(&order.account, Some(entry.issued)), &entry.encode())
+    })
 }
 
 /// Visits a table in key order. The keys are those within its ledger.

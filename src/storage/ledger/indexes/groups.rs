@@ -19,7 +19,8 @@ use crate::storage::StorageError;
 use crate::storage::keys::{self, PLACE_BYTES, Table};
 use crate::storage::ledger::source::{ReadSource, Records};
 
-pub(super) const GROUPED: [Table; 3] = [Table::UnappliedPayments, Table::UnusedOrders, Table::AccountDocuments];
+pub(super) const GROUPED: [Table; 3] =
+    [Table::UnappliedPayments, Table::UnusedOrders, Table::AccountDocuments];
 
 /// Splits a key of `table` into its group's prefix and the rest. Returns `None` if the table has no
 /// groups, or the key is cut short.
@@ -34,15 +35,24 @@ fn split(table: Table, key: &[u8]) -> Option<(&[u8], &[u8])> {
 }
 
 /// Turns the plain entries of one ledger's table into groups.
-pub(super) fn form(records: &Records<'_, impl ReadSource>, table: Table, writer: &mut Writer<'_>) -> Result<(), StorageError> {
+pub(super) fn form(
+    records: &Records<'_, impl ReadSource>,
+    table: Table,
+    writer: &mut Writer<'_>,
+) -> Result<(), StorageError> {
     let stored = |key: &[u8]| keys::in_ledger(records.drill, key.to_vec());
     let mut current = Vec::new();
     let mut ends = None::<(Entry, Entry)>;
     // Writes the first and the last entry of a queue, whose links were still open.
     let close = |writer: &mut Writer<'_>, prefix: &[u8], ends: Option<(Entry, Entry)>| {
-        let Some((first, last)) = ends.filter(|(first, last)| first.issued != last.issued) else { return Ok(()) };
+        let Some((first, last)) = ends.filter(|(first, last)| first.issued != last.issued) else {
+            return Ok(());
+        };
         writer.put(&stored(prefix), &Entry { previous: last.issued, ..first }.encode())?;
-        writer.put(&stored(&[prefix, &keys::place(last.issued)].concat()), &Entry { next: first.issued, ..last }.encode())
+        writer.put(
+            &stored(&[prefix, &keys::place(last.issued)].concat()),
+            &Entry { next: first.issued, ..last }.encode(),
+        )
     };
     for_each_row(records, table, |key, value| {
         let Some((prefix, _)) = split(table, key) else { return Ok(()) };
@@ -59,9 +69,10 @@ pub(super) fn form(records: &Records<'_, impl ReadSource>, table: Table, writer:
             let entry = Entry::decode(value)?;
             ends = Some(match ends {
                 None => (entry, entry),
-                Some((first, last)) if first.issued == last.issued => {
-                    (Entry { next: entry.issued, ..first }, Entry { previous: last.issued, ..entry })
-                }
+                Some((first, last)) if first.issued == last.issued => (
+                    Entry { next: entry.issued, ..first },
+                    Entry { previous: last.issued, ..entry },
+                ),
                 Some((first, last)) => {
                     let key = stored(&[prefix, &keys::place(last.issued)].concat());
                     writer.put(&key, &Entry { next: entry.issued, ..last }.encode())?;
@@ -87,7 +98,13 @@ pub(super) struct GroupCheck {
 
 impl GroupCheck {
     /// Takes the next row, and passes on the plain entry that it stands for, if any.
-    pub(super) fn take(&mut self, table: Table, key: &[u8], value: &[u8], plain: impl FnOnce(&[u8], &[u8])) {
+    pub(super) fn take(
+        &mut self,
+        table: Table,
+        key: &[u8],
+        value: &[u8],
+        plain: impl FnOnce(&[u8], &[u8]),
+    ) {
         let Some((prefix, place)) = split(table, key) else { return plain(key, value) };
         let is_head = place.is_empty();
         if is_head {
@@ -100,7 +117,9 @@ impl GroupCheck {
         }
         self.is_broken |= !is_head && (prefix != self.head || *place <= *self.first_place);
         let key = [prefix, if is_head { &self.first_place } else { place }].concat();
-        let Some(entry) = (table == Table::UnusedOrders).then(|| Entry::decode(value).ok()).flatten() else {
+        let Some(entry) =
+            (table == Table::UnusedOrders).then(|| Entry::decode(value).ok()).flatten()
+        else {
             return plain(&key, value);
         };
         self.is_broken |= self.ends.is_some_and(|(_, last)| !are_linked(last, entry));

@@ -48,20 +48,28 @@ impl IndexWriter {
             buffer.delete(&key);
         }
         match (before, after) {
-            (Some(Change::Order(before)), Change::Order(order)) => self.count_unused(drill, before.unused_stamps(), order),
+            (Some(Change::Order(before)), Change::Order(order)) => {
+                self.count_unused(drill, before.unused_stamps(), order)
+            }
             (None, Change::Order(order)) => {
-                buffer.put(&keys::in_ledger(drill, keys::placed_order(&order.account, order.placed)), order.id.as_bytes());
+                buffer.put(
+                    &keys::in_ledger(drill, keys::placed_order(&order.account, order.placed)),
+                    order.id.as_bytes(),
+                );
                 self.count_unused(drill, 0, order);
             }
             (_, Change::Payment(payment)) => add_payment(buffer, drill, payment),
-            (_, Change::Stamping(stamping)) => self.stampings.push((drill, *stamping, before.is_none())),
+            (_, Change::Stamping(stamping)) => {
+                self.stampings.push((drill, *stamping, before.is_none()))
+            }
             _ => {}
         }
     }
 
     fn count_unused(&mut self, drill: Option<DrillId>, unused_before: u32, order: &Order) {
         let changed = Entry::of(order).filter(|entry| entry.stamps != unused_before);
-        self.unused.extend(changed.map(|entry| (drill, order.account.clone(), entry, unused_before == 0)));
+        self.unused
+            .extend(changed.map(|entry| (drill, order.account.clone(), entry, unused_before == 0)));
     }
 
     /// Writes the entries that depend on others. Call it when `store` has all of the edits.
@@ -70,7 +78,8 @@ impl IndexWriter {
         self.stampings.sort_unstable_by_key(|(_, stamping, _)| stamping.place);
         for (drill, stamping, is_new) in self.stampings {
             let records = Records { source: store, drill };
-            let order = view::order(&records, stamping.order)?.ok_or_else(stamping_without_order)?;
+            let order =
+                view::order(&records, stamping.order)?.ok_or_else(stamping_without_order)?;
             if is_new {
                 add_stamping(&records, &order.account, &stamping)?;
             }
@@ -88,7 +97,10 @@ impl IndexWriter {
 }
 
 /// Reads all that the indexes need for an order that was just placed or issued.
-pub(super) fn read_for_sale(records: &Records<'_, WriteBehind>, order: &Order) -> Result<(), StorageError> {
+pub(super) fn read_for_sale(
+    records: &Records<'_, WriteBehind>,
+    order: &Order,
+) -> Result<(), StorageError> {
     order.issue().map_or(Ok(()), |_| Queue { records, account: &order.account }.read_ends())
 }
 
@@ -113,13 +125,21 @@ fn add_payment(buffer: &WriteBuffer, drill: Option<DrillId>, payment: &Payment) 
 /// An applied payment needs no entry, because its order names it.
 fn unapplied_key(drill: Option<DrillId>, payment: &Payment) -> Option<Vec<u8>> {
     let is_applied = matches!(payment.outcome, PaymentOutcome::Applied(_));
-    (!is_applied).then(|| keys::in_ledger(drill, keys::unapplied_payment(payment.order, Some(payment.recorded))))
+    (!is_applied).then(|| {
+        keys::in_ledger(drill, keys::unapplied_payment(payment.order, Some(payment.recorded)))
+    })
 }
 
-fn add_stamping(records: &Records<'_, WriteBehind>, account: &AccountId, stamping: &Stamping) -> Result<(), StorageError> {
+fn add_stamping(
+    records: &Records<'_, WriteBehind>,
+    account: &AccountId,
+    stamping: &Stamping,
+) -> Result<(), StorageError> {
     let value = keys::account_stamping_value(stamping);
     for key in stamping.account_keys() {
-        let has_earlier = records.read(keys::account_stamping(account, key, None), |first| Ok(first != value))? == Some(true);
+        let has_earlier = records
+            .read(keys::account_stamping(account, key, None), |first| Ok(first != value))?
+            == Some(true);
         let key = keys::account_stamping(account, key, has_earlier.then_some(stamping.place));
         records.source.buffer().put(&keys::in_ledger(records.drill, key), &value);
     }

@@ -3,7 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::unused::{self, Queue};
-use crate::domain::{AccountId, DocumentDigest, LedgerView, Order, OrderId, Payment, Place, Refund, SeriesCode, Stamping};
+use crate::domain::{
+    AccountId, DocumentDigest, LedgerView, Order, OrderId, Payment, Place, Refund, SeriesCode,
+    Stamping,
+};
 use crate::limits;
 use crate::planted::Bug;
 use crate::storage::codec::{corrupt, decode_payment, decode_stamping};
@@ -34,7 +37,11 @@ impl RocksView {
     ///
     /// # Errors
     /// A record could not be read.
-    pub fn payments_of_order(&self, id: OrderId, limit: usize) -> Result<OrderPayments, StorageError> {
+    pub fn payments_of_order(
+        &self,
+        id: OrderId,
+        limit: usize,
+    ) -> Result<OrderPayments, StorageError> {
         self.payments_naming(id, self.order(id)?.as_ref(), limit)
     }
 
@@ -48,8 +55,12 @@ impl RocksView {
         let mut payments = self.oldest_payments(id, order, limit.saturating_add(1))?;
         let has_more = payments.len() > limit;
         payments.truncate(limit);
-        let with_refund = |payment: Payment| self.refund(&payment.name).map(|refund| (payment, refund));
-        Ok(OrderPayments { payments: payments.into_iter().map(with_refund).collect::<Result<_, _>>()?, has_more })
+        let with_refund =
+            |payment: Payment| self.refund(&payment.name).map(|refund| (payment, refund));
+        Ok(OrderPayments {
+            payments: payments.into_iter().map(with_refund).collect::<Result<_, _>>()?,
+            has_more,
+        })
     }
 
     pub(in crate::storage::ledger) fn oldest_payments(
@@ -58,11 +69,15 @@ impl RocksView {
         order: Option<&Order>,
         limit: usize,
     ) -> Result<Vec<Payment>, StorageError> {
-        let has_unapplied = self.records().read(keys::unapplied_payment(id, None), |_| Ok(()))?.is_some();
-        let mut found = if has_unapplied { self.unapplied_payments(id, limit)? } else { Vec::new() };
+        let has_unapplied =
+            self.records().read(keys::unapplied_payment(id, None), |_| Ok(()))?.is_some();
+        let mut found =
+            if has_unapplied { self.unapplied_payments(id, limit)? } else { Vec::new() };
         if let Some(issue) = order.and_then(Order::issue) {
             // After a correction, the name is free or belongs to a later payment.
-            found.extend(self.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place));
+            found.extend(
+                self.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place),
+            );
         }
         found.sort_by_key(|payment| payment.recorded);
         found.truncate(limit);
@@ -70,7 +85,8 @@ impl RocksView {
     }
 
     fn unapplied_payments(&self, id: OrderId, limit: usize) -> Result<Vec<Payment>, StorageError> {
-        let [start, end] = [keys::FIRST_PLACE, keys::LAST_PLACE].map(|place| keys::unapplied_payment(id, Some(place)));
+        let [start, end] = [keys::FIRST_PLACE, keys::LAST_PLACE]
+            .map(|place| keys::unapplied_payment(id, Some(place)));
         let records = self.records();
         let mut found = Vec::new();
         let mut cursor = records.range(start, end);
@@ -78,11 +94,17 @@ impl RocksView {
         while found.len() < limit
             && let Some(key) = cursor.value()
         {
-            match records.read(key.to_vec(), decode_payment)?.filter(|payment| payment.order == id) {
+            match records.read(key.to_vec(), decode_payment)?.filter(|payment| payment.order == id)
+            {
                 Some(payment) => found.push(payment),
                 // Planted bug 3 forgets payments, which the drill must be the one to detect.
                 None if Bug::ForgetPaymentsOnRestart.is_active() => {}
-                None => return Err(corrupt("index of payments by order", "refers to no payment of its order")),
+                None => {
+                    return Err(corrupt(
+                        "index of payments by order",
+                        "refers to no payment of its order",
+                    ));
+                }
             }
             cursor.next();
         }
@@ -94,8 +116,13 @@ impl RocksView {
     ///
     /// # Errors
     /// A record could not be read.
-    pub fn stampings_of_order(&self, order: &Order, limit: usize) -> Result<Vec<Stamping>, StorageError> {
-        let [first, last] = [0, u8::MAX].map(|byte| keys::stamping(order.id, DocumentDigest::from_bytes([byte; 32])));
+    pub fn stampings_of_order(
+        &self,
+        order: &Order,
+        limit: usize,
+    ) -> Result<Vec<Stamping>, StorageError> {
+        let [first, last] = [0, u8::MAX]
+            .map(|byte| keys::stamping(order.id, DocumentDigest::from_bytes([byte; 32])));
         let mut cursor = self.records().range(first, keys::successor(&last));
         let mut found = Vec::new();
         cursor.seek_to_first();
@@ -122,10 +149,19 @@ impl RocksView {
         is_wanted: impl Fn(&Order) -> bool,
     ) -> Result<(Vec<Order>, Option<Place>), StorageError> {
         let from = keys::placed_order(account, from.unwrap_or(keys::LAST_PLACE));
-        let page = self.page(keys::of_account(keys::Table::PlacedOrders, account), &from, size, |_, id| {
-            Ok(Some(self.indexed_order(account, keys::decode_order_value(id)?)?).filter(&is_wanted))
-        })?;
-        Ok((page.records, page.next.map(|key| keys::decode_place(&key)).transpose()?.map(keys::inverted)))
+        let page = self.page(
+            keys::of_account(keys::Table::PlacedOrders, account),
+            &from,
+            size,
+            |_, id| {
+                Ok(Some(self.indexed_order(account, keys::decode_order_value(id)?)?)
+                    .filter(&is_wanted))
+            },
+        )?;
+        Ok((
+            page.records,
+            page.next.map(|key| keys::decode_place(&key)).transpose()?.map(keys::inverted),
+        ))
     }
 
     /// Counts an account's unused stamps in up to [`limits::LIST_RECORDS_EXAMINED_MAX`] orders.
@@ -133,7 +169,11 @@ impl RocksView {
     ///
     /// # Errors
     /// A record could not be read.
-    pub fn balance_page(&self, account: &AccountId, from: Option<Place>) -> Result<BalancePage, StorageError> {
+    pub fn balance_page(
+        &self,
+        account: &AccountId,
+        from: Option<Place>,
+    ) -> Result<BalancePage, StorageError> {
         let queue = Queue { records: &self.records(), account };
         let mut next = queue.first_after(from)?;
         let mut page = BalancePage::default();
@@ -153,7 +193,9 @@ pub(in crate::storage::ledger) fn next_unused(
 ) -> Result<Option<Order>, StorageError> {
     let Some(entry) = (Queue { records, account }).first_after(after)? else { return Ok(None) };
     let order = view::order(records, entry.order)?;
-    let order = order.filter(|order| order.account == *account && order.unused_stamps() == entry.stamps && entry.stamps > 0);
+    let order = order.filter(|order| {
+        order.account == *account && order.unused_stamps() == entry.stamps && entry.stamps > 0
+    });
     order.map(Some).ok_or_else(|| unused::broken(&format!("differs from order {}", entry.order)))
 }
 
@@ -162,8 +204,13 @@ pub(in crate::storage::ledger) fn account_stamping(
     account: &AccountId,
     document: DocumentDigest,
 ) -> Result<Option<Stamping>, StorageError> {
-    let first = records.read(keys::account_stamping(account, document, None), keys::decode_account_stamping_value)?;
+    let first = records.read(
+        keys::account_stamping(account, document, None),
+        keys::decode_account_stamping_value,
+    )?;
     let Some((order, key)) = first else { return Ok(None) };
     let stamping = view::stamping(records, order, key.unwrap_or(document))?;
-    stamping.map(Some).ok_or_else(|| corrupt("index of stampings by account", "refers to no stamping"))
+    stamping
+        .map(Some)
+        .ok_or_else(|| corrupt("index of stampings by account", "refers to no stamping"))
 }

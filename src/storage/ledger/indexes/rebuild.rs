@@ -21,7 +21,8 @@ use crate::storage::ledger::source::{ReadSource, Records};
 use crate::storage::{LedgerMeta, StorageError};
 
 /// The indexes that only release 0.2.0 has.
-pub(super) const RETIRED: [Table; 3] = [Table::Accounts, Table::IssuedOrders, Table::AccountStampings];
+pub(super) const RETIRED: [Table; 3] =
+    [Table::Accounts, Table::IssuedOrders, Table::AccountStampings];
 
 pub(in crate::storage::ledger) fn mark_complete(buffer: &WriteBuffer, meta: &LedgerMeta) {
     if let Some(applied) = meta.applied {
@@ -31,20 +32,31 @@ pub(in crate::storage::ledger) fn mark_complete(buffer: &WriteBuffer, meta: &Led
 
 pub(super) fn is_complete(db: &DB, meta: &LedgerMeta) -> Result<bool, StorageError> {
     let Some(applied) = meta.applied else { return Ok(true) };
-    let is_marked = db.find(keys::INDEXED_THROUGH, |marked| marked == applied.index.to_be_bytes())? == Some(true);
+    let is_marked = db
+        .find(keys::INDEXED_THROUGH, |marked| marked == applied.index.to_be_bytes())?
+        == Some(true);
     Ok(is_marked && db.find(keys::RELEASED_INDEXED_THROUGH, |_| ())?.is_none())
 }
 
 /// Blocks for a scan of the records if the indexes are incomplete.
-pub(in crate::storage::ledger) fn complete(generation: &Generation, meta: &LedgerMeta) -> Result<(), StorageError> {
+pub(in crate::storage::ledger) fn complete(
+    generation: &Generation,
+    meta: &LedgerMeta,
+) -> Result<(), StorageError> {
     if is_complete(generation, meta)? {
         return Ok(());
     }
     let applied = meta.applied.unwrap_or_default().index;
-    tracing::info!(event = "indexes_building", applied, "indexing the ledger by account and by order");
+    tracing::info!(
+        event = "indexes_building",
+        applied,
+        "indexing the ledger by account and by order"
+    );
     let mut writer = Writer::new(generation);
     // The markers go first, so that no release trusts what a crash leaves.
-    [keys::INDEXED_THROUGH, keys::RELEASED_INDEXED_THROUGH].into_iter().try_for_each(|marker| writer.delete(marker))?;
+    [keys::INDEXED_THROUGH, keys::RELEASED_INDEXED_THROUGH]
+        .into_iter()
+        .try_for_each(|marker| writer.delete(marker))?;
     writer.flush()?;
     rebuild(generation, Index::is_built_at_start)?;
     mark_complete(&writer.buffer, meta);
@@ -52,20 +64,37 @@ pub(in crate::storage::ledger) fn complete(generation: &Generation, meta: &Ledge
 }
 
 /// Replaces every entry of the wanted indexes.
-pub(super) fn rebuild(generation: &Generation, is_wanted: impl Fn(Index) -> bool) -> Result<(), StorageError> {
+pub(super) fn rebuild(
+    generation: &Generation,
+    is_wanted: impl Fn(Index) -> bool,
+) -> Result<(), StorageError> {
     let source = &**generation;
     let mut writer = Writer::new(generation);
-    let ledgers: Vec<_> =
-        all_drills(source)?.into_iter().map(Some).chain([None]).map(|drill| Records { source, drill }).collect();
-    let has_wanted =
-        |records: &Records<'_, DB>, table: Table| is_wanted(Index { is_of_drills: records.drill.is_some(), tag: table as u8 });
+    let ledgers: Vec<_> = all_drills(source)?
+        .into_iter()
+        .map(Some)
+        .chain([None])
+        .map(|drill| Records { source, drill })
+        .collect();
+    let has_wanted = |records: &Records<'_, DB>, table: Table| {
+        is_wanted(Index { is_of_drills: records.drill.is_some(), tag: table as u8 })
+    };
     for records in &ledgers {
-        for table in INDEXES.map(|(table, _)| table).into_iter().chain(RETIRED).filter(|table| has_wanted(records, *table)) {
-            for_each_row(records, table, |key, _| writer.delete(&keys::in_ledger(records.drill, key.to_vec())))?;
+        for table in INDEXES
+            .map(|(table, _)| table)
+            .into_iter()
+            .chain(RETIRED)
+            .filter(|table| has_wanted(records, *table))
+        {
+            for_each_row(records, table, |key, _| {
+                writer.delete(&keys::in_ledger(records.drill, key.to_vec()))
+            })?;
         }
     }
     for records in &ledgers {
-        for_each_entry(records, |key, value| if is_wanted(Index::of(key)) { writer.put(key, value) } else { Ok(()) })?;
+        for_each_entry(records, |key, value| {
+            if is_wanted(Index::of(key)) { writer.put(key, value) } else { Ok(()) }
+        })?;
     }
     writer.flush()?;
     for records in &ledgers {
@@ -98,7 +127,11 @@ impl<'a> Writer<'a> {
     }
 
     fn flush_if_full(&mut self) -> Result<(), StorageError> {
-        if self.buffer.size_bytes() >= self.generation.memory.ledger_buffer_bytes() { self.flush() } else { Ok(()) }
+        if self.buffer.size_bytes() >= self.generation.memory.ledger_buffer_bytes() {
+            self.flush()
+        } else {
+            Ok(())
+        }
     }
 
     fn flush(&mut self) -> Result<(), StorageError> {

@@ -20,7 +20,9 @@ use crate::storage::ledger::view;
 use crate::storage::{MemoryBudget, StorageError};
 
 /// Verifies the records and checks the indexes, without modifying `ledger_dir`.
-pub(in crate::storage) fn examine_indexes(ledger_dir: &Path) -> Result<Vec<IndexFault>, StorageError> {
+pub(in crate::storage) fn examine_indexes(
+    ledger_dir: &Path,
+) -> Result<Vec<IndexFault>, StorageError> {
     examine(&open_checkpoint(&Generation::current_path(ledger_dir)?)?)
 }
 
@@ -28,7 +30,10 @@ fn examine(db: &DB) -> Result<Vec<IndexFault>, StorageError> {
     let kept = view::stored_meta(db)?.digest;
     let scanned = digest_of_database(db)?;
     if scanned != kept {
-        return Err(corrupt("the ledger", format_args!("it has digest {kept}, but its records hash to {scanned}")));
+        return Err(corrupt(
+            "the ledger",
+            format_args!("it has digest {kept}, but its records hash to {scanned}"),
+        ));
     }
     faults_of_database(db)
 }
@@ -43,9 +48,12 @@ pub(in crate::storage) fn rebuild_indexes(
     let old = Generation::open_current(ledger_dir, MemoryBudget::default())?;
     let number = old.number;
     let memory = old.memory;
-    Checkpoint::new(&old).and_then(|it| it.create_checkpoint(scratch)).map_err(rocks("checkpoint the ledger"))?;
+    Checkpoint::new(&old)
+        .and_then(|it| it.create_checkpoint(scratch))
+        .map_err(rocks("checkpoint the ledger"))?;
     drop(old);
-    fs::rename(scratch, Generation::path(ledger_dir, number + 1)).map_err(io("rename a checkpoint"))?;
+    fs::rename(scratch, Generation::path(ledger_dir, number + 1))
+        .map_err(io("rename a checkpoint"))?;
     let new = Generation::open(ledger_dir, number + 1, memory)?;
     rebuild(&new, |index| faults.iter().any(|fault| fault.index == index))?;
     if let Some(fault) = examine(&new)?.first() {

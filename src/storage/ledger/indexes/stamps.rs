@@ -6,7 +6,9 @@
 use std::cmp::Reverse;
 
 use crate::domain::stamping::DocumentRef;
-use crate::domain::{AccountId, DocumentDigest, LedgerView, Place, SeriesCode, StampNumber, Stamping};
+use crate::domain::{
+    AccountId, DocumentDigest, LedgerView, Place, SeriesCode, StampNumber, Stamping,
+};
 use crate::limits;
 use crate::storage::codec::corrupt;
 use crate::storage::files::rocks;
@@ -64,8 +66,10 @@ impl RocksView {
         let account = &query.account;
         let from = query.from;
         let (_, end) = keys::of_account(keys::Table::PlacedOrders, account);
-        let mut cursor =
-            self.records().scan(keys::placed_order(account, from.map_or(keys::LAST_PLACE, |from| from.order)), end);
+        let mut cursor = self.records().scan(
+            keys::placed_order(account, from.map_or(keys::LAST_PLACE, |from| from.order)),
+            end,
+        );
         cursor.seek_to_first();
         // A receipt can add a stamping that its order does not count.
         let is_restored = self.totals()?.recovery.has_begun();
@@ -74,13 +78,22 @@ impl RocksView {
         while let Some(id) = cursor.value() {
             let order = self.indexed_order(account, keys::decode_order_value(id)?)?;
             if examined >= limits::LIST_RECORDS_EXAMINED_MAX {
-                page.next = Some(StampCursor { order: order.placed, stamping: keys::LAST_PLACE, serial: 0 });
+                page.next = Some(StampCursor {
+                    order: order.placed,
+                    stamping: keys::LAST_PLACE,
+                    serial: 0,
+                });
                 return Ok(page);
             }
-            let mut stampings =
-                if order.stamped() > 0 || is_restored { self.stampings_of_order(&order, usize::MAX)? } else { Vec::new() };
+            let mut stampings = if order.stamped() > 0 || is_restored {
+                self.stampings_of_order(&order, usize::MAX)?
+            } else {
+                Vec::new()
+            };
             examined += 1 + stampings.len();
-            stampings.retain(|it| from.is_none_or(|from| from.order != order.placed || it.place <= from.stamping));
+            stampings.retain(|it| {
+                from.is_none_or(|from| from.order != order.placed || it.place <= from.stamping)
+            });
             stampings.sort_by_key(|stamping| Reverse(stamping.place));
             for stamping in stampings {
                 self.add_serials(&mut page, query, order.placed, stamping)?;
@@ -95,13 +108,19 @@ impl RocksView {
     }
 
     /// The stampings that the account's index has under `key`, earliest first.
-    fn stamps_under(&self, key: DocumentDigest, query: &StampQuery) -> Result<StampPage, StorageError> {
+    fn stamps_under(
+        &self,
+        key: DocumentDigest,
+        query: &StampQuery,
+    ) -> Result<StampPage, StorageError> {
         // A page that starts within the first stamping starts at the head.
         let head = keys::account_stamping(&query.account, key, None);
-        let first =
-            self.records().read(head, |value| keys::decode_place(value.get(..keys::PLACE_BYTES).unwrap_or_default()))?;
+        let first = self.records().read(head, |value| {
+            keys::decode_place(value.get(..keys::PLACE_BYTES).unwrap_or_default())
+        })?;
         let from = query.from.map(|from| from.stamping).filter(|from| Some(*from) > first);
-        let [start, end] = [from, Some(keys::LAST_PLACE)].map(|place| keys::account_stamping(&query.account, key, place));
+        let [start, end] = [from, Some(keys::LAST_PLACE)]
+            .map(|place| keys::account_stamping(&query.account, key, place));
         let mut cursor = self.records().range(start, end);
         let mut page = StampPage::default();
         cursor.seek_to_first();
@@ -111,7 +130,8 @@ impl RocksView {
         {
             let (order, own_key) = keys::decode_account_stamping_value(value)?;
             let stamping = self.stamping(order, own_key.unwrap_or(key))?;
-            let stamping = stamping.ok_or_else(|| corrupt("index of stampings by account", "refers to no stamping"))?;
+            let stamping = stamping
+                .ok_or_else(|| corrupt("index of stampings by account", "refers to no stamping"))?;
             if query.document.is_none_or(|document| document == stamping.document)
                 && query.reference.is_none_or(|reference| stamping.reference == Some(reference))
             {
@@ -132,13 +152,19 @@ impl RocksView {
         order: Place,
         stamping: Stamping,
     ) -> Result<(), StorageError> {
-        let listed = query.from.filter(|from| from.stamping == stamping.place).map_or(0, |from| from.serial);
+        let listed =
+            query.from.filter(|from| from.stamping == stamping.place).map_or(0, |from| from.serial);
         for (serial, (series, number)) in stamping.serials().enumerate().skip(listed) {
             if page.stamps.len() == query.size {
                 page.next = Some(StampCursor { order, stamping: stamping.place, serial });
                 break;
             }
-            let sealed = self.seals(series, number)?.into_iter().flat_map(|seals| seals.files).map(|seal| seal.file).collect();
+            let sealed = self
+                .seals(series, number)?
+                .into_iter()
+                .flat_map(|seals| seals.files)
+                .map(|seal| seal.file)
+                .collect();
             page.stamps.push(UsedStamp { stamping, series, number, sealed });
         }
         Ok(())

@@ -34,7 +34,14 @@ impl Entry {
     pub(super) fn of(order: &Order) -> Option<Self> {
         let issued = order.issue()?.place;
         let stamps = order.unused_stamps();
-        Some(Self { issued, previous: issued, next: issued, order: order.id, series: order.series, stamps })
+        Some(Self {
+            issued,
+            previous: issued,
+            next: issued,
+            order: order.id,
+            series: order.series,
+            stamps,
+        })
     }
 
     pub(super) const fn unlinked(self) -> Self {
@@ -43,7 +50,9 @@ impl Entry {
 
     pub(super) fn encode(self) -> [u8; ENTRY_BYTES] {
         let mut value = [0; ENTRY_BYTES];
-        for (field, place) in value.chunks_exact_mut(PLACE_BYTES).zip([self.issued, self.previous, self.next]) {
+        for (field, place) in
+            value.chunks_exact_mut(PLACE_BYTES).zip([self.issued, self.previous, self.next])
+        {
             field.copy_from_slice(&keys::place(place));
         }
         let rest = &mut value[3 * PLACE_BYTES..];
@@ -86,7 +95,9 @@ impl<S: ReadSource> Queue<'_, S> {
 
     /// Reads an entry that the queue must have, and that is not the first.
     fn get(&self, issued: Place) -> Result<Entry, StorageError> {
-        self.find(Some(issued))?.filter(|entry| entry.issued == issued).ok_or_else(|| broken("an entry is missing"))
+        self.find(Some(issued))?
+            .filter(|entry| entry.issued == issued)
+            .ok_or_else(|| broken("an entry is missing"))
     }
 
     /// Returns the entry after `entry`, or `None` after the last.
@@ -147,18 +158,26 @@ impl<S: ReadSource> Queue<'_, S> {
             return Err(broken("it has an order that is newer than the ledger"));
         }
         self.edit(buffer, &mut first, last, |last| last.next = new.issued)?;
-        buffer.insert(&self.key(Some(new.issued)), &Entry { previous: last, next: first.issued, ..new }.encode());
+        buffer.insert(
+            &self.key(Some(new.issued)),
+            &Entry { previous: last, next: first.issued, ..new }.encode(),
+        );
         buffer.put(&self.key(None), &first.encode());
         Ok(())
     }
 
     /// Stores an order's lower number of unused stamps, and removes the order if that is 0.
-    pub(super) fn update(&self, buffer: &WriteBuffer, Entry { issued, stamps, .. }: Entry) -> Result<(), StorageError> {
+    pub(super) fn update(
+        &self,
+        buffer: &WriteBuffer,
+        Entry { issued, stamps, .. }: Entry,
+    ) -> Result<(), StorageError> {
         let mut first = self.find(None)?.ok_or_else(|| broken("an account is missing"))?;
         let is_first = issued == first.issued;
         let entry = if is_first { first } else { self.get(issued)? };
         if stamps > 0 {
-            buffer.put(&self.key((!is_first).then_some(issued)), &Entry { stamps, ..entry }.encode());
+            buffer
+                .put(&self.key((!is_first).then_some(issued)), &Entry { stamps, ..entry }.encode());
         } else if entry.next == issued {
             buffer.delete(&self.key(None));
         } else {

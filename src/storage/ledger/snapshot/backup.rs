@@ -89,7 +89,10 @@ pub struct PinnedLedger {
 impl RocksLedger {
     /// Returns a blocking function that pins the current state. Dropping the function does nothing,
     /// and running it cannot be cancelled, so no checkpoint is ever left without an owner.
-    pub fn pinner(&self, hashes: Arc<TableHashes>) -> impl FnOnce() -> Result<PinnedLedger, StorageError> + Send + use<> {
+    pub fn pinner(
+        &self,
+        hashes: Arc<TableHashes>,
+    ) -> impl FnOnce() -> Result<PinnedLedger, StorageError> + Send + use<> {
         let ledger = self.clone();
         move || {
             let dir = TemporaryDir(ledger.shared.snapshots.building_path());
@@ -99,7 +102,12 @@ impl RocksLedger {
             checkpoint.blocking_recv().map_err(io("call the ledger"))??;
             let files = hashes.hash_files(&dir.0)?;
             let summary = OfflineLedger::open(&dir.0)?.summary()?;
-            Ok(PinnedLedger { dir, data_format: format_of(summary.meta.cluster.level), summary, files })
+            Ok(PinnedLedger {
+                dir,
+                data_format: format_of(summary.meta.cluster.level),
+                summary,
+                files,
+            })
         }
     }
 }
@@ -109,13 +117,23 @@ impl PinnedLedger {
     ///
     /// # Errors
     /// The file could not be read.
-    pub fn read(&self, name: &str, offset: u64, length: usize) -> Result<Option<Vec<u8>>, StorageError> {
+    pub fn read(
+        &self,
+        name: &str,
+        offset: u64,
+        length: usize,
+    ) -> Result<Option<Vec<u8>>, StorageError> {
         let end = offset.checked_add(length as u64);
-        if !self.files.iter().any(|file| file.name == name && end.is_some_and(|end| end <= file.size_bytes)) {
+        if !self
+            .files
+            .iter()
+            .any(|file| file.name == name && end.is_some_and(|end| end <= file.size_bytes))
+        {
             return Ok(None);
         }
         let mut content = vec![0; length];
-        let read = File::open(self.dir.0.join(name)).and_then(|file| file.read_exact_at(&mut content, offset));
+        let read = File::open(self.dir.0.join(name))
+            .and_then(|file| file.read_exact_at(&mut content, offset));
         read.map_err(io("read a checkpoint's file"))?;
         Ok(Some(content))
     }
@@ -129,9 +147,16 @@ impl OfflineLedger {
     ///
     /// # Errors
     /// [`StorageError::Unusable`] for the format, and [`StorageError::Corrupt`] for the names.
-    pub fn check_files(data_format: u32, names: impl Iterator<Item = String>) -> Result<(), StorageError> {
+    pub fn check_files(
+        data_format: u32,
+        names: impl Iterator<Item = String>,
+    ) -> Result<(), StorageError> {
         let files = names.map(|name| SnapshotFile { name, ..SnapshotFile::default() }).collect();
-        validate_manifest(&SnapshotManifest { format_version: data_format, files, ..SnapshotManifest::default() })
+        validate_manifest(&SnapshotManifest {
+            format_version: data_format,
+            files,
+            ..SnapshotManifest::default()
+        })
     }
 
     /// # Errors
@@ -145,12 +170,18 @@ impl OfflineLedger {
     /// # Errors
     /// A record could not be read.
     pub fn summary(&self) -> Result<LedgerSummary, StorageError> {
-        let meta = self.0.find(&keys::META, <[u8]>::to_vec)?.ok_or_else(|| corrupt("checkpoint", "it has no metadata"))?;
+        let meta = self
+            .0
+            .find(&keys::META, <[u8]>::to_vec)?
+            .ok_or_else(|| corrupt("checkpoint", "it has no metadata"))?;
         let totals = view::totals(&Records::real(&self.0))?;
         Ok(LedgerSummary {
             meta: decode_meta(&meta)?,
             ledger_time: totals.ledger_time,
-            key_checks: serial_keys::of_records(&totals, view::all_series(&Records::real(&self.0))?.first()),
+            key_checks: serial_keys::of_records(
+                &totals,
+                view::all_series(&Records::real(&self.0))?.first(),
+            ),
         })
     }
 

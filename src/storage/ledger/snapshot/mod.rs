@@ -48,7 +48,9 @@ use crate::limits;
 use crate::planted::Bug;
 use crate::proto::storage::{SnapshotFile, SnapshotManifest};
 use crate::storage::codec::{corrupt, meta_from_proto, meta_to_proto};
-use crate::storage::files::{create_dir, io, list_dir, read_file, remove_dir, replace_file, spawn_blocking_or_run, sync_dir};
+use crate::storage::files::{
+    create_dir, io, list_dir, read_file, remove_dir, replace_file, spawn_blocking_or_run, sync_dir,
+};
 use crate::storage::format::{check_format, format_of};
 use crate::storage::{LedgerMeta, StorageError, crash_point};
 
@@ -88,7 +90,8 @@ impl Drop for Shared {
 /// Renames the directory at once, and deletes it in the background.
 fn remove(dir: &Path) {
     static REMOVED: AtomicU64 = AtomicU64::new(0);
-    let aside = dir.with_file_name(format!("{REMOVING}{}", REMOVED.fetch_add(1, Ordering::Relaxed)));
+    let aside =
+        dir.with_file_name(format!("{REMOVING}{}", REMOVED.fetch_add(1, Ordering::Relaxed)));
     if let Err(error) = fs::rename(dir, &aside) {
         // The snapshot is still complete, so the next start keeps it or retires it again.
         tracing::warn!(event = "files_left", dir = %dir.display(), %error, "failed to remove a retired snapshot");
@@ -107,7 +110,8 @@ fn remove(dir: &Path) {
 
 impl RocksSnapshot {
     fn new(dir: PathBuf, manifest: SnapshotManifest, retired: bool) -> Result<Self, StorageError> {
-        let meta = manifest.meta.clone().ok_or_else(|| corrupt("snapshot manifest", "meta is missing"))?;
+        let meta =
+            manifest.meta.clone().ok_or_else(|| corrupt("snapshot manifest", "meta is missing"))?;
         let meta = meta_from_proto(meta)?;
         let shared = Shared {
             dir: Mutex::new(dir),
@@ -173,7 +177,9 @@ impl RocksSnapshot {
                 fs::hard_link(&from, &to).map_err(io("link a snapshot's file"))?;
             } else {
                 fs::copy(&from, &to).map_err(io("copy a snapshot's file"))?;
-                File::open(&to).and_then(|copy| copy.sync_all()).map_err(io("sync a snapshot's file"))?;
+                File::open(&to)
+                    .and_then(|copy| copy.sync_all())
+                    .map_err(io("sync a snapshot's file"))?;
             }
         }
         sync_dir(target)
@@ -201,7 +207,8 @@ fn name_of(meta: &LedgerMeta) -> String {
 
 /// Computes the size and hash of a file on disk.
 fn hash_file(path: &Path, name: &str) -> Result<SnapshotFile, StorageError> {
-    let file = File::open(path).map_err(|error| corrupt("snapshot", format_args!("{name}: {error}")))?;
+    let file =
+        File::open(path).map_err(|error| corrupt("snapshot", format_args!("{name}: {error}")))?;
     let mut hasher = blake3::Hasher::new();
     hasher.update_reader(&file).map_err(io("read a snapshot's file"))?;
     let hash = bytes::Bytes::copy_from_slice(hasher.finalize().as_bytes());
@@ -232,12 +239,17 @@ impl Snapshots {
                 continue;
             }
             let what = format!("snapshot {name}");
-            let bytes = read_file(&path.join(MANIFEST))?.ok_or_else(|| corrupt(&what, "its manifest is missing"))?;
-            let manifest = SnapshotManifest::decode(bytes.as_slice()).map_err(|error| corrupt(&what, error))?;
+            let bytes = read_file(&path.join(MANIFEST))?
+                .ok_or_else(|| corrupt(&what, "its manifest is missing"))?;
+            let manifest = SnapshotManifest::decode(bytes.as_slice())
+                .map_err(|error| corrupt(&what, error))?;
             validate_manifest(&manifest)?;
             let snapshot = RocksSnapshot::new(path, manifest, false)?;
             if snapshot.name() != name {
-                return Err(corrupt(&what, format_args!("its manifest describes snapshot {}", snapshot.name())));
+                return Err(corrupt(
+                    &what,
+                    format_args!("its manifest describes snapshot {}", snapshot.name()),
+                ));
             }
             kept.push(snapshot);
         }
@@ -284,7 +296,11 @@ impl Snapshots {
     }
 
     /// Turns the checkpoint in `building` into a snapshot.
-    pub(crate) fn finish_build(&self, building: &Path, meta: LedgerMeta) -> Result<RocksSnapshot, StorageError> {
+    pub(crate) fn finish_build(
+        &self,
+        building: &Path,
+        meta: LedgerMeta,
+    ) -> Result<RocksSnapshot, StorageError> {
         let _one_at_a_time = lock(&self.finishing);
         if let Some(same) = self.find(&name_of(&meta)) {
             remove_dir(building)?;
@@ -294,12 +310,16 @@ impl Snapshots {
         let previous = self.newest();
         for name in list_dir(building)? {
             let path = building.join(&name);
-            if let Some(unchanged) = previous.as_ref().and_then(|previous| previous.linked_table(&name, &path)) {
+            if let Some(unchanged) =
+                previous.as_ref().and_then(|previous| previous.linked_table(&name, &path))
+            {
                 files.push(unchanged);
                 continue;
             }
             files.push(hash_file(&path, &name)?);
-            File::open(&path).and_then(|file| file.sync_all()).map_err(io("sync a snapshot's file"))?;
+            File::open(&path)
+                .and_then(|file| file.sync_all())
+                .map_err(io("sync a snapshot's file"))?;
         }
         sync_dir(building)?;
         crash_point::reach("snapshot.build.before_manifest");
@@ -342,7 +362,9 @@ impl Snapshots {
         let mut kept = lock(&self.kept);
         kept.extend(more);
         // A slow build may finish after a newer snapshot was installed.
-        kept.sort_by_key(|snapshot| snapshot.meta().applied.map(|applied| (applied.index, applied.term)));
+        kept.sort_by_key(|snapshot| {
+            snapshot.meta().applied.map(|applied| (applied.index, applied.term))
+        });
         let surplus = kept.len().saturating_sub(limits::SNAPSHOTS_KEPT);
         let old: Vec<_> = kept.drain(..surplus).collect();
         // Release the lock, so that a reader of the newest snapshot never waits for a removal.
@@ -365,16 +387,25 @@ fn validate_manifest(manifest: &SnapshotManifest) -> Result<(), StorageError> {
     check_format("the snapshot", manifest.format_version)?;
     let refuse = |cause: String| Err(corrupt("snapshot manifest", cause));
     if manifest.files.len() > limits::SNAPSHOT_FILES_MAX {
-        return refuse(format!("it lists {} files, the limit is {}", manifest.files.len(), limits::SNAPSHOT_FILES_MAX));
+        return refuse(format!(
+            "it lists {} files, the limit is {}",
+            manifest.files.len(),
+            limits::SNAPSHOT_FILES_MAX
+        ));
     }
     // The builder sorts the names, so any other order means a duplicate or a foreign manifest.
     if !manifest.files.is_sorted_by(|a, b| a.name < b.name) {
         return refuse("its files are not sorted by name".to_owned());
     }
     let plain = |name: &str| {
-        !name.starts_with('.') && name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'-' | b'_'))
+        !name.starts_with('.')
+            && name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'-' | b'_'))
     };
-    match manifest.files.iter().find(|file| file.name.is_empty() || !plain(&file.name) || file.name == MANIFEST) {
+    match manifest
+        .files
+        .iter()
+        .find(|file| file.name.is_empty() || !plain(&file.name) || file.name == MANIFEST)
+    {
         Some(file) => refuse(format!("{:?} is not a valid name for a ledger file", file.name)),
         None => Ok(()),
     }

@@ -25,9 +25,14 @@ impl RocksLedger {
     ///
     /// # Errors
     /// The manifest is invalid, the disk lacks space, or the directory cannot be written.
-    pub async fn resume_snapshot(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, StorageError> {
+    pub async fn resume_snapshot(
+        &self,
+        manifest: SnapshotManifest,
+    ) -> Result<SnapshotReceiver, StorageError> {
         let snapshots = Arc::clone(&self.shared.snapshots);
-        tokio::task::spawn_blocking(move || snapshots.resume(manifest)).await.map_err(io("receive a snapshot"))?
+        tokio::task::spawn_blocking(move || snapshots.resume(manifest))
+            .await
+            .map_err(io("receive a snapshot"))?
     }
 
     /// Runs [`RocksSnapshot::verify`] on a received snapshot. If it is corrupt, the next attempt
@@ -49,7 +54,10 @@ impl RocksLedger {
 }
 
 impl Snapshots {
-    pub(crate) fn receive(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, StorageError> {
+    pub(crate) fn receive(
+        &self,
+        manifest: SnapshotManifest,
+    ) -> Result<SnapshotReceiver, StorageError> {
         let snapshot = self.create_incoming(manifest)?;
         let missing = snapshot.manifest().files.clone().into();
         SnapshotReceiver::start(Transfer { snapshot, missing, open: None, received: None })
@@ -58,7 +66,12 @@ impl Snapshots {
     fn resume(&self, manifest: SnapshotManifest) -> Result<SnapshotReceiver, StorageError> {
         let snapshot = self.create_incoming(manifest)?;
         let missing = self.received.link_into(&snapshot, self.newest().as_ref())?.into();
-        SnapshotReceiver::start(Transfer { snapshot, missing, open: None, received: Some(Arc::clone(&self.received)) })
+        SnapshotReceiver::start(Transfer {
+            snapshot,
+            missing,
+            open: None,
+            received: Some(Arc::clone(&self.received)),
+        })
     }
 
     fn create_incoming(&self, manifest: SnapshotManifest) -> Result<RocksSnapshot, StorageError> {
@@ -94,7 +107,8 @@ impl SnapshotReceiver {
     /// The chunk does not match the manifest or cannot be written. The transfer has then failed.
     pub async fn write(&mut self, chunk: Bytes) -> Result<(), StorageError> {
         let mut receiving = self.take()?;
-        let written = tokio::task::spawn_blocking(move || receiving.write(&chunk).map(|()| receiving));
+        let written =
+            tokio::task::spawn_blocking(move || receiving.write(&chunk).map(|()| receiving));
         self.receiving = Some(written.await.map_err(io("receive a snapshot"))??);
         Ok(())
     }
@@ -105,11 +119,15 @@ impl SnapshotReceiver {
     /// A file is missing or incomplete.
     pub async fn finish(mut self) -> Result<RocksSnapshot, StorageError> {
         let receiving = self.take()?;
-        tokio::task::spawn_blocking(move || receiving.finish()).await.map_err(io("receive a snapshot"))?
+        tokio::task::spawn_blocking(move || receiving.finish())
+            .await
+            .map_err(io("receive a snapshot"))?
     }
 
     fn take(&mut self) -> Result<Transfer, StorageError> {
-        self.receiving.take().ok_or_else(|| corrupt("received snapshot", "the transfer has already failed"))
+        self.receiving
+            .take()
+            .ok_or_else(|| corrupt("received snapshot", "the transfer has already failed"))
     }
 }
 
@@ -138,7 +156,10 @@ impl Transfer {
         let needed = ByteSize(missing.saturating_add(missing / limits::SNAPSHOT_HEADROOM_DIVISOR));
         let free = ByteSize(DiskStats::of(&self.snapshot.dir())?.free_bytes);
         if free < needed {
-            let cause = format!("it needs {needed} of disk space, but {free} is free: enlarge the disk or free some space");
+            let cause = format!(
+                "it needs {needed} of disk space, but {free} is free: enlarge the disk or free \
+                 some space"
+            );
             return Err(io("receive a snapshot")(cause));
         }
         Ok(())
@@ -168,8 +189,14 @@ impl Transfer {
     }
 
     fn create(&self, name: &str) -> Result<IncomingFile, StorageError> {
-        let file = fs::OpenOptions::new().write(true).create_new(true).open(self.snapshot.dir().join(name));
-        Ok(IncomingFile { file: file.map_err(io("create a snapshot's file"))?, hasher: blake3::Hasher::new() })
+        let file = fs::OpenOptions::new()
+            .write(true)
+            .create_new(true)
+            .open(self.snapshot.dir().join(name));
+        Ok(IncomingFile {
+            file: file.map_err(io("create a snapshot's file"))?,
+            hasher: blake3::Hasher::new(),
+        })
     }
 
     /// Creates any empty files that come next, because they have no chunks.
@@ -183,7 +210,10 @@ impl Transfer {
 
     fn finish(self) -> Result<RocksSnapshot, StorageError> {
         if let Some(missing) = self.current() {
-            return Err(corrupt("received snapshot", format_args!("it ends before the end of {}", missing.name)));
+            return Err(corrupt(
+                "received snapshot",
+                format_args!("it ends before the end of {}", missing.name),
+            ));
         }
         crash_point::reach("snapshot.receive.before_finish");
         super::write_manifest(&self.snapshot.dir(), self.snapshot.manifest())?;
@@ -195,8 +225,12 @@ impl Transfer {
 
 fn verify_and_sync(incoming: &IncomingFile, expected: &SnapshotFile) -> Result<(), StorageError> {
     let hash = incoming.hasher.finalize();
-    if incoming.hasher.count() != expected.size_bytes || hash.as_bytes() != expected.blake3.as_ref() {
-        return Err(corrupt("received snapshot", format_args!("{} differs from the manifest", expected.name)));
+    if incoming.hasher.count() != expected.size_bytes || hash.as_bytes() != expected.blake3.as_ref()
+    {
+        return Err(corrupt(
+            "received snapshot",
+            format_args!("{} differs from the manifest", expected.name),
+        ));
     }
     incoming.file.sync_all().map_err(io("sync a snapshot's file"))
 }

@@ -49,7 +49,8 @@ impl ReceivedTables {
         let key = key_of(table);
         create_dir(&self.dir)?;
         remove_file(&self.dir.join(&key))?;
-        fs::hard_link(dir.join(&table.name), self.dir.join(&key)).map_err(io("link a snapshot's file"))?;
+        fs::hard_link(dir.join(&table.name), self.dir.join(&key))
+            .map_err(io("link a snapshot's file"))?;
         state.verified.insert(key);
         state.used_at = Instant::now();
         Ok(())
@@ -65,7 +66,9 @@ impl ReceivedTables {
         let dir = incoming.dir();
         let files = &incoming.manifest().files;
         self.retain(&files.iter().map(key_of).collect())?;
-        let own = own.iter().flat_map(|own| own.manifest().files.iter().map(|file| (key_of(file), own.dir().join(&file.name))));
+        let own = own.iter().flat_map(|own| {
+            own.manifest().files.iter().map(|file| (key_of(file), own.dir().join(&file.name)))
+        });
         let own: HashMap<String, PathBuf> = own.collect();
         let mut missing = Vec::new();
         for file in files {
@@ -77,7 +80,12 @@ impl ReceivedTables {
     }
 
     /// Returns false if there is no intact copy of the table.
-    fn link(&self, table: &SnapshotFile, own: Option<&PathBuf>, dir: &Path) -> Result<bool, StorageError> {
+    fn link(
+        &self,
+        table: &SnapshotFile,
+        own: Option<&PathBuf>,
+        dir: &Path,
+    ) -> Result<bool, StorageError> {
         let key = key_of(table);
         let target = dir.join(&table.name);
         let cached = self.dir.join(&key);
@@ -86,7 +94,9 @@ impl ReceivedTables {
             return Ok(fs::hard_link(cached, target).is_ok());
         }
         for source in [Some(&cached), own].into_iter().flatten() {
-            if fs::hard_link(source, &target).is_ok() && hash_file(&target, &table.name).is_ok_and(|found| found == *table) {
+            if fs::hard_link(source, &target).is_ok()
+                && hash_file(&target, &table.name).is_ok_and(|found| found == *table)
+            {
                 return self.keep(table, dir).map(|()| true);
             }
             remove_file(&target)?;
@@ -100,7 +110,10 @@ impl ReceivedTables {
         state.verified.retain(|key| keys.contains(key));
         state.used_at = Instant::now();
         create_dir(&self.dir)?;
-        list_dir(&self.dir)?.iter().filter(|key| !keys.contains(*key)).try_for_each(|key| remove_file(&self.dir.join(key)))
+        list_dir(&self.dir)?
+            .iter()
+            .filter(|key| !keys.contains(*key))
+            .try_for_each(|key| remove_file(&self.dir.join(key)))
     }
 
     pub(super) fn clear(&self) {
@@ -122,7 +135,9 @@ impl ReceivedTables {
 
 fn remove_file(path: &Path) -> Result<(), StorageError> {
     match fs::remove_file(path) {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(io("remove a received table")(error)),
+        Err(error) if error.kind() != ErrorKind::NotFound => {
+            Err(io("remove a received table")(error))
+        }
         Ok(()) | Err(_) => Ok(()),
     }
 }

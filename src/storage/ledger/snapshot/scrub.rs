@@ -43,7 +43,13 @@ impl Scrubber {
         self.snapshots.received.clear_if_abandoned(now);
         let Some(snapshot) = self.snapshots.newest() else { return Ok(()) };
         if self.reader.is_none() && self.pending.as_slice().is_empty() && now >= self.next_pass {
-            self.pending = snapshot.manifest().files.iter().map(|file| file.name.clone()).collect::<Vec<_>>().into_iter();
+            self.pending = snapshot
+                .manifest()
+                .files
+                .iter()
+                .map(|file| file.name.clone())
+                .collect::<Vec<_>>()
+                .into_iter();
             self.next_pass = now + limits::SCRUB_PASS_INTERVAL;
         }
         for _ in 0..chunks_max {

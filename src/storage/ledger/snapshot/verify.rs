@@ -40,11 +40,15 @@ impl RocksSnapshot {
             let promised = self.meta().digest;
             let scanned = digest_of_checkpoint(&self.dir())?;
             if scanned != promised {
-                let cause = format_args!("the manifest has digest {promised}, but the records hash to {scanned}");
+                let cause = format_args!(
+                    "the manifest has digest {promised}, but the records hash to {scanned}"
+                );
                 return Err(corrupt(&format!("snapshot {}", self.name()), cause));
             }
             if let Some(fault) = index_faults_of_checkpoint(&self.dir())?.first() {
-                let cause = format_args!("{fault}; run `stampede repair indexes` on the node that built the snapshot");
+                let cause = format_args!(
+                    "{fault}; run `stampede repair indexes` on the node that built the snapshot"
+                );
                 return Err(corrupt(&format!("snapshot {}", self.name()), cause));
             }
             *is_verified = true;
@@ -63,25 +67,34 @@ pub(super) struct VerifyingReader {
 }
 
 impl VerifyingReader {
-    pub(super) fn open(snapshot: &RocksSnapshot, expected: &SnapshotFile) -> Result<Self, StorageError> {
+    pub(super) fn open(
+        snapshot: &RocksSnapshot,
+        expected: &SnapshotFile,
+    ) -> Result<Self, StorageError> {
         let what = format!("{} of snapshot {}", expected.name, snapshot.name());
-        let file = File::open(snapshot.dir().join(&expected.name)).map_err(|error| read_error(&what, &error))?;
+        let file = File::open(snapshot.dir().join(&expected.name))
+            .map_err(|error| read_error(&what, &error))?;
         let size = file.metadata().map_err(|error| read_error(&what, &error))?.len();
         if size != expected.size_bytes {
-            return Err(corrupt(&what, format_args!("it has {size} bytes, but the manifest lists {}", expected.size_bytes)));
+            return Err(corrupt(
+                &what,
+                format_args!("it has {size} bytes, but the manifest lists {}", expected.size_bytes),
+            ));
         }
         Ok(Self { file, hasher: blake3::Hasher::new(), expected: expected.clone(), what })
     }
 
     pub(super) fn next_chunk(&mut self) -> Result<Option<Bytes>, StorageError> {
-        let left = usize::try_from(self.expected.size_bytes - self.hasher.count()).unwrap_or(usize::MAX);
+        let left =
+            usize::try_from(self.expected.size_bytes - self.hasher.count()).unwrap_or(usize::MAX);
         if left == 0 {
             return Ok(None);
         }
         let mut chunk = vec![0; left.min(limits::SNAPSHOT_CHUNK_BYTES)];
         self.file.read_exact(&mut chunk).map_err(|error| read_error(&self.what, &error))?;
         self.hasher.update(&chunk);
-        if chunk.len() == left && self.hasher.finalize().as_bytes() != self.expected.blake3.as_ref() {
+        if chunk.len() == left && self.hasher.finalize().as_bytes() != self.expected.blake3.as_ref()
+        {
             return Err(corrupt(&self.what, "it differs from the manifest"));
         }
         Ok(Some(chunk.into()))

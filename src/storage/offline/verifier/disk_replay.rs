@@ -18,7 +18,8 @@ use crate::storage::codec::{corrupt, decode_audit_record};
 use crate::storage::files::io;
 use crate::storage::ledger::snapshot::backup::adopt_checkpoint;
 use crate::storage::{
-    AuditHash, ClusterCommand, CommittedEntry, EntryBody, LedgerStore as _, MemoryBudget, RocksLedger, StorageError,
+    AuditHash, ClusterCommand, CommittedEntry, EntryBody, LedgerStore as _, MemoryBudget,
+    RocksLedger, StorageError,
 };
 
 pub(super) struct DiskReplay {
@@ -30,9 +31,16 @@ pub(super) struct DiskReplay {
 
 impl DiskReplay {
     pub(super) fn open(dir: &Path) -> Result<Self, StorageError> {
-        let ledger = RocksLedger::open_with_memory(&dir.join("ledger"), &dir.join("snapshots"), MemoryBudget::default())?;
+        let ledger = RocksLedger::open_with_memory(
+            &dir.join("ledger"),
+            &dir.join("snapshots"),
+            MemoryBudget::default(),
+        )?;
         if ledger.meta().cluster.level > FeatureLevel::LATEST {
-            return Err(StorageError::Unusable(format!("{} has a feature level that this program lacks", dir.display())));
+            return Err(StorageError::Unusable(format!(
+                "{} has a feature level that this program lacks",
+                dir.display()
+            )));
         }
         Ok(Self { ledger, dir: dir.to_owned(), page: Page::default(), in_flight: None })
     }
@@ -70,22 +78,33 @@ impl DiskReplay {
         self.wait()?;
         let page = std::mem::take(&mut self.page);
         let ledger = self.ledger.clone();
-        self.in_flight = Some(thread::Builder::new().spawn(move || page.apply(&ledger)).map_err(io("start a thread"))?);
+        self.in_flight = Some(
+            thread::Builder::new()
+                .spawn(move || page.apply(&ledger))
+                .map_err(io("start a thread"))?,
+        );
         Ok(())
     }
 
     fn wait(&mut self) -> Result<(), VerifyError> {
-        self.in_flight.take().map_or(Ok(()), |page| page.join().unwrap_or_else(|panic| resume_unwind(panic)))
+        self.in_flight
+            .take()
+            .map_or(Ok(()), |page| page.join().unwrap_or_else(|panic| resume_unwind(panic)))
     }
 
     /// Checks the invariants, and that the records which they read are those of the state digest.
     pub(super) fn violations(&self) -> Result<Vec<Violation>, StorageError> {
         let scan = self.ledger.scan();
         thread::scope(|scope| {
-            let digest = thread::Builder::new().spawn_scoped(scope, || scan.digest()).map_err(io("start a thread"))?;
+            let digest = thread::Builder::new()
+                .spawn_scoped(scope, || scan.digest())
+                .map_err(io("start a thread"))?;
             let found = violations_on_disk(&scan, &self.dir);
             if digest.join().unwrap_or_else(|panic| resume_unwind(panic))? != scan.meta().digest {
-                return Err(corrupt(&self.dir.display().to_string(), "its records differ from its state digest"));
+                return Err(corrupt(
+                    &self.dir.display().to_string(),
+                    "its records differ from its state digest",
+                ));
             }
             found
         })
@@ -109,10 +128,15 @@ struct Page {
 
 impl Page {
     fn apply(self, ledger: &RocksLedger) -> Result<(), VerifyError> {
-        let (Some(first), Some(last)) = (self.entries.first(), self.entries.last()) else { return Ok(()) };
+        let (Some(first), Some(last)) = (self.entries.first(), self.entries.last()) else {
+            return Ok(());
+        };
         let first = first.position.index;
         let index = last.position.index;
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().map_err(io("start a runtime"))?;
+        let runtime = tokio::runtime::Builder::new_current_thread()
+            .enable_time()
+            .build()
+            .map_err(io("start a runtime"))?;
         runtime.block_on(ledger.apply(self.entries))?;
         let meta = ledger.meta();
         if self.records.last().map(|record| AuditHash::of(record)) != Some(meta.audit_head) {
@@ -120,20 +144,30 @@ impl Page {
         }
         let level = meta.cluster.level;
         if level > FeatureLevel::LATEST {
-            return Err(VerifyError::Record { index, cause: ReplayError::LevelUnsupported { index, level } });
+            return Err(VerifyError::Record {
+                index,
+                cause: ReplayError::LevelUnsupported { index, level },
+            });
         }
         Ok(())
     }
 }
 
-fn first_difference(ledger: &RocksLedger, first: u64, records: &[Vec<u8>]) -> Result<VerifyError, StorageError> {
+fn first_difference(
+    ledger: &RocksLedger,
+    first: u64,
+    records: &[Vec<u8>],
+) -> Result<VerifyError, StorageError> {
     let mut page = Vec::new().into_iter();
     for (index, recorded) in (first..).zip(records) {
         if page.as_slice().is_empty() {
             page = ledger.view().audit_page(index)?.into_iter();
         }
         if let Some(replayed) = page.next().filter(|replayed| replayed != recorded) {
-            return Ok(VerifyError::Record { index, cause: difference(&decode_audit_record(recorded)?, &replayed) });
+            return Ok(VerifyError::Record {
+                index,
+                cause: difference(&decode_audit_record(recorded)?, &replayed),
+            });
         }
     }
     Err(corrupt("the replay", "its audit trail does not end at its head"))

@@ -27,9 +27,15 @@ pub enum VerifyError {
     /// The record at `index` breaks the chain or the rules.
     #[error("{cause}")]
     Record { index: u64, cause: ReplayError },
-    #[error("entry {index} differs from the one in the state folder: this history is another one, or was rewritten")]
+    #[error(
+        "entry {index} differs from the one in the state folder: this history is another one, or \
+         was rewritten"
+    )]
     OtherHistory { index: u64 },
-    #[error("the history ends before entry {index}, which the state folder has: it is another one, older, or truncated")]
+    #[error(
+        "the history ends before entry {index}, which the state folder has: it is another one, \
+         older, or truncated"
+    )]
     EndsEarly { index: u64 },
     /// The verifier's own folder failed, which says nothing about the history.
     #[error(transparent)]
@@ -48,7 +54,11 @@ pub struct Replayed {
 }
 
 impl Replayed {
-    fn of<V: LedgerView>(view: &V, meta: LedgerMeta, violations: Vec<Violation>) -> Result<Self, V::Error> {
+    fn of<V: LedgerView>(
+        view: &V,
+        meta: LedgerMeta,
+        violations: Vec<Violation>,
+    ) -> Result<Self, V::Error> {
         Ok(Self { meta, totals: view.totals()?, keys: serial_keys::of_ledger(view)?, violations })
     }
 }
@@ -76,7 +86,16 @@ impl Verifier {
     fn new(store: Store) -> Self {
         let expected = Vec::new();
         let chain = Chain::from_genesis();
-        Self { store, state_dir: None, _scratch: None, expected, resumed_after: None, chain, last_index: None, failed: None }
+        Self {
+            store,
+            state_dir: None,
+            _scratch: None,
+            expected,
+            resumed_after: None,
+            chain,
+            last_index: None,
+            failed: None,
+        }
     }
 
     /// Holds the whole ledger in memory, for a machine without a writable disk.
@@ -103,7 +122,8 @@ impl Verifier {
         let LedgerMeta { applied, audit_head, .. } = replay.ledger.meta();
         Ok(Self {
             _scratch: Some(scratch),
-            chain: applied.map_or_else(Chain::from_genesis, |position| Chain::behind(position, audit_head)),
+            chain: applied
+                .map_or_else(Chain::from_genesis, |position| Chain::behind(position, audit_head)),
             last_index: applied.map(|position| position.index),
             ..Self::new(Store::Disk(replay))
         })
@@ -150,7 +170,9 @@ impl Verifier {
             this.last_index = Some(index);
             match &mut this.store {
                 _ if Some(index) <= this.resumed_after => {}
-                Store::Memory(replay) => drop(replay.feed(bytes).map_err(|cause| VerifyError::Record { index, cause })?),
+                Store::Memory(replay) => {
+                    drop(replay.feed(bytes).map_err(|cause| VerifyError::Record { index, cause })?)
+                }
                 Store::Disk(replay) => replay.feed(&record, bytes)?,
             }
             Ok(record)
@@ -159,9 +181,14 @@ impl Verifier {
 
     fn follow(&mut self, bytes: &[u8]) -> Result<AuditRecord, VerifyError> {
         let index = self.last_index.map_or(0, |last| last + 1);
-        let record = self.chain.follow(bytes).map_err(|error| VerifyError::Record { index, cause: error.into() })?;
+        let record = self
+            .chain
+            .follow(bytes)
+            .map_err(|error| VerifyError::Record { index, cause: error.into() })?;
         // With `<=`, a history that starts after a head fails too.
-        for Head { index, hash } in self.expected.extract_if(.., |head| head.index <= record.position.index) {
+        for Head { index, hash } in
+            self.expected.extract_if(.., |head| head.index <= record.position.index)
+        {
             if hash != self.chain.head() {
                 return Err(VerifyError::OtherHistory { index });
             }
@@ -180,7 +207,10 @@ impl Verifier {
         })
     }
 
-    fn unless_failed<T>(&mut self, step: impl FnOnce(&mut Self) -> Result<T, VerifyError>) -> Result<T, VerifyError> {
+    fn unless_failed<T>(
+        &mut self,
+        step: impl FnOnce(&mut Self) -> Result<T, VerifyError>,
+    ) -> Result<T, VerifyError> {
         self.failed.clone().map_or(Ok(()), Err)?;
         step(self).inspect_err(|error| self.failed = Some(error.clone()))
     }
@@ -188,7 +218,9 @@ impl Verifier {
     /// Like [`Self::flush`], at the end of the history.
     fn end(&mut self) -> Result<LedgerMeta, VerifyError> {
         let meta = self.flush()?;
-        self.expected.first().map_or(Ok(meta), |head| Err(VerifyError::EndsEarly { index: head.index }))
+        self.expected
+            .first()
+            .map_or(Ok(meta), |head| Err(VerifyError::EndsEarly { index: head.index }))
     }
 
     /// Checks every invariant on the ledger that the records so far lead to.
@@ -198,8 +230,11 @@ impl Verifier {
     pub fn check(&mut self) -> Result<Replayed, VerifyError> {
         let meta = self.end()?;
         match &self.store {
-            Store::Memory(replay) => Replayed::of(replay.ledger(), meta, replay.violations()).map_err(|never| match never {}),
-            Store::Disk(replay) => Ok(Replayed::of(&replay.ledger.view(), meta, replay.violations()?)?),
+            Store::Memory(replay) => Replayed::of(replay.ledger(), meta, replay.violations())
+                .map_err(|never| match never {}),
+            Store::Disk(replay) => {
+                Ok(Replayed::of(&replay.ledger.view(), meta, replay.violations()?)?)
+            }
         }
     }
 
@@ -221,6 +256,8 @@ impl Verifier {
     /// The state folder could not be written.
     pub fn reject(self) -> Result<(), StorageError> {
         drop(self.store);
-        self.state_dir.filter(|_| self.last_index > self.resumed_after).map_or(Ok(()), |dir| dir.discard_replay())
+        self.state_dir
+            .filter(|_| self.last_index > self.resumed_after)
+            .map_or(Ok(()), |dir| dir.discard_replay())
     }
 }

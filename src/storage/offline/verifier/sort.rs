@@ -24,7 +24,10 @@ pub(super) fn sorted<'a, T: 'a>(
     decode: impl Fn(&[u8], &[u8]) -> Result<T, StorageError> + 'a,
 ) -> Rows<'a, T, StorageError> {
     let mut builder = SorterBuilder::new(NoEqualKeys);
-    builder.dump_threshold(limits::VERIFY_SORT_BYTES).allow_realloc(false).max_nb_chunks(limits::VERIFY_SORT_RUNS_MAX);
+    builder
+        .dump_threshold(limits::VERIFY_SORT_BYTES)
+        .allow_realloc(false)
+        .max_nb_chunks(limits::VERIFY_SORT_RUNS_MAX);
     let mut sorter = builder.chunk_creator(FilesIn(dir)).build();
     let mut inserted = 0_u64;
     let filled = fill(&mut |mut key, value| {
@@ -58,7 +61,11 @@ struct NoEqualKeys;
 impl MergeFunction for NoEqualKeys {
     type Error = &'static str;
 
-    fn merge<'a>(&self, _key: &[u8], values: &[Cow<'a, [u8]>]) -> Result<Cow<'a, [u8]>, Self::Error> {
+    fn merge<'a>(
+        &self,
+        _key: &[u8],
+        values: &[Cow<'a, [u8]>],
+    ) -> Result<Cow<'a, [u8]>, Self::Error> {
         if let [only] = values { Ok(only.clone()) } else { Err("two rows have the same key") }
     }
 }
@@ -72,8 +79,11 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let mut rows: Vec<(u8, u8)> = (0..100).map(|value| (value % 7, value)).collect();
         let size = limits::VERIFY_SORT_BYTES / 64;
-        let fill = |insert: Insert<'_>| rows.iter().try_for_each(|(key, value)| insert(vec![*key], &vec![*value; size]));
-        let found: Result<Vec<_>, _> = sorted(dir.path(), fill, |key, value| Ok((key[0], value[0]))).collect();
+        let fill = |insert: Insert<'_>| {
+            rows.iter().try_for_each(|(key, value)| insert(vec![*key], &vec![*value; size]))
+        };
+        let found: Result<Vec<_>, _> =
+            sorted(dir.path(), fill, |key, value| Ok((key[0], value[0]))).collect();
         rows.sort_unstable();
         assert_eq!(found, Ok(rows));
         assert_eq!(dir.path().read_dir().unwrap().count(), 0);

@@ -33,7 +33,10 @@ impl Head {
 
     fn parse(line: &[u8]) -> Option<Self> {
         let (index, hash) = str::from_utf8(line).ok()?.trim_end().split_once(' ')?;
-        Some(Self { index: index.parse().ok()?, hash: AuditHash(hex::decode(hash).ok()?.try_into().ok()?) })
+        Some(Self {
+            index: index.parse().ok()?,
+            hash: AuditHash(hex::decode(hash).ok()?.try_into().ok()?),
+        })
     }
 }
 
@@ -45,11 +48,18 @@ pub(super) struct StateDir {
 impl StateDir {
     /// Locks `path`, which must be missing, empty or a state folder.
     pub(super) fn open(path: &Path) -> Result<Self, StorageError> {
-        DirBuilder::new().recursive(true).mode(0o700).create(path).map_err(io("create the state folder"))?;
+        DirBuilder::new()
+            .recursive(true)
+            .mode(0o700)
+            .create(path)
+            .map_err(io("create the state folder"))?;
         let names = list_dir(path)?;
         if !names.iter().any(|name| name == VERIFIED) {
             if let Some(name) = names.iter().find(|name| *name != "lost+found") {
-                return Err(StorageError::Unusable(format!("{} is not a state folder: it contains {name}", path.display())));
+                return Err(StorageError::Unusable(format!(
+                    "{} is not a state folder: it contains {name}",
+                    path.display()
+                )));
             }
             File::create_new(path.join(VERIFIED)).map_err(io("create a file"))?;
             sync_dir(path)?;
@@ -65,7 +75,10 @@ impl StateDir {
 
     pub(super) fn verified(&self) -> Result<Option<Head>, StorageError> {
         let line = read_file(&self.path.join(VERIFIED))?.filter(|line| !line.is_empty());
-        line.map(|line| Head::parse(&line).ok_or_else(|| corrupt(VERIFIED, "it is not a log index and a hash"))).transpose()
+        line.map(|line| {
+            Head::parse(&line).ok_or_else(|| corrupt(VERIFIED, "it is not a log index and a hash"))
+        })
+        .transpose()
     }
 
     pub(super) fn set_verified(&self, Head { index, hash }: Head) -> Result<(), StorageError> {
@@ -74,7 +87,8 @@ impl StateDir {
 
     /// The replay must be closed. It is renamed first, so that a kill leaves no part of it in use.
     pub(super) fn discard_replay(&self) -> Result<(), StorageError> {
-        fs::rename(self.replay_dir(), self.path.join(DISCARDED)).map_err(io("rename a directory"))?;
+        fs::rename(self.replay_dir(), self.path.join(DISCARDED))
+            .map_err(io("rename a directory"))?;
         sync_dir(&self.path)?;
         remove_dir(&self.path.join(DISCARDED))
     }

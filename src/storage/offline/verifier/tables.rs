@@ -8,13 +8,13 @@ use crate::domain::invariants::{Rows, Tables, Violation, violations_in};
 use crate::domain::portal::{Quota, QuotaHolder};
 use crate::domain::stamping::Seals;
 use crate::domain::{
-    AccountId, Correction, Gateway, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName, Policy, Quantity, Refund,
-    SerialRange, Series, SeriesCode, StampNumber, Stamping,
+    AccountId, Correction, Gateway, LedgerView, Order, OrderId, Payment, PaymentId, PaymentName,
+    Policy, Quantity, Refund, SerialRange, Series, SeriesCode, StampNumber, Stamping,
 };
 use crate::limits::VERIFY_VIOLATIONS_MAX;
 use crate::storage::codec::{
-    corrupt, decode_correction, decode_order, decode_payment, decode_policy, decode_quota, decode_refund, decode_seals,
-    decode_series, decode_stamping, encode_quota, encode_stamping,
+    corrupt, decode_correction, decode_order, decode_payment, decode_policy, decode_quota,
+    decode_refund, decode_seals, decode_series, decode_stamping, encode_quota, encode_stamping,
 };
 use crate::storage::keys::{self, Table};
 use crate::storage::{LedgerScan, StorageError};
@@ -27,7 +27,10 @@ use crate::storage::{LedgerScan, StorageError};
 pub fn violations_on_disk(scan: &LedgerScan, dir: &Path) -> Result<Vec<Violation>, StorageError> {
     let mut found = Vec::new();
     for drill in [None].into_iter().chain(scan.drills()?.into_iter().map(Some)) {
-        found.extend(violations_in(&DiskTables { scan: scan.of_ledger(drill), dir }, VERIFY_VIOLATIONS_MAX)?);
+        found.extend(violations_in(
+            &DiskTables { scan: scan.of_ledger(drill), dir },
+            VERIFY_VIOLATIONS_MAX,
+        )?);
         found.truncate(VERIFY_VIOLATIONS_MAX);
     }
     Ok(found)
@@ -39,11 +42,19 @@ struct DiskTables<'a> {
 }
 
 impl DiskTables<'_> {
-    fn decoded<T: 'static>(&self, table: Table, decode: fn(&[u8]) -> Result<T, StorageError>) -> Rows<'_, T, StorageError> {
+    fn decoded<T: 'static>(
+        &self,
+        table: Table,
+        decode: fn(&[u8]) -> Result<T, StorageError>,
+    ) -> Rows<'_, T, StorageError> {
         Box::new(self.scan.rows(table, move |_, value| decode(value)))
     }
 
-    fn for_each(&self, table: Table, visit: impl FnMut(&[u8], &[u8]) -> Result<(), StorageError>) -> Result<(), StorageError> {
+    fn for_each(
+        &self,
+        table: Table,
+        visit: impl FnMut(&[u8], &[u8]) -> Result<(), StorageError>,
+    ) -> Result<(), StorageError> {
         self.scan.rows(table, visit).collect()
     }
 }
@@ -78,19 +89,27 @@ impl Tables for DiskTables<'_> {
     fn payments_by_order(&self) -> Rows<'_, (Payment, Option<Refund>), StorageError> {
         let fill = |insert: Insert<'_>| {
             // After the tag of its table, a refund has the same key as its payment.
-            let mut refunds = self.scan.rows(Table::Refunds, |key, value| Ok((key[1..].to_vec(), value.to_vec())));
+            let mut refunds = self
+                .scan
+                .rows(Table::Refunds, |key, value| Ok((key[1..].to_vec(), value.to_vec())));
             let mut next = refunds.next().transpose()?;
             self.for_each(Table::Payments, |key, payment| {
                 while next.as_ref().is_some_and(|(name, _)| name[..] < key[1..]) {
                     next = refunds.next().transpose()?;
                 }
-                let refund = next.as_ref().filter(|(name, _)| name[..] == key[1..]).map_or(&[][..], |(_, refund)| refund);
+                let refund = next
+                    .as_ref()
+                    .filter(|(name, _)| name[..] == key[1..])
+                    .map_or(&[][..], |(_, refund)| refund);
                 insert(decode_payment(payment)?.order.as_bytes().to_vec(), &pair(payment, refund))
             })
         };
         sorted(self.dir, fill, |_, value| {
             let (payment, refund) = split_pair(value)?;
-            Ok((decode_payment(payment)?, (!refund.is_empty()).then(|| decode_refund(refund)).transpose()?))
+            Ok((
+                decode_payment(payment)?,
+                (!refund.is_empty()).then(|| decode_refund(refund)).transpose()?,
+            ))
         })
     }
 
@@ -102,7 +121,10 @@ impl Tables for DiskTables<'_> {
         let fill = |insert: Insert<'_>| {
             self.for_each(Table::Stampings, |_, value| {
                 decode_stamping(value)?.for_each_serial().try_for_each(|it| {
-                    insert([it.series.as_str().as_bytes(), &it.number.get().to_be_bytes()].concat(), &encode_stamping(&it))
+                    insert(
+                        [it.series.as_str().as_bytes(), &it.number.get().to_be_bytes()].concat(),
+                        &encode_stamping(&it),
+                    )
                 })
             })
         };
@@ -115,7 +137,9 @@ impl Tables for DiskTables<'_> {
                 decode_order(value)?.serials().map_or(Ok(()), |range| insert(range_key(range), key))
             })
         };
-        sorted(self.dir, fill, |range, order| Ok((decode_range_key(range).ok_or_else(malformed)?, keys::decode_order(order)?)))
+        sorted(self.dir, fill, |range, order| {
+            Ok((decode_range_key(range).ok_or_else(malformed)?, keys::decode_order(order)?))
+        })
     }
 
     fn aliases(&self) -> Rows<'_, (PaymentName, PaymentName), StorageError> {
@@ -124,7 +148,9 @@ impl Tables for DiskTables<'_> {
                 let payment = decode_payment(value)?;
                 let id = payment.name.payment_id.as_str().as_bytes();
                 // No name has a space, so it keeps a key from being the prefix of another.
-                payment.alias_names().try_for_each(|alias| insert(format!("{alias} ").into_bytes(), id))
+                payment
+                    .alias_names()
+                    .try_for_each(|alias| insert(format!("{alias} ").into_bytes(), id))
             })
         };
         sorted(self.dir, fill, |alias, id| {
@@ -140,7 +166,9 @@ impl Tables for DiskTables<'_> {
                 let stamping = decode_stamping(value)?;
                 let Some(reference) = stamping.reference else { return Ok(()) };
                 // Stampings are stored by order, so these look-ups are in key order too.
-                let Some(Order { account, .. }) = self.scan.view().order(stamping.order)? else { return Ok(()) };
+                let Some(Order { account, .. }) = self.scan.view().order(stamping.order)? else {
+                    return Ok(());
+                };
                 let index = stamping.place.log_index.to_be_bytes();
                 let offset = stamping.place.offset.to_be_bytes();
                 let key = [format!("{account} {reference} ").as_bytes(), &index, &offset].concat();
@@ -149,7 +177,8 @@ impl Tables for DiskTables<'_> {
         };
         sorted(self.dir, fill, |_, value| {
             let (account, stamping) = split_pair(value)?;
-            let account = str::from_utf8(account).ok().and_then(|account| AccountId::new(account).ok());
+            let account =
+                str::from_utf8(account).ok().and_then(|account| AccountId::new(account).ok());
             Ok((account.ok_or_else(malformed)?, decode_stamping(stamping)?))
         })
     }
@@ -166,11 +195,19 @@ impl Tables for DiskTables<'_> {
         let fill = |insert: Insert<'_>| {
             self.for_each(Table::Orders, |_, value| {
                 let order = decode_order(value)?;
-                order.quota_holders().filter(|_| order.is_awaiting_payment()).try_for_each(|holder| {
-                    // No name has a space, so it keeps a key from being the prefix of another.
-                    let key = [&keys::quota(&holder)[..], b" "].concat();
-                    insert(key, &encode_quota(&Quota { unpaid: order.quantity.get().into(), ..Quota::unused(holder) }))
-                })
+                order.quota_holders().filter(|_| order.is_awaiting_payment()).try_for_each(
+                    |holder| {
+                        // No name has a space, so it keeps a key from being the prefix of another.
+                        let key = [&keys::quota(&holder)[..], b" "].concat();
+                        insert(
+                            key,
+                            &encode_quota(&Quota {
+                                unpaid: order.quantity.get().into(),
+                                ..Quota::unused(holder)
+                            }),
+                        )
+                    },
+                )
             })
         };
         sorted(self.dir, fill, |_, value| decode_quota(value).map(|row| (row.holder, row.unpaid)))

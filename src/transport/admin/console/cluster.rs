@@ -12,7 +12,9 @@ use parking_lot::Mutex;
 use super::rates::{self, Sample};
 use super::summary;
 use crate::consensus::{MemberStatus, Peers as _};
-use crate::proto::admin::{BackupStatus, ClusterMember, GetClusterResponse, Member, MemberContact, NodeDetails, NodeRole};
+use crate::proto::admin::{
+    BackupStatus, ClusterMember, GetClusterResponse, Member, MemberContact, NodeDetails, NodeRole,
+};
 use crate::proto::raft::SummaryResponse;
 use crate::transport::admin::Admin;
 use crate::transport::admin::support::Diagnostics;
@@ -53,7 +55,8 @@ impl Survey {
             voter: member.voter,
             ..ClusterMember::default()
         };
-        let mut members: BTreeMap<_, _> = status.members.iter().map(|member| (member.node_id, listed(member))).collect();
+        let mut members: BTreeMap<_, _> =
+            status.members.iter().map(|member| (member.node_id, listed(member))).collect();
         // Before `init`, a node is not a member of anything.
         members.entry(me).or_default().node_id = me;
         let ask = |((node_id, _), probe): (Target, Arc<PeerProbe>)| async move {
@@ -72,7 +75,8 @@ impl Survey {
                 }
             }
         }
-        let details = sample.values_mut().filter_map(|(_, summary)| summary.details.take()).collect();
+        let details =
+            sample.values_mut().filter_map(|(_, summary)| summary.details.take()).collect();
         let (since, before) = self.remember(begun, &sample).unwrap_or((begun, Sample::new()));
         let cluster = GetClusterResponse {
             cluster_name: self.admin.identity.data().identity().cluster_name,
@@ -85,12 +89,21 @@ impl Survey {
     }
 
     /// Returns the probes of these members, and closes those of all others.
-    fn probes_of<'a>(&self, members: impl Iterator<Item = &'a MemberStatus>) -> BTreeMap<Target, Arc<PeerProbe>> {
+    fn probes_of<'a>(
+        &self,
+        members: impl Iterator<Item = &'a MemberStatus>,
+    ) -> BTreeMap<Target, Arc<PeerProbe>> {
         let peers = &self.admin.peers;
         let mut probes = self.probes.lock();
         let probe = |member: &MemberStatus| {
-            let target = (member.node_id, peers.moved_to(member.node_id).unwrap_or_else(|| member.peer_address.clone()));
-            let probe = probes.get(&target).cloned().unwrap_or_else(|| Arc::new(peers.probe(target.0, &target.1)));
+            let target = (
+                member.node_id,
+                peers.moved_to(member.node_id).unwrap_or_else(|| member.peer_address.clone()),
+            );
+            let probe = probes
+                .get(&target)
+                .cloned()
+                .unwrap_or_else(|| Arc::new(peers.probe(target.0, &target.1)));
             (target, probe)
         };
         *probes = members.map(probe).collect();
@@ -110,11 +123,21 @@ impl Survey {
 fn combine(mut members: Vec<ClusterMember>, before: &Sample, now: &Sample) -> GetClusterResponse {
     let reports = || now.values().filter_map(|(_, summary)| summary.report.as_ref());
     // A deposed leader may not know it yet, so the highest term decides.
-    let leader_id = reports().filter(|it| it.leader_id != 0).max_by_key(|it| it.term).map_or(0, |it| it.leader_id);
-    let leads = |summary: &&SummaryResponse| summary.report.as_ref().is_some_and(|it| it.role() == NodeRole::Leader);
-    let replicas = now.get(&leader_id).map(|(_, summary)| summary).filter(leads).map_or(&[][..], |it| &it.members);
+    let leader_id = reports()
+        .filter(|it| it.leader_id != 0)
+        .max_by_key(|it| it.term)
+        .map_or(0, |it| it.leader_id);
+    let leads = |summary: &&SummaryResponse| {
+        summary.report.as_ref().is_some_and(|it| it.role() == NodeRole::Leader)
+    };
+    let replicas = now
+        .get(&leader_id)
+        .map(|(_, summary)| summary)
+        .filter(leads)
+        .map_or(&[][..], |it| &it.members);
     for member in &mut members {
-        member.lag_entries = replicas.iter().find(|it| it.node_id == member.node_id).and_then(Member::known_lag);
+        member.lag_entries =
+            replicas.iter().find(|it| it.node_id == member.node_id).and_then(Member::known_lag);
         if let Some((_, summary)) = now.get(&member.node_id) {
             member.set_contact(MemberContact::Responded);
             member.report.clone_from(&summary.report);
@@ -127,7 +150,9 @@ fn combine(mut members: Vec<ClusterMember>, before: &Sample, now: &Sample) -> Ge
         members,
         orders_per_second: rates::orders_per_second(before, now),
         p99_ms: rates::p99_ms(before, now, now.keys().copied()),
-        backup: Some(reports().filter_map(|report| report.backup).max_by_key(newest).unwrap_or_default()),
+        backup: Some(
+            reports().filter_map(|report| report.backup).max_by_key(newest).unwrap_or_default(),
+        ),
         ..GetClusterResponse::default()
     }
 }

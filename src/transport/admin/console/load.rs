@@ -22,16 +22,23 @@ pub(super) fn shed(node: &ClusterNode, calls: &CallMetrics) -> Vec<ShedCalls> {
     // Reads have no priority class. Only shedding ends one with this code.
     let reads = methods::all()
         .filter(|(_, method)| matches!(method.kind, Some(CallKind::Read | CallKind::Public)))
-        .filter_map(|(service, method)| calls.iter().find(|it| it.service == service && it.method == method.name))
+        .filter_map(|(service, method)| {
+            calls.iter().find(|it| it.service == service && it.method == method.name)
+        })
         .filter_map(|method| method.handled().nth(Code::ResourceExhausted as usize))
         .map(|(_, count)| count);
-    let classes = PriorityClass::ALL.map(|class| (class.name(), node.metrics().shed.of(class).get()));
+    let classes =
+        PriorityClass::ALL.map(|class| (class.name(), node.metrics().shed.of(class).get()));
     let all = classes.into_iter().chain([("read", reads.sum())]);
     all.map(|(class, calls)| ShedCalls { class: class.to_owned(), calls }).collect()
 }
 
 /// Keeps the history in `calls` current until the node stops. It reads only counters.
-pub(super) async fn keep_sampling(node: ClusterNode, calls: Arc<CallMetrics>, stop: watch::Receiver<bool>) {
+pub(super) async fn keep_sampling(
+    node: ClusterNode,
+    calls: Arc<CallMetrics>,
+    stop: watch::Receiver<bool>,
+) {
     let take = || {
         let at = Instant::now();
         let shed = shed(&node, &calls).iter().map(|class| class.calls).sum::<u64>();
@@ -51,7 +58,8 @@ pub(super) async fn keep_sampling(node: ClusterNode, calls: Arc<CallMetrics>, st
                 at_ms: wire::ms(clock::unix_ms()),
                 orders_per_second: rates::orders_per_second(&before, now),
                 p99_ms: rates::p99_ms(&before, now, [0]),
-                shed_per_second: (shed - shed_before) as f64 / at.duration_since(since).as_secs_f64(),
+                shed_per_second: (shed - shed_before) as f64
+                    / at.duration_since(since).as_secs_f64(),
             });
         }
     };

@@ -38,7 +38,11 @@ pub(in crate::transport) struct Console {
 impl Admin {
     /// Creates the `ConsoleService` of the same port, and starts to sample the node's load.
     pub(in crate::transport) fn console(&self, diagnostics: Arc<dyn Diagnostics>) -> Console {
-        tokio::spawn(load::keep_sampling(self.node().clone(), self.calls.clone(), self.stop.clone()));
+        tokio::spawn(load::keep_sampling(
+            self.node().clone(),
+            self.calls.clone(),
+            self.stop.clone(),
+        ));
         Console {
             admin: self.clone(),
             survey: Arc::new(Survey::new(self.clone(), diagnostics)),
@@ -60,7 +64,8 @@ impl ConsoleService for Console {
         &self,
         request: Request<admin::GetClusterRequest>,
     ) -> Result<Response<admin::GetClusterResponse>, Status> {
-        let caller = Rights::of(&request).caller().map(|caller| caller.to_string()).unwrap_or_default();
+        let caller =
+            Rights::of(&request).caller().map(|caller| caller.to_string()).unwrap_or_default();
         let respond = async {
             let (cluster, _) = self.surveyed().await;
             Ok(Response::new(admin::GetClusterResponse { caller, ..cluster }))
@@ -68,15 +73,27 @@ impl ConsoleService for Console {
         self.admin.calls.get_cluster.count(respond).await
     }
 
-    async fn get_money(&self, _request: Request<admin::GetMoneyRequest>) -> Result<Response<admin::GetMoneyResponse>, Status> {
-        let respond = async { Ok(Response::new(self.money.get(money::read(self.admin.handler.clone())).await?)) };
+    async fn get_money(
+        &self,
+        _request: Request<admin::GetMoneyRequest>,
+    ) -> Result<Response<admin::GetMoneyResponse>, Status> {
+        let respond = async {
+            Ok(Response::new(self.money.get(money::read(self.admin.handler.clone())).await?))
+        };
         self.admin.calls.get_money.count(respond).await
     }
 
-    async fn search(&self, request: Request<admin::SearchRequest>) -> Result<Response<admin::SearchResponse>, Status> {
+    async fn search(
+        &self,
+        request: Request<admin::SearchRequest>,
+    ) -> Result<Response<admin::SearchResponse>, Status> {
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
-        let respond = async { Ok(Response::new(search::run(&self.admin, &request.get_ref().query, &rights, within).await?)) };
+        let respond = async {
+            Ok(Response::new(
+                search::run(&self.admin, &request.get_ref().query, &rights, within).await?,
+            ))
+        };
         self.admin.calls.search.count(respond).await
     }
 }

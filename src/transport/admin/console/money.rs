@@ -9,7 +9,9 @@ use crate::domain::payment::obstacle::Obstacle;
 use crate::domain::payment::status::RefundContext;
 use crate::domain::{LedgerView as _, Refund, RefundReason, Series};
 use crate::limits;
-use crate::proto::admin::{DueByAge, DueByReason, DueByStatus, DueSum, GetMoneyResponse, SeriesStock};
+use crate::proto::admin::{
+    DueByAge, DueByReason, DueByStatus, DueSum, GetMoneyResponse, SeriesStock,
+};
 use crate::proto::v1;
 use crate::storage::{DueTotal, RocksView, StorageError};
 use crate::transport::admin::recovery::holds_refunds;
@@ -24,7 +26,8 @@ const MS_PER_HOUR: u64 = 3_600_000;
 pub(super) async fn read(handler: Handler<ClusterNode>) -> Result<GetMoneyResponse, Failure> {
     let within = limits::CALL_DEADLINE_DEFAULT;
     let deadline = Instant::now() + within;
-    let (mark, view) = handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
+    let (mark, view) =
+        handler.read(Consistency::Linearizable, within, |view| Ok(view.clone())).await?;
     let money = handler.look_up_page(deadline, move || summarize(&view)).await?;
     Ok(GetMoneyResponse { mark: Some(mark), ..money })
 }
@@ -39,10 +42,16 @@ fn summarize(view: &RocksView) -> Result<GetMoneyResponse, StorageError> {
     let by_reason = || view.refunds_due_by_reason().by_reason();
     let all = sum(by_reason().map(|(_, due)| due));
     let covered = sum(aged.iter().map(total_of));
-    let rest = DueTotal { refunds: all.refunds - covered.refunds, amount_idr: all.amount_idr - covered.amount_idr };
-    let of_reason =
-        |(reason, due): (RefundReason, DueTotal)| DueByReason { reason: wire::refund_reason(reason).into(), due: to_wire(due) };
-    let stock = |series: &Series| SeriesStock { series: Some(wire::series(series)), free: series.free() };
+    let rest = DueTotal {
+        refunds: all.refunds - covered.refunds,
+        amount_idr: all.amount_idr - covered.amount_idr,
+    };
+    let of_reason = |(reason, due): (RefundReason, DueTotal)| DueByReason {
+        reason: wire::refund_reason(reason).into(),
+        due: to_wire(due),
+    };
+    let stock =
+        |series: &Series| SeriesStock { series: Some(wire::series(series)), free: series.free() };
     let refunds_held = holds_refunds(&totals);
     let listed = if refunds_held { 0 } else { limits::CONSOLE_REFUNDS_LISTED_MAX };
     let Statuses { groups, by_hand, others } = statuses(view, &context, &aged, listed)?;
@@ -53,7 +62,9 @@ fn summarize(view: &RocksView) -> Result<GetMoneyResponse, StorageError> {
         totals: Some(wire::totals(&totals)),
         paid_not_issued: totals.paid_not_issued(),
         due_by_reason: by_reason().map(of_reason).collect(),
-        due_by_age: by_age(aged.iter().map(|refund| (now_ms.saturating_sub(refund.due_at.0), total_of(refund)))),
+        due_by_age: by_age(
+            aged.iter().map(|refund| (now_ms.saturating_sub(refund.due_at.0), total_of(refund))),
+        ),
         due_not_aged: to_wire(rest).filter(|rest| rest.refunds > 0),
         due_by_status: groups,
         oldest_due: by_hand,
@@ -71,7 +82,12 @@ struct Statuses {
 }
 
 /// Groups `refunds` by status, and lists the first `listed` that a clerk may pay and may not pay.
-fn statuses(view: &RocksView, context: &RefundContext, refunds: &[Refund], listed: usize) -> Result<Statuses, StorageError> {
+fn statuses(
+    view: &RocksView,
+    context: &RefundContext,
+    refunds: &[Refund],
+    listed: usize,
+) -> Result<Statuses, StorageError> {
     let mut groups = BTreeMap::<_, DueTotal>::new();
     let mut by_hand = Vec::new();
     let mut others = Vec::new();
@@ -98,9 +114,13 @@ fn statuses(view: &RocksView, context: &RefundContext, refunds: &[Refund], liste
 
 /// Groups refunds, each with its age in milliseconds.
 fn by_age(refunds: impl Iterator<Item = (u64, DueTotal)>) -> Vec<DueByAge> {
-    let mut groups = limits::CONSOLE_REFUND_AGES_HOURS.map(|hours| (hours * MS_PER_HOUR, DueTotal::default()));
+    let mut groups =
+        limits::CONSOLE_REFUND_AGES_HOURS.map(|hours| (hours * MS_PER_HOUR, DueTotal::default()));
     for (age_ms, refund) in refunds {
-        let (_, due) = groups.iter_mut().find(|(min_ms, _)| age_ms >= *min_ms).expect("the last group starts at 0");
+        let (_, due) = groups
+            .iter_mut()
+            .find(|(min_ms, _)| age_ms >= *min_ms)
+            .expect("the last group starts at 0");
         *due = sum([*due, refund].into_iter());
     }
     groups.map(|(min_ms, due)| DueByAge { age_min_ms: wire::ms(min_ms), due: to_wire(due) }).into()
@@ -111,12 +131,18 @@ fn total_of(refund: &Refund) -> DueTotal {
 }
 
 fn sum(parts: impl Iterator<Item = DueTotal>) -> DueTotal {
-    let add = |a: DueTotal, b: DueTotal| DueTotal { refunds: a.refunds + b.refunds, amount_idr: a.amount_idr + b.amount_idr };
+    let add = |a: DueTotal, b: DueTotal| DueTotal {
+        refunds: a.refunds + b.refunds,
+        amount_idr: a.amount_idr + b.amount_idr,
+    };
     parts.fold(DueTotal::default(), add)
 }
 
 fn to_wire(due: DueTotal) -> Option<DueSum> {
-    Some(DueSum { refunds: due.refunds, amount_idr: i64::try_from(due.amount_idr).unwrap_or(i64::MAX) })
+    Some(DueSum {
+        refunds: due.refunds,
+        amount_idr: i64::try_from(due.amount_idr).unwrap_or(i64::MAX),
+    })
 }
 
 #[cfg(test)]
@@ -127,9 +153,13 @@ mod tests {
     fn refund_joins_a_group_exactly_at_its_lower_bound() {
         let ages_ms = [0, 1, 24, 7 * 24, 30 * 24].map(|hours| hours * MS_PER_HOUR);
         let at_bounds = ages_ms.map(|age_ms| (age_ms, DueTotal { refunds: 1, amount_idr: 10 }));
-        let just_below = ages_ms[1..].iter().map(|age_ms| (age_ms - 1, DueTotal { refunds: 1, amount_idr: 1 }));
+        let just_below =
+            ages_ms[1..].iter().map(|age_ms| (age_ms - 1, DueTotal { refunds: 1, amount_idr: 1 }));
         let groups = by_age(at_bounds.into_iter().chain(just_below));
-        let sums: Vec<_> = groups.iter().map(|group| group.due.map(|due| (due.refunds, due.amount_idr)).unwrap()).collect();
+        let sums: Vec<_> = groups
+            .iter()
+            .map(|group| group.due.map(|due| (due.refunds, due.amount_idr)).unwrap())
+            .collect();
         assert_eq!(sums, [(1, 10), (2, 11), (2, 11), (2, 11), (2, 11)]);
     }
 }

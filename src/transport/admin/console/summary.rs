@@ -53,6 +53,9 @@ pub(in crate::transport) fn of(
             ..diagnostics.details()
         }),
         orders: node.ledger().view().totals().ok().map(|totals| totals.orders()),
-        latencies: latencies.into_iter().map(|(bound_us, calls)| LatencyBucket { bound_us, calls }).collect(),
+        latencies: latencies
+            .into_iter()
+            .map(|(bound_us, calls)| LatencyBucket { bound_us, calls })
+            .collect(),
     }
 }

@@ -46,16 +46,23 @@ impl StatusClient {
         server_keys: &[Secret],
         deadline: Instant,
     ) -> Result<ChargeStatus, String> {
-        let (by_order, is_other) = self.query_by(charge, &AskedBy::Order, server_keys, deadline).await?;
+        let (by_order, is_other) =
+            self.query_by(charge, &AskedBy::Order, server_keys, deadline).await?;
         let transaction = charge.transaction.clone().filter(is_path_segment);
-        let Some(id) = transaction.filter(|_| is_other || by_order == ChargeStatus::NotFound) else { return Ok(by_order) };
-        let (by_transaction, is_other) = self.query_by(charge, &AskedBy::Transaction(id), server_keys, deadline).await?;
+        let Some(id) = transaction.filter(|_| is_other || by_order == ChargeStatus::NotFound)
+        else {
+            return Ok(by_order);
+        };
+        let (by_transaction, is_other) =
+            self.query_by(charge, &AskedBy::Transaction(id), server_keys, deadline).await?;
         if !matches!(by_order, ChargeStatus::Paid(_)) {
             return Ok(by_transaction);
         }
         Ok(match by_transaction {
             _ if is_other => by_order,
-            ChargeStatus::Paid(confirmed) => ChargeStatus::Paid(Confirmed { has_twin: true, ..confirmed }),
+            ChargeStatus::Paid(confirmed) => {
+                ChargeStatus::Paid(Confirmed { has_twin: true, ..confirmed })
+            }
             ChargeStatus::Ended(_, transaction) => ChargeStatus::Superseded(transaction),
             ChargeStatus::NotFound => by_order,
             not_paid => not_paid,
@@ -74,7 +81,8 @@ impl StatusClient {
             return Ok(false);
         }
         let charge = Charge { transaction: Some(id.clone()), amount: None, ..charge.clone() };
-        let (status, is_other) = self.query_by(&charge, &AskedBy::Transaction(id), server_keys, deadline).await?;
+        let (status, is_other) =
+            self.query_by(&charge, &AskedBy::Transaction(id), server_keys, deadline).await?;
         Ok(status != ChargeStatus::NotFound && !is_other)
     }
 
@@ -92,17 +100,25 @@ impl StatusClient {
             AskedBy::Order => &charge.order_id,
             AskedBy::Transaction(id) => id.as_str(),
         };
-        let unknown = |why: &dyn std::fmt::Display| format!("Midtrans GET Status at {}: {why}", self.endpoint);
+        let unknown = |why: &dyn std::fmt::Display| {
+            format!("Midtrans GET Status at {}: {why}", self.endpoint)
+        };
         let mut result = Err(unknown(&"no server key was accepted"));
         for server_key in server_keys {
             let now = match timeout_at(deadline, self.get(id, server_key)).await {
                 Ok(Ok((StatusCode::UNAUTHORIZED, _))) => None,
-                Ok(Ok((StatusCode::OK | StatusCode::NOT_FOUND, body))) => parse_status(charge, asked, &body)
-                    .map_err(|why| unknown(&why))?
-                    .map(|status| (status, is_of_another_attempt(charge, &body))),
+                Ok(Ok((StatusCode::OK | StatusCode::NOT_FOUND, body))) => {
+                    parse_status(charge, asked, &body)
+                        .map_err(|why| unknown(&why))?
+                        .map(|status| (status, is_of_another_attempt(charge, &body)))
+                }
                 Ok(Ok((status, _))) => return Err(unknown(&status)),
                 Ok(Err(error)) => return Err(unknown(&error)),
-                Err(_) => return Err(unknown(&format_args!("no response within {MIDTRANS_STATUS_TIMEOUT:?}"))),
+                Err(_) => {
+                    return Err(unknown(&format_args!(
+                        "no response within {MIDTRANS_STATUS_TIMEOUT:?}"
+                    )));
+                }
             };
             match now {
                 None => {}

@@ -43,8 +43,13 @@ use serde_json::Value;
 use sha2::{Digest, Sha512};
 use uuid::Uuid;
 
-use super::fields::{Field, charge_of, check_currency, order_of, parse, record_payment, whole_rupiah};
-use super::{ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Secret, Source, constant_time_eq};
+use super::fields::{
+    Field, charge_of, check_currency, order_of, parse, record_payment, whole_rupiah,
+};
+use super::{
+    ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Secret, Source,
+    constant_time_eq,
+};
 use crate::domain::payment::method::PaymentMethod;
 use crate::domain::{OrderId, PaymentDetails, PaymentId, ReversalKind, Rupiah};
 use crate::input::gateway::{UUID_CHARS, midtrans_method, parse_extended_order};
@@ -102,19 +107,26 @@ fn amount_of(text: &str) -> Option<Rupiah> {
 impl Status {
     /// A card's authorisation is signed like a payment, and can be cancelled or expire.
     fn may_be_card(&self) -> bool {
-        self.payment_type.as_ref().and_then(Value::as_str).is_none_or(|method| method == "credit_card")
+        self.payment_type
+            .as_ref()
+            .and_then(Value::as_str)
+            .is_none_or(|method| method == "credit_card")
     }
 
     /// Whether this is an attempt that was never paid. Several attempts share one `order_id`.
     fn is_abandoned(&self) -> bool {
-        ["expire", "failure", "cancel"].contains(&self.transaction_status.as_str()) && !self.may_be_card()
+        ["expire", "failure", "cancel"].contains(&self.transaction_status.as_str())
+            && !self.may_be_card()
     }
 
     /// The part of `gross` that Midtrans added to the merchant's amount.
     fn fee(&self, gross: Rupiah) -> Option<Rupiah> {
         let breakdown = self.metadata.as_ref()?.pointer("/extra_info/gross_amount_info")?;
-        let by_difference = breakdown.get("original_amount").and_then(rupiah).map(|price| gross.minus(price));
-        by_difference.or_else(|| breakdown.get("customer_imposed_payment_fee").and_then(rupiah)).filter(|fee| *fee < gross)
+        let by_difference =
+            breakdown.get("original_amount").and_then(rupiah).map(|price| gross.minus(price));
+        by_difference
+            .or_else(|| breakdown.get("customer_imposed_payment_fee").and_then(rupiah))
+            .filter(|fee| *fee < gross)
     }
 
     /// The kind and total of a refund or chargeback. `None` for another status, and for a partial
@@ -126,10 +138,21 @@ impl Status {
             .find(|kind| kind.name() == part.unwrap_or(&self.transaction_status))?;
         let stated = self.refund_amount.as_ref().and_then(rupiah);
         // A chargeback after a refund can take the total above what was paid.
-        let total =
-            if part.is_some() { Some(stated?) } else { stated.filter(|total| gross.is_some_and(|gross| *total > gross)) };
-        let refunds = self.refunds.as_ref().and_then(Value::as_array).filter(|_| kind == ReversalKind::Refund);
-        Some(Returned { kind, total, listed: refunds.into_iter().flatten().filter_map(Listed::read).collect() })
+        let total = if part.is_some() {
+            Some(stated?)
+        } else {
+            stated.filter(|total| gross.is_some_and(|gross| *total > gross))
+        };
+        let refunds = self
+            .refunds
+            .as_ref()
+            .and_then(Value::as_array)
+            .filter(|_| kind == ReversalKind::Refund);
+        Some(Returned {
+            kind,
+            total,
+            listed: refunds.into_iter().flatten().filter_map(Listed::read).collect(),
+        })
     }
 
     fn method(&self) -> Option<PaymentMethod> {
@@ -149,10 +172,16 @@ impl Status {
 ///
 /// # Errors
 /// See [`Rejected`].
-pub fn read(body: &[u8], server_keys: &[Secret], foreign: &ForeignIds) -> Result<Notification, Rejected> {
+pub fn read(
+    body: &[u8],
+    server_keys: &[Secret],
+    foreign: &ForeignIds,
+) -> Result<Notification, Rejected> {
     let signed: SignedFields = parse(body)?;
     if !server_keys.iter().fold(false, |proved, key| proved | is_signed_with(&signed, key)) {
-        return Err(Rejected::Forged("signature_key does not match any server key of this merchant"));
+        return Err(Rejected::Forged(
+            "signature_key does not match any server key of this merchant",
+        ));
     }
     let order_id = Field { name: "order_id", text: &signed.order_id };
     let mut about = NotificationIds {
@@ -163,22 +192,30 @@ pub fn read(body: &[u8], server_keys: &[Secret], foreign: &ForeignIds) -> Result
     let status: Status = parse(body).map_err(|why| why.authenticated(about.clone()))?;
     about.transaction = status.transaction().and_then(|id| Uuid::try_parse(id).ok());
     let reported = match interpret(&signed.status_code, &status) {
-        _ if signed.order_id.starts_with(TEST_PREFIX) || status.is_abandoned() => ReportedStatus::NotYet,
+        _ if signed.order_id.starts_with(TEST_PREFIX) || status.is_abandoned() => {
+            ReportedStatus::NotYet
+        }
         Meaning::Paid => {
             let command = check_currency(status.currency.as_deref()).and_then(|()| {
                 let payment = charge_of(Source::Midtrans, foreign, EVERY_METHOD, order_id)?;
                 let order = order_of(Source::Midtrans, foreign, order_id)?;
-                record_payment(payment, order, Field { name: "gross_amount", text: &signed.gross_amount })
+                record_payment(
+                    payment,
+                    order,
+                    Field { name: "gross_amount", text: &signed.gross_amount },
+                )
             });
             ReportedStatus::Paid(command.map_err(|why| why.authenticated(about.clone()))?)
         }
         Meaning::Other(reported) => reported,
     };
-    let amount = amount_of(&signed.gross_amount).filter(|_| check_currency(status.currency.as_deref()).is_ok());
+    let amount = amount_of(&signed.gross_amount)
+        .filter(|_| check_currency(status.currency.as_deref()).is_ok());
     let fee = amount.and_then(|gross| status.fee(gross)).unwrap_or_default();
     let details = PaymentDetails { fee, method: status.method(), ..PaymentDetails::default() };
     // Only a charge that was paid is signed with 200.
-    let is_reversed = matches!(reported, ReportedStatus::Reversed(_)) && signed.status_code == "200";
+    let is_reversed =
+        matches!(reported, ReportedStatus::Reversed(_)) && signed.status_code == "200";
     let returned = status.returned(amount).filter(|_| is_reversed);
     let reversal = returned.as_ref().map(|returned| returned.of(about.payment.clone()));
     let extends = parse_extended_order(&signed.order_id);
@@ -206,7 +243,8 @@ fn has_another_split(signed: &SignedFields) -> bool {
             && whole.starts_with(|first| first != '0')
             && whole.bytes().chain(cents.bytes()).all(|byte| byte.is_ascii_digit())
     };
-    let mut tails = (0..text.len()).filter(|at| *at != appended.len()).filter_map(|at| text.get(at..));
+    let mut tails =
+        (0..text.len()).filter(|at| *at != appended.len()).filter_map(|at| text.get(at..));
     tails.any(|tail| STATUS_CODES.iter().any(|code| tail.strip_prefix(code).is_some_and(is_amount)))
 }
 
@@ -271,16 +309,24 @@ fn interpret(status_code: &str, status: &Status) -> Meaning {
     let transaction_status = status.transaction_status.as_str();
     let fraud = status.fraud_status.as_deref();
     let words = || match fraud {
-        Some(fraud) => format!("{transaction_status} with status_code {status_code} and fraud_status {fraud}"),
+        Some(fraud) => {
+            format!("{transaction_status} with status_code {status_code} and fraud_status {fraud}")
+        }
         None => format!("{transaction_status} with status_code {status_code}"),
     };
     Meaning::Other(match (transaction_status, status_code, fraud) {
         ("settlement" | "capture", "200", None | Some("accept")) => return Meaning::Paid,
         // A decision is still pending.
-        ("capture", "200" | "201", Some("challenge")) | ("pending" | "authorize", ..) => ReportedStatus::NotYet,
+        ("capture", "200" | "201", Some("challenge")) | ("pending" | "authorize", ..) => {
+            ReportedStatus::NotYet
+        }
         ("cancel" | "deny", "200", _) if status.may_be_card() => ReportedStatus::Reversed(words()),
-        ("refund" | "partial_refund" | "chargeback" | "partial_chargeback", ..) => ReportedStatus::Reversed(words()),
-        ("cancel" | "deny" | "expire" | "failure", ..) | ("capture", "202", Some("deny")) => ReportedStatus::Ended(words()),
+        ("refund" | "partial_refund" | "chargeback" | "partial_chargeback", ..) => {
+            ReportedStatus::Reversed(words())
+        }
+        ("cancel" | "deny" | "expire" | "failure", ..) | ("capture", "202", Some("deny")) => {
+            ReportedStatus::Ended(words())
+        }
         _ => ReportedStatus::Unknown(words()),
     })
 }
@@ -292,7 +338,10 @@ fn is_signed_with(signed: &SignedFields, server_key: &Secret) -> bool {
         .chain_update(&signed.gross_amount)
         .chain_update(server_key.as_str())
         .finalize();
-    constant_time_eq(signed.signature_key.to_ascii_lowercase().as_bytes(), hex::encode(digest).as_bytes())
+    constant_time_eq(
+        signed.signature_key.to_ascii_lowercase().as_bytes(),
+        hex::encode(digest).as_bytes(),
+    )
 }
 
 #[cfg(test)]
@@ -332,13 +381,21 @@ mod tests {
             r#","transaction_status":"capture","fraud_status":"accept""#,
         ] {
             let notice = read(&body("200", SIGNATURE, rest), &keys()).unwrap();
-            let ReportedStatus::Paid(Command::RecordPayment { payment, order, amount }) = notice.told else {
+            let ReportedStatus::Paid(Command::RecordPayment { payment, order, amount }) =
+                notice.told
+            else {
                 panic!("{rest} is paid: {notice:?}");
             };
-            assert_eq!((payment.to_string(), order.to_string()), (format!("midtrans/{ORDER}"), ORDER.to_owned()));
+            assert_eq!(
+                (payment.to_string(), order.to_string()),
+                (format!("midtrans/{ORDER}"), ORDER.to_owned())
+            );
             assert_eq!(amount.as_idr(), 20_000);
             assert_eq!((notice.about.payment, notice.about.order), (Some(payment), Some(order)));
-            assert_eq!(notice.about.transaction.unwrap().to_string(), "9aed5972-5b6a-401e-894b-a32c91ed1a3a");
+            assert_eq!(
+                notice.about.transaction.unwrap().to_string(),
+                "9aed5972-5b6a-401e-894b-a32c91ed1a3a"
+            );
         }
     }
 
@@ -385,8 +442,10 @@ mod tests {
             ("renamed", "200", None, "unknown"),
             ("", "200", None, "unknown"),
         ] {
-            let fraud = fraud.map_or(String::new(), |fraud| format!(r#","fraud_status":"{fraud}""#));
-            let reported = reported(status_code, &format!(r#","transaction_status":"{status}"{fraud}"#));
+            let fraud =
+                fraud.map_or(String::new(), |fraud| format!(r#","fraud_status":"{fraud}""#));
+            let reported =
+                reported(status_code, &format!(r#","transaction_status":"{status}"{fraud}"#));
             assert_eq!(meant(reported), expected, "{status} {status_code} {fraud}");
         }
         assert_eq!(
@@ -397,7 +456,11 @@ mod tests {
 
     #[test]
     fn pending_signature_cannot_pay() {
-        let altered = body("201", SIGNATURE_PENDING, r#","transaction_status":"settlement","fraud_status":"accept""#);
+        let altered = body(
+            "201",
+            SIGNATURE_PENDING,
+            r#","transaction_status":"settlement","fraud_status":"accept""#,
+        );
         assert!(matches!(read(&altered, &keys()).unwrap().told, ReportedStatus::Unknown(_)));
     }
 
@@ -410,7 +473,11 @@ mod tests {
             "transaction_status": "settlement", "transaction_id": phone,
         });
         let notice = read(notice.to_string().as_bytes(), &keys()).unwrap();
-        assert!(matches!(notice.told, ReportedStatus::Paid(_)) && !format!("{notice:?}").contains(phone), "{notice:?}");
+        assert!(
+            matches!(notice.told, ReportedStatus::Paid(_))
+                && !format!("{notice:?}").contains(phone),
+            "{notice:?}"
+        );
     }
 
     #[test]
@@ -426,10 +493,19 @@ mod tests {
             genuine.replace("signature_key", "signature"),
         ];
         for forged in altered {
-            assert!(matches!(read(forged.as_bytes(), &keys()), Err(Rejected::Forged(_))), "{forged}");
+            assert!(
+                matches!(read(forged.as_bytes(), &keys()), Err(Rejected::Forged(_))),
+                "{forged}"
+            );
         }
-        assert!(matches!(read(&body("200", SIGNATURE_PENDING, paid), &keys()), Err(Rejected::Forged(_))));
-        assert!(matches!(read(genuine.as_bytes(), &keys()[..1]), Err(Rejected::Forged(_))), "its key is not active any more");
+        assert!(matches!(
+            read(&body("200", SIGNATURE_PENDING, paid), &keys()),
+            Err(Rejected::Forged(_))
+        ));
+        assert!(
+            matches!(read(genuine.as_bytes(), &keys()[..1]), Err(Rejected::Forged(_))),
+            "its key is not active any more"
+        );
         assert!(matches!(read(genuine.as_bytes(), &[]), Err(Rejected::Forged(_))));
         let loud = genuine.replace(SIGNATURE, &SIGNATURE.to_uppercase());
         assert!(
@@ -442,11 +518,16 @@ mod tests {
     fn truncated_body_or_duplicate_field_is_malformed() {
         let genuine = body("200", SIGNATURE, r#","transaction_status":"settlement""#);
         for length in [0, 1, genuine.len() / 2, genuine.len() - 1] {
-            assert!(matches!(read(&genuine[..length], &keys()), Err(Rejected::Malformed(_))), "{length} bytes");
+            assert!(
+                matches!(read(&genuine[..length], &keys()), Err(Rejected::Malformed(_))),
+                "{length} bytes"
+            );
         }
-        let twice = body("200", SIGNATURE, r#","order_id":"other","transaction_status":"settlement""#);
+        let twice =
+            body("200", SIGNATURE, r#","order_id":"other","transaction_status":"settlement""#);
         assert!(matches!(read(&twice, &keys()), Err(Rejected::Malformed(_))));
-        let dollars = body("200", SIGNATURE, r#","transaction_status":"settlement","currency":"USD""#);
+        let dollars =
+            body("200", SIGNATURE, r#","transaction_status":"settlement","currency":"USD""#);
         assert!(
             matches!(read(&dollars, &keys()), Err(Rejected::Unusable(failure, about)) if failure.message.contains("currency") && about.payment.is_some())
         );
@@ -480,18 +561,28 @@ mod tests {
             gross_amount: gross_amount.to_owned(),
             signature_key: String::new(),
         };
-        for (appended, amount) in [("", "20010000.00"), ("_a200", "20000.00"), ("-17272001", "1200200100"), ("/é2", "2001.00")]
-        {
+        for (appended, amount) in [
+            ("", "20010000.00"),
+            ("_a200", "20000.00"),
+            ("-17272001", "1200200100"),
+            ("/é2", "2001.00"),
+        ] {
             for code in STATUS_CODES {
                 let text = [appended, code, amount].concat();
                 for (at, _) in text.match_indices("200").filter(|(at, _)| *at != appended.len()) {
-                    assert!(has_another_split(&fields(&text[..at], "200", &text[at + 3..])), "{text} at {at}");
+                    assert!(
+                        has_another_split(&fields(&text[..at], "200", &text[at + 3..])),
+                        "{text} at {at}"
+                    );
                 }
             }
         }
-        for (appended, amount) in
-            [("_Qm4-x_7TbK", "20000.00"), ("-1727384951", "200000.00"), ("-200-a", "2010000.00"), ("-20261229", "10000.00")]
-        {
+        for (appended, amount) in [
+            ("_Qm4-x_7TbK", "20000.00"),
+            ("-1727384951", "200000.00"),
+            ("-200-a", "2010000.00"),
+            ("-20261229", "10000.00"),
+        ] {
             assert!(!has_another_split(&fields(appended, "200", amount)), "{appended} {amount}");
         }
     }

@@ -18,7 +18,10 @@ use serde_json::Value;
 use super::rupiah;
 use crate::domain::payment::key::attempt_of_key;
 use crate::domain::payment::refund_command::RefundStep;
-use crate::domain::{Command, Payment, PaymentName, Reversal, ReversalKind, ReversedAmount, Rupiah, SettlementReference};
+use crate::domain::{
+    Command, Payment, PaymentName, Reversal, ReversalKind, ReversedAmount, Rupiah,
+    SettlementReference,
+};
 use crate::transport::gateways::ReportedReversal;
 
 const LISTED_PREFIX: &str = "midtrans.";
@@ -26,10 +29,16 @@ const LISTED_PREFIX: &str = "midtrans.";
 const DIGEST_DIGITS: usize = 40;
 
 /// Returns the reference under which the ledger records the refund that has this `refund_key`.
-pub(in crate::transport::gateways) fn refund_reference(payment: &PaymentName, key: &str) -> Option<SettlementReference> {
+pub(in crate::transport::gateways) fn refund_reference(
+    payment: &PaymentName,
+    key: &str,
+) -> Option<SettlementReference> {
     let prefix = if attempt_of_key(payment, key).is_some() { "" } else { LISTED_PREFIX };
-    let digest = || reference(&format!("{prefix}{}", &blake3::hash(key.as_bytes()).to_hex()[..DIGEST_DIGITS]));
-    (!key.is_empty()).then(|| SettlementReference::new(&format!("{prefix}{key}")).unwrap_or_else(|_| digest()))
+    let digest = || {
+        reference(&format!("{prefix}{}", &blake3::hash(key.as_bytes()).to_hex()[..DIGEST_DIGITS]))
+    };
+    (!key.is_empty())
+        .then(|| SettlementReference::new(&format!("{prefix}{key}")).unwrap_or_else(|_| digest()))
 }
 
 fn reference(text: &str) -> SettlementReference {
@@ -37,7 +46,11 @@ fn reference(text: &str) -> SettlementReference {
 }
 
 fn total_reference(kind: ReversalKind, total: Option<Rupiah>) -> SettlementReference {
-    reference(&format!("{}-{}", kind.name(), total.map_or("all".to_owned(), |total| total.as_idr().to_string())))
+    reference(&format!(
+        "{}-{}",
+        kind.name(),
+        total.map_or("all".to_owned(), |total| total.as_idr().to_string())
+    ))
 }
 
 fn gone_marker(failed: &SettlementReference) -> SettlementReference {
@@ -47,10 +60,15 @@ fn gone_marker(failed: &SettlementReference) -> SettlementReference {
 /// Whether its reference is a [`total_reference`], with a total that it can have reached.
 fn is_named_by_total(reversal: &Reversal, payment: &Payment) -> bool {
     let text = reversal.reference.as_str();
-    let name = text.split_once('.').filter(|(_, nth)| nth.parse::<u8>().is_ok()).map_or(text, |(name, _)| name);
+    let name = text
+        .split_once('.')
+        .filter(|(_, nth)| nth.parse::<u8>().is_ok())
+        .map_or(text, |(name, _)| name);
     let totals = reversal.amount.as_idr()..=2 * payment.amount.as_idr();
     let total = name.strip_prefix(reversal.kind.name()).and_then(|rest| rest.strip_prefix('-'));
-    total.is_some_and(|total| total == "all" || total.parse().is_ok_and(|total| totals.contains(&total)))
+    total.is_some_and(|total| {
+        total == "all" || total.parse().is_ok_and(|total| totals.contains(&total))
+    })
 }
 
 /// One entry of `refunds`.
@@ -114,60 +132,97 @@ pub(in crate::transport::gateways) struct Gone<'a> {
 }
 
 impl<'a> Gone<'a> {
-    pub(in crate::transport::gateways) fn of(payment: &'a Payment, returned: Option<&Returned>, gross: Rupiah) -> Self {
-        let listed = returned.map_or(Some(Vec::new()), |returned| returned.entries(&payment.name, gross));
+    pub(in crate::transport::gateways) fn of(
+        payment: &'a Payment,
+        returned: Option<&Returned>,
+        gross: Rupiah,
+    ) -> Self {
+        let listed =
+            returned.map_or(Some(Vec::new()), |returned| returned.entries(&payment.name, gross));
         let is_unlisted = |reference: &SettlementReference| {
-            let is_keyed =
-                reference.as_str().starts_with(LISTED_PREFIX) || attempt_of_key(&payment.name, reference.as_str()).is_some();
-            is_keyed && listed.as_ref().is_some_and(|listed| listed.iter().all(|(known, _)| known != reference))
+            let is_keyed = reference.as_str().starts_with(LISTED_PREFIX)
+                || attempt_of_key(&payment.name, reference.as_str()).is_some();
+            is_keyed
+                && listed
+                    .as_ref()
+                    .is_some_and(|listed| listed.iter().all(|(known, _)| known != reference))
         };
-        let mut reversals: Vec<_> = payment.gateway_reversals().filter(|reversal| is_unlisted(&reversal.reference)).collect();
+        let mut reversals: Vec<_> = payment
+            .gateway_reversals()
+            .filter(|reversal| is_unlisted(&reversal.reference))
+            .collect();
         let holds = payment.open_disputes().filter(|hold| is_unlisted(hold));
-        let mut failed: Vec<_> = reversals.iter().map(|reversal| &reversal.reference).chain(holds).cloned().collect();
+        let mut failed: Vec<_> =
+            reversals.iter().map(|reversal| &reversal.reference).chain(holds).cloned().collect();
 
         let shown = returned.map_or(Rupiah::ZERO, |returned| returned.sum(gross));
-        let mut unexplained =
-            reversals.iter().fold(payment.reversed_at_gateway().minus(shown), |left, it| left.minus(it.amount));
-        for reversal in payment.reversals.iter().rev().filter(|reversal| is_named_by_total(reversal, payment)) {
+        let mut unexplained = reversals
+            .iter()
+            .fold(payment.reversed_at_gateway().minus(shown), |left, it| left.minus(it.amount));
+        for reversal in
+            payment.reversals.iter().rev().filter(|reversal| is_named_by_total(reversal, payment))
+        {
             if reversal.amount <= unexplained {
                 unexplained = unexplained.minus(reversal.amount);
                 failed.extend([gone_marker(&reversal.reference), reversal.reference.clone()]);
                 reversals.push(reversal);
             }
         }
-        let steps = failed.into_iter().map(|reference| RefundStep::FailTransfer { reference }).collect();
+        let steps =
+            failed.into_iter().map(|reference| RefundStep::FailTransfer { reference }).collect();
         Self { reversals, steps, unexplained }
     }
 }
 
 impl Returned {
     /// A cancelled or denied payment.
-    pub(in crate::transport::gateways) const WHOLE: Self = Self { kind: ReversalKind::Refund, total: None, listed: Vec::new() };
+    pub(in crate::transport::gateways) const WHOLE: Self =
+        Self { kind: ReversalKind::Refund, total: None, listed: Vec::new() };
 
     pub(in crate::transport::gateways) fn sum(&self, gross: Rupiah) -> Rupiah {
         self.total.unwrap_or(gross)
     }
 
     /// States it as one reversal, which its running total identifies.
-    pub(in crate::transport::gateways) fn of(&self, payment: Option<PaymentName>) -> ReportedReversal {
+    pub(in crate::transport::gateways) fn of(
+        &self,
+        payment: Option<PaymentName>,
+    ) -> ReportedReversal {
         let amount = self.total.map_or(ReversedAmount::Whole, ReversedAmount::Total);
         let reference = total_reference(self.kind, self.total);
-        ReportedReversal { names: payment.into_iter().collect(), reference, kind: self.kind, amount }
+        ReportedReversal {
+            names: payment.into_iter().collect(),
+            reference,
+            kind: self.kind,
+            amount,
+        }
     }
 
     /// Returns the listed refunds with their references, if all have one and they add up.
-    fn entries(&self, payment: &PaymentName, gross: Rupiah) -> Option<Vec<(SettlementReference, &Listed)>> {
+    fn entries(
+        &self,
+        payment: &PaymentName,
+        gross: Rupiah,
+    ) -> Option<Vec<(SettlementReference, &Listed)>> {
         let total = self.listed.iter().fold(Rupiah::ZERO, |sum, listed| sum.plus(listed.amount));
-        let entries = self.listed.iter().map(|listed| Some((refund_reference(payment, &listed.key)?, listed)));
+        let entries = self
+            .listed
+            .iter()
+            .map(|listed| Some((refund_reference(payment, &listed.key)?, listed)));
         entries.collect::<Option<_>>().filter(|_| total == self.sum(gross))
     }
 
     /// Returns the reference for a total that was reached before, if Midtrans showed it as gone.
-    pub(in crate::transport::gateways) fn renewed_reference(&self, books: &Books<'_>) -> Option<SettlementReference> {
+    pub(in crate::transport::gateways) fn renewed_reference(
+        &self,
+        books: &Books<'_>,
+    ) -> Option<SettlementReference> {
         let first = total_reference(self.kind, self.total);
         let later = (2..=u8::MAX).map(|nth| reference(&format!("{first}.{nth}")));
         let mut references = std::iter::once(first.clone()).chain(later);
-        references.find(|reference| !books.has_failed(&gone_marker(reference))).filter(|reference| *reference != first)
+        references
+            .find(|reference| !books.has_failed(&gone_marker(reference)))
+            .filter(|reference| *reference != first)
     }
 
     /// Returns the commands that record it. A refund that is not confirmed yet voids stamps at
@@ -177,8 +232,12 @@ impl Returned {
         books: &Books<'_>,
         renewed: Option<SettlementReference>,
     ) -> Option<Vec<Command>> {
-        let reverse =
-            |reference, kind, amount| Command::ReversePayment { payment: books.address.clone(), reference, kind, amount };
+        let reverse = |reference, kind, amount| Command::ReversePayment {
+            payment: books.address.clone(),
+            reference,
+            kind,
+            amount,
+        };
         let waits = |listed: &Listed| books.has_refund_due && !listed.is_confirmed;
         let Some(entries) = self.entries(books.name, books.gross) else {
             let ReportedReversal { reference, kind, amount, .. } = self.of(None);
@@ -190,11 +249,14 @@ impl Returned {
         let mut total = known.iter().fold(Rupiah::ZERO, |sum, (_, listed)| sum.plus(listed.amount));
         let mut commands = Vec::new();
         let mut is_waiting = false;
-        for (reference, listed) in new.into_iter().filter(|(reference, _)| !books.has_failed(reference)) {
+        for (reference, listed) in
+            new.into_iter().filter(|(reference, _)| !books.has_failed(reference))
+        {
             if !waits(listed) {
                 total = total.plus(listed.amount);
                 // It may be one that was recorded without its key, and that a clerk has undone.
-                let unkeyed = total_reference(self.kind, Some(total).filter(|total| *total != books.gross));
+                let unkeyed =
+                    total_reference(self.kind, Some(total).filter(|total| *total != books.gross));
                 if books.has_failed(&unkeyed) && !books.has_failed(&gone_marker(&unkeyed)) {
                     return Some(vec![reverse(unkeyed, self.kind, ReversedAmount::Total(total))]);
                 }
@@ -207,9 +269,13 @@ impl Returned {
                 commands.push(RefundStep::OpenDispute { reference }.of(books.address.clone()));
             }
         }
-        let last =
-            known.last().and_then(|(reference, _)| books.reversal(reference)).filter(|_| commands.is_empty() && !is_waiting);
-        commands.extend(last.map(|it| reverse(it.reference.clone(), it.kind, ReversedAmount::Part(it.amount))));
+        let last = known
+            .last()
+            .and_then(|(reference, _)| books.reversal(reference))
+            .filter(|_| commands.is_empty() && !is_waiting);
+        commands.extend(
+            last.map(|it| reverse(it.reference.clone(), it.kind, ReversedAmount::Part(it.amount))),
+        );
         Some(commands)
     }
 }

@@ -33,8 +33,12 @@ use crate::domain::payment::method::PaymentMethod;
 use crate::domain::{PaymentDetails, PaymentId, ReversalKind, Rupiah};
 use crate::input::gateway::{SnapService, parse_extended_order};
 use crate::limits::{GATEWAY_SECRETS_MAX, SNAP_KEY_BITS};
-use crate::transport::gateways::fields::{Field, charge_of, check_currency, order_of, parse, record_payment};
-use crate::transport::gateways::{ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Source, malformed};
+use crate::transport::gateways::fields::{
+    Field, charge_of, check_currency, order_of, parse, record_payment,
+};
+use crate::transport::gateways::{
+    ForeignIds, Notification, NotificationIds, Rejected, ReportedStatus, Source, malformed,
+};
 
 pub(in crate::transport::gateways) const TIMESTAMP_HEADER: &str = "x-timestamp";
 
@@ -51,15 +55,25 @@ impl SnapKey {
     /// # Errors
     /// What the text must contain instead. It is never quoted, because it may be a private key.
     pub(crate) fn from_pem(text: &str) -> Result<Vec<Self>, String> {
-        let blocks: Vec<Pem> =
-            Pem::iter_from_buffer(text.as_bytes()).collect::<Result<_, _>>().map_err(|_| "it is not valid PEM".to_owned())?;
+        let blocks: Vec<Pem> = Pem::iter_from_buffer(text.as_bytes())
+            .collect::<Result<_, _>>()
+            .map_err(|_| "it is not valid PEM".to_owned())?;
         if !(1..=GATEWAY_SECRETS_MAX).contains(&blocks.len()) {
             let count = blocks.len();
-            return Err(format!("it must contain 1 to {GATEWAY_SECRETS_MAX} PEM blocks of a PUBLIC KEY, but has {count}"));
+            return Err(format!(
+                "it must contain 1 to {GATEWAY_SECRETS_MAX} PEM blocks of a PUBLIC KEY, but has \
+                 {count}"
+            ));
         }
         let (least, most) = SNAP_KEY_BITS.into_inner();
-        let keys = blocks.iter().map(|block| Self::from_der(&block.contents)).collect::<Option<_>>();
-        keys.ok_or_else(|| format!("each block must be Midtrans' RSA key of {least} to {most} bits, as BEGIN PUBLIC KEY"))
+        let keys =
+            blocks.iter().map(|block| Self::from_der(&block.contents)).collect::<Option<_>>();
+        keys.ok_or_else(|| {
+            format!(
+                "each block must be Midtrans' RSA key of {least} to {most} bits, as BEGIN PUBLIC \
+                 KEY"
+            )
+        })
     }
 
     fn from_der(der: &[u8]) -> Option<Self> {
@@ -83,15 +97,26 @@ fn minify(body: &[u8]) -> Vec<u8> {
 }
 
 /// Returns the body in the form in which it is signed.
-pub(crate) fn authenticate(path: &str, headers: &HeaderMap, body: &[u8], keys: &[SnapKey]) -> Result<Vec<u8>, Rejected> {
+pub(crate) fn authenticate(
+    path: &str,
+    headers: &HeaderMap,
+    body: &[u8],
+    keys: &[SnapKey],
+) -> Result<Vec<u8>, Rejected> {
     let header = |name| headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let body = minify(body);
-    let signature = BASE64_STANDARD.decode(header(SnapService::SIGNATURE_HEADER)).unwrap_or_default();
-    let signed = format!("POST:{path}:{}:{}", hex::encode(Sha256::digest(&body)), header(TIMESTAMP_HEADER));
+    let signature =
+        BASE64_STANDARD.decode(header(SnapService::SIGNATURE_HEADER)).unwrap_or_default();
+    let signed =
+        format!("POST:{path}:{}:{}", hex::encode(Sha256::digest(&body)), header(TIMESTAMP_HEADER));
     let verifies = |key: &SnapKey| {
-        UnparsedPublicKey::new(&RSA_PKCS1_2048_8192_SHA256, &key.0).verify(signed.as_bytes(), &signature).is_ok()
+        UnparsedPublicKey::new(&RSA_PKCS1_2048_8192_SHA256, &key.0)
+            .verify(signed.as_bytes(), &signature)
+            .is_ok()
     };
-    let forged = Rejected::Forged("X-SIGNATURE is not Midtrans' signature of this path, body and X-TIMESTAMP");
+    let forged = Rejected::Forged(
+        "X-SIGNATURE is not Midtrans' signature of this path, body and X-TIMESTAMP",
+    );
     keys.iter().any(verifies).then_some(body).ok_or(forged)
 }
 
@@ -129,7 +154,8 @@ impl<'a> Form<'a> {
                 transaction: None,
                 amount: field("paidAmount.value", "/paidAmount/value"),
                 currency: text(body, "/paidAmount/currency"),
-                status: text(body, "/additionalInfo/paymentFlagStatus").or_else(|| text(body, "/paymentFlagStatus")),
+                status: text(body, "/additionalInfo/paymentFlagStatus")
+                    .or_else(|| text(body, "/paymentFlagStatus")),
                 method: PaymentMethod::VirtualAccount,
             },
         }
@@ -137,19 +163,25 @@ impl<'a> Form<'a> {
 }
 
 fn history(body: &Value) -> Option<&Vec<Value>> {
-    body.pointer("/additionalInfo/refundHistory").or(body.get("refundHistory")).and_then(Value::as_array)
+    body.pointer("/additionalInfo/refundHistory")
+        .or(body.get("refundHistory"))
+        .and_then(Value::as_array)
 }
 
 fn refund_key(refund: &Value) -> &str {
-    text(refund, "/partnerRefundNo").or_else(|| text(refund, "/partnerReferenceNo")).unwrap_or_default()
+    text(refund, "/partnerRefundNo")
+        .or_else(|| text(refund, "/partnerReferenceNo"))
+        .unwrap_or_default()
 }
 
 /// Returns the keys of the refunds that failed and were not tried again, and whether all did.
 fn failed_refunds(body: &Value) -> (Vec<String>, bool) {
     let (failed, others): (Vec<_>, Vec<_>) =
         history(body).into_iter().flatten().partition(|it| text(it, "/refundStatus") == Some("06"));
-    let is_final = |key: &&str| key.is_empty() || others.iter().all(|other| refund_key(other) != *key);
-    let keys: Vec<_> = failed.into_iter().map(refund_key).filter(is_final).map(str::to_owned).collect();
+    let is_final =
+        |key: &&str| key.is_empty() || others.iter().all(|other| refund_key(other) != *key);
+    let keys: Vec<_> =
+        failed.into_iter().map(refund_key).filter(is_final).map(str::to_owned).collect();
     let have_all_failed = others.is_empty() && !keys.is_empty();
     (keys, have_all_failed)
 }
@@ -167,18 +199,30 @@ fn returned(body: &Value, gross: Rupiah) -> Option<Returned> {
             _ => return None,
         };
         let key = refund_key(refund);
-        listed.push(Listed { key: key.to_owned(), amount: rupiah(refund.pointer("/refundAmount/value")?)?, is_confirmed });
+        listed.push(Listed {
+            key: key.to_owned(),
+            amount: rupiah(refund.pointer("/refundAmount/value")?)?,
+            is_confirmed,
+        });
     }
     let total = match history {
         Some(_) => listed.iter().fold(Rupiah::ZERO, |sum, it| sum.plus(it.amount)),
         None => rupiah(body.pointer("/additionalInfo/totalRefundAmount/value")?)?,
     };
-    let returned = Returned { kind: ReversalKind::Refund, total: Some(total).filter(|total| *total != gross), listed };
+    let returned = Returned {
+        kind: ReversalKind::Refund,
+        total: Some(total).filter(|total| *total != gross),
+        listed,
+    };
     (total > Rupiah::ZERO).then_some(returned)
 }
 
 /// Parses a body that [`authenticate`] has returned.
-pub(crate) fn read(service: SnapService, body: &[u8], foreign: &ForeignIds) -> Result<Notification, Rejected> {
+pub(crate) fn read(
+    service: SnapService,
+    body: &[u8],
+    foreign: &ForeignIds,
+) -> Result<Notification, Rejected> {
     let body: Value = parse(body).map_err(|why| why.authenticated(NotificationIds::default()))?;
     let form = Form::of(service, &body);
     let payment = charge_of(Source::Midtrans, foreign, EVERY_METHOD, form.order);
@@ -190,28 +234,47 @@ pub(crate) fn read(service: SnapService, body: &[u8], foreign: &ForeignIds) -> R
         transaction: form.transaction.and_then(|id| uuid::Uuid::try_parse(id).ok()),
     };
     let unusable = |why: Rejected| why.authenticated(about.clone());
-    let amount = super::amount_of(form.amount.text).filter(|_| check_currency(form.currency).is_ok());
-    let words = |name: &str| format!("{name} with the SNAP status {}", form.status.unwrap_or("missing"));
+    let amount =
+        super::amount_of(form.amount.text).filter(|_| check_currency(form.currency).is_ok());
+    let words =
+        |name: &str| format!("{name} with the SNAP status {}", form.status.unwrap_or("missing"));
     let confirmed = |amount, returned| {
         let transaction = transaction.clone();
         let method = Some(form.method);
-        ChargeStatus::Paid(Confirmed { amount, fee: None, returned, transaction, method, is_sole_link: false, has_twin: false })
+        ChargeStatus::Paid(Confirmed {
+            amount,
+            fee: None,
+            returned,
+            transaction,
+            method,
+            is_sole_link: false,
+            has_twin: false,
+        })
     };
     let (failed_refunds, have_all_failed) = failed_refunds(&body);
-    let (reported, status) = match form.status.map(|code| if code == "04" && have_all_failed { "00" } else { code }) {
+    let (reported, status) = match form
+        .status
+        .map(|code| if code == "04" && have_all_failed { "00" } else { code })
+    {
         Some("00") => {
-            let command = check_currency(form.currency).and_then(|()| record_payment(payment?, order?, form.amount));
+            let command = check_currency(form.currency)
+                .and_then(|()| record_payment(payment?, order?, form.amount));
             let command = command.map_err(unusable)?;
-            let gross = amount.ok_or_else(|| unusable(malformed(form.amount.name, "is out of range")))?;
+            let gross =
+                amount.ok_or_else(|| unusable(malformed(form.amount.name, "is out of range")))?;
             (ReportedStatus::Paid(command), confirmed(gross, returned(&body, gross)))
         }
         Some("04") => {
-            let status = amount.and_then(|gross| Some(confirmed(gross, Some(returned(&body, gross)?))));
+            let status =
+                amount.and_then(|gross| Some(confirmed(gross, Some(returned(&body, gross)?))));
             (ReportedStatus::Reversed(words("a refund")), status.unwrap_or(ChargeStatus::NotFound))
         }
         Some("01" | "02" | "03") => (ReportedStatus::NotYet, ChargeStatus::NotFound),
         Some(code @ ("05" | "06" | "08" | "09")) => {
-            let ended = ChargeStatus::Ended(words("a charge"), transaction.clone().filter(|_| ["05", "09"].contains(&code)));
+            let ended = ChargeStatus::Ended(
+                words("a charge"),
+                transaction.clone().filter(|_| ["05", "09"].contains(&code)),
+            );
             (ReportedStatus::Ended(words("a charge")), ended)
         }
         _ => (ReportedStatus::Unknown(words("a charge")), ChargeStatus::NotFound),
@@ -227,12 +290,23 @@ pub(crate) fn read(service: SnapService, body: &[u8], foreign: &ForeignIds) -> R
     };
     let details = PaymentDetails { method: Some(form.method), ..PaymentDetails::default() };
     let extends = parse_extended_order(form.order.text);
-    Ok(Notification { about, told: reported, charge: Some(charge), extends, details, reversal: None })
+    Ok(Notification {
+        about,
+        told: reported,
+        charge: Some(charge),
+        extends,
+        details,
+        reversal: None,
+    })
 }
 
 /// Returns the members that SNAP requires of a response. Its response code joins the HTTP status,
 /// the service code and a case code.
-pub(in crate::transport::gateways) fn response_members(service: SnapService, status: StatusCode, request: &[u8]) -> Value {
+pub(in crate::transport::gateways) fn response_members(
+    service: SnapService,
+    status: StatusCode,
+    request: &[u8],
+) -> Value {
     let number = match service {
         SnapService::Debit => 56,
         SnapService::Qris => 52,
@@ -243,7 +317,8 @@ pub(in crate::transport::gateways) fn response_members(service: SnapService, sta
     if service == SnapService::VirtualAccount && status.is_success() {
         let request: Value = serde_json::from_slice(request).unwrap_or_default();
         let echoed = ["partnerServiceId", "customerNo", "virtualAccountNo", "trxId"].into_iter();
-        members["virtualAccountData"] = echoed.filter_map(|name| Some((name, request.get(name)?.clone()))).collect();
+        members["virtualAccountData"] =
+            echoed.filter_map(|name| Some((name, request.get(name)?.clone()))).collect();
     }
     members
 }
@@ -255,7 +330,10 @@ mod tests {
     #[test]
     fn minifying_changes_nothing_inside_strings() {
         let body = "{ \"z\" : \"  8 \\\" \\\\\" ,\r\n\t\"a\": [ 1.50 , \"\\u0026 é\" ] }\n";
-        assert_eq!(minify(body.as_bytes()), "{\"z\":\"  8 \\\" \\\\\",\"a\":[1.50,\"\\u0026 é\"]}".as_bytes());
+        assert_eq!(
+            minify(body.as_bytes()),
+            "{\"z\":\"  8 \\\" \\\\\",\"a\":[1.50,\"\\u0026 é\"]}".as_bytes()
+        );
     }
 
     #[test]
@@ -267,7 +345,10 @@ mod tests {
             (pair.public_key_pem().repeat(3), "has 3"),
             (pair.public_key_pem(), "RSA key"),
             (pair.serialize_pem(), "BEGIN PUBLIC KEY"),
-            ("-----BEGIN PUBLIC KEY-----\n!\n-----END PUBLIC KEY-----\n".to_owned(), "not valid PEM"),
+            (
+                "-----BEGIN PUBLIC KEY-----\n!\n-----END PUBLIC KEY-----\n".to_owned(),
+                "not valid PEM",
+            ),
         ] {
             let error = SnapKey::from_pem(&text).unwrap_err();
             assert!(error.contains(cause), "{error}");

@@ -71,7 +71,8 @@ impl StatusResponse {
     /// For some methods (DANA), the response has the transaction's id in place of the merchant's.
     fn describes(&self, charge: &Charge, asked: &AskedBy) -> bool {
         let transaction = self.status.transaction();
-        let is_same_transaction = transaction.is_some() && transaction == charge.transaction.as_ref().map(PaymentId::as_str);
+        let is_same_transaction = transaction.is_some()
+            && transaction == charge.transaction.as_ref().map(PaymentId::as_str);
         let hides_order = *asked == AskedBy::Order || transaction == Some(&self.order_id);
         self.order_id == charge.order_id || (is_same_transaction && hides_order)
     }
@@ -83,8 +84,13 @@ impl StatusResponse {
 ///
 /// # Errors
 /// The response is not the status of this charge.
-pub(super) fn parse_status(charge: &Charge, asked: &AskedBy, body: &[u8]) -> Result<Option<ChargeStatus>, String> {
-    let current: StatusResponse = read_json(body).map_err(|why| format!("invalid response: {why}"))?;
+pub(super) fn parse_status(
+    charge: &Charge,
+    asked: &AskedBy,
+    body: &[u8],
+) -> Result<Option<ChargeStatus>, String> {
+    let current: StatusResponse =
+        read_json(body).map_err(|why| format!("invalid response: {why}"))?;
     match current.status_code.as_str() {
         "200" | "201" | "202" | "407" => {}
         "401" => return Ok(None),
@@ -96,32 +102,51 @@ pub(super) fn parse_status(charge: &Charge, asked: &AskedBy, body: &[u8]) -> Res
     if !is_ours && *asked != AskedBy::Order {
         return Ok(Some(ChargeStatus::NotFound));
     }
-    let amount = amount_of(&current.gross_amount).filter(|_| check_currency(status.currency.as_deref()).is_ok());
+    let amount = amount_of(&current.gross_amount)
+        .filter(|_| check_currency(status.currency.as_deref()).is_ok());
     let returned = status.returned(amount);
     let transaction = status.transaction_id();
     match interpret(&current.status_code, status) {
         Meaning::Paid => {}
         Meaning::Other(ReportedStatus::Reversed(_)) if returned.is_some() => {}
-        Meaning::Other(ReportedStatus::Reversed(words)) if status.transaction_status.starts_with("partial_") => {
+        Meaning::Other(ReportedStatus::Reversed(words))
+            if status.transaction_status.starts_with("partial_") =>
+        {
             return Ok(Some(ChargeStatus::NotPaid(format!("{words} and no refund_amount"))));
         }
         Meaning::Other(ReportedStatus::Reversed(words) | ReportedStatus::Ended(words)) => {
             let may_reverse = ["cancel", "deny"].contains(&status.transaction_status.as_str());
             return Ok(Some(ChargeStatus::Ended(words, transaction.filter(|_| may_reverse))));
         }
-        Meaning::Other(ReportedStatus::Unknown(words)) => return Ok(Some(ChargeStatus::NotPaid(words))),
-        Meaning::Other(_) => return Ok(Some(ChargeStatus::NotPaid(status.transaction_status.clone()))),
+        Meaning::Other(ReportedStatus::Unknown(words)) => {
+            return Ok(Some(ChargeStatus::NotPaid(words)));
+        }
+        Meaning::Other(_) => {
+            return Ok(Some(ChargeStatus::NotPaid(status.transaction_status.clone())));
+        }
     }
     if !is_ours {
         return Err("the response describes a different charge".to_owned());
     }
-    let Some(amount) = amount.filter(|amount| charge.amount.is_none_or(|signed| signed == *amount)) else {
-        return Ok(Some(ChargeStatus::NotPaid(format!("paid with gross_amount {}", current.gross_amount))));
+    let Some(amount) = amount.filter(|amount| charge.amount.is_none_or(|signed| signed == *amount))
+    else {
+        return Ok(Some(ChargeStatus::NotPaid(format!(
+            "paid with gross_amount {}",
+            current.gross_amount
+        ))));
     };
     let is_sole_link = *asked != AskedBy::Order && current.order_id != charge.order_id;
     let fee = status.fee(amount);
     let method = status.method();
-    Ok(Some(ChargeStatus::Paid(Confirmed { amount, fee, returned, transaction, is_sole_link, has_twin: false, method })))
+    Ok(Some(ChargeStatus::Paid(Confirmed {
+        amount,
+        fee,
+        returned,
+        transaction,
+        is_sole_link,
+        has_twin: false,
+        method,
+    })))
 }
 
 #[cfg(test)]
@@ -142,7 +167,8 @@ mod tests {
     ) -> Result<Option<ChargeStatus>, String> {
         let amount = Some(Rupiah::from_idr(20_000));
         let transaction = PaymentId::new("T1").ok();
-        let charge = Charge { amount, transaction, ..Charge::of_order(OrderId::parse(ORDER).unwrap()) };
+        let charge =
+            Charge { amount, transaction, ..Charge::of_order(OrderId::parse(ORDER).unwrap()) };
         let transaction = if *asked == AskedBy::Order { "T2" } else { "T1" };
         let body = json!({
             "order_id": order_id, "status_code": status_code, "gross_amount": gross_amount, "transaction_status": status,
@@ -151,10 +177,22 @@ mod tests {
         parse_status(&charge, asked, body.to_string().as_bytes())
     }
 
-    fn paid(returned: Option<Returned>, transaction: &str, is_sole_link: bool) -> Result<Option<ChargeStatus>, String> {
+    fn paid(
+        returned: Option<Returned>,
+        transaction: &str,
+        is_sole_link: bool,
+    ) -> Result<Option<ChargeStatus>, String> {
         let amount = Rupiah::from_idr(20_000);
         let transaction = PaymentId::new(transaction).ok();
-        let confirmed = Confirmed { amount, fee: None, returned, transaction, is_sole_link, has_twin: false, method: None };
+        let confirmed = Confirmed {
+            amount,
+            fee: None,
+            returned,
+            transaction,
+            is_sole_link,
+            has_twin: false,
+            method: None,
+        };
         Ok(Some(ChargeStatus::Paid(confirmed)))
     }
 
@@ -165,18 +203,31 @@ mod tests {
         };
         let whole = Some(Returned::WHOLE);
         for transaction_status in ["capture", "settlement"] {
-            assert_eq!(answer(ORDER, "200", "20000.00", transaction_status), paid(None, "T2", false));
+            assert_eq!(
+                answer(ORDER, "200", "20000.00", transaction_status),
+                paid(None, "T2", false)
+            );
         }
         assert_eq!(answer(ORDER, "200", "20000.00", "refund"), paid(whole, "T2", false));
-        for (transaction_status, reversal) in [("cancel", true), ("deny", true), ("expire", false)] {
+        for (transaction_status, reversal) in [("cancel", true), ("deny", true), ("expire", false)]
+        {
             let ended = answer(ORDER, "202", "20000.00", transaction_status);
             assert!(
                 matches!(ended, Ok(Some(ChargeStatus::Ended(words, it))) if words.starts_with(transaction_status) && it.is_some() == reversal)
             );
         }
-        assert_eq!(answer(ORDER, "201", "20000.00", "pending"), Ok(Some(ChargeStatus::NotPaid("pending".to_owned()))));
-        assert!(matches!(answer(ORDER, "200", "10000.00", "settlement"), Ok(Some(ChargeStatus::NotPaid(_)))));
-        assert!(matches!(answer(ORDER, "200", "20000.00", "partial_refund"), Ok(Some(ChargeStatus::NotPaid(_)))));
+        assert_eq!(
+            answer(ORDER, "201", "20000.00", "pending"),
+            Ok(Some(ChargeStatus::NotPaid("pending".to_owned())))
+        );
+        assert!(matches!(
+            answer(ORDER, "200", "10000.00", "settlement"),
+            Ok(Some(ChargeStatus::NotPaid(_)))
+        ));
+        assert!(matches!(
+            answer(ORDER, "200", "20000.00", "partial_refund"),
+            Ok(Some(ChargeStatus::NotPaid(_)))
+        ));
         assert!(answer("another", "200", "20000.00", "settlement").is_err());
         assert!(answer("another", "200", "20000.00", "refund").is_err());
         assert_eq!(answer("", "401", "", ""), Ok(None));
@@ -189,7 +240,9 @@ mod tests {
     #[test]
     fn transaction_of_another_order_confirms_nothing() {
         let id = PaymentId::new("T1").unwrap();
-        let answer = |order_id| status(&AskedBy::Transaction(id.clone()), order_id, "200", "20000.00", "settlement");
+        let answer = |order_id| {
+            status(&AskedBy::Transaction(id.clone()), order_id, "200", "20000.00", "settlement")
+        };
         assert_eq!(answer(ORDER), paid(None, "T1", false));
         assert_eq!(answer("T1"), paid(None, "T1", true));
         assert_eq!(answer("another"), Ok(Some(ChargeStatus::NotFound)));

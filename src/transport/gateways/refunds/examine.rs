@@ -48,7 +48,9 @@ impl Progress {
     /// Returns when to examine the refund again.
     fn back_off(&mut self, settings: Settings) -> Instant {
         let (first, count) = match self.seen {
-            Some(_) => (settings.retry_interval.min(limits::REFUND_POLL_DELAY_MIN), &mut self.polls),
+            Some(_) => {
+                (settings.retry_interval.min(limits::REFUND_POLL_DELAY_MIN), &mut self.polls)
+            }
             None => (settings.retry_interval, &mut self.retries),
         };
         let delay = first.saturating_mul(2u32.saturating_pow(*count));
@@ -80,7 +82,12 @@ enum Next {
 }
 
 impl<N: LedgerNode> Refunder<N> {
-    pub(super) async fn examine(&self, source: Source, name: &PaymentName, progress: &mut Progress) -> Examined {
+    pub(super) async fn examine(
+        &self,
+        source: Source,
+        name: &PaymentName,
+        progress: &mut Progress,
+    ) -> Examined {
         let next = match self.records(name, Consistency::Stale).await {
             Ok(Some(records)) if records.gateway_to_ask() == Some(source) => {
                 progress.see(records.open());
@@ -102,16 +109,24 @@ impl<N: LedgerNode> Refunder<N> {
             }
         };
         progress.failures = if failure.is_some() { progress.failures.saturating_add(1) } else { 0 };
-        Examined::Again { at: if is_at_once { Instant::now() } else { progress.back_off(self.settings) }, failure }
+        Examined::Again {
+            at: if is_at_once { Instant::now() } else { progress.back_off(self.settings) },
+            failure,
+        }
     }
 
     async fn advance(&self, records: &Records, progress: &mut Progress) -> Result<Next, Failure> {
         let is_overdue = progress.overdue_at(self.settings).is_some_and(|at| at <= Instant::now());
         let found = self.inspect(records).await?;
         let statement = found.as_ref().map(Found::statement);
-        let step = if RefundBug::SendWithoutLookUp.is_active() && records.open().is_none_or(|it| it.reference.is_none()) {
-            let blind =
-                statement.map(|it| Statement { returned: records.payment.reversed(), transfers: Vec::new(), ..it.clone() });
+        let step = if RefundBug::SendWithoutLookUp.is_active()
+            && records.open().is_none_or(|it| it.reference.is_none())
+        {
+            let blind = statement.map(|it| Statement {
+                returned: records.payment.reversed(),
+                transfers: Vec::new(),
+                ..it.clone()
+            });
             records.plan(blind.as_ref(), true)
         } else {
             records.plan(statement, is_overdue)
@@ -126,7 +141,13 @@ impl<N: LedgerNode> Refunder<N> {
     }
 
     /// Commits a `Start` or `Resend`, sends its request, and records the answer.
-    async fn send(&self, records: &Records, step: RefundStep, found: &Found, progress: &mut Progress) -> Result<Next, Failure> {
+    async fn send(
+        &self,
+        records: &Records,
+        step: RefundStep,
+        found: &Found,
+        progress: &mut Progress,
+    ) -> Result<Next, Failure> {
         let (number, sends, amount) = match (&step, records.open()) {
             (&RefundStep::Start { number, amount, .. }, _) => (number, 1, amount),
             (_, Some(attempt)) => (attempt.number, attempt.sends + 1, attempt.amount),
@@ -137,14 +158,24 @@ impl<N: LedgerNode> Refunder<N> {
         {
             return self.record(records, step, progress).await;
         }
-        let permit = match (self.permit(records, step.of(records.payment.name.clone())).await?, records.open()) {
+        let permit = match (
+            self.permit(records, step.of(records.payment.name.clone())).await?,
+            records.open(),
+        ) {
             (Ok(permit), _) => permit,
-            (Err(_), Some(attempt)) => return self.record(records, fail(attempt, Obstacle::NotReceived, None), progress).await,
+            (Err(_), Some(attempt)) => {
+                return self
+                    .record(records, fail(attempt, Obstacle::NotReceived, None), progress)
+                    .await;
+            }
             (Err(_), None) => return Ok(Next::Later),
         };
         progress.seen = Some(((number, sends), Instant::now()));
         progress.polls = 0;
-        let Transfer { reference, amount, state, .. } = match self.request(records, found, (number, amount), permit).await? {
+        let Transfer { reference, amount, state, .. } = match self
+            .request(records, found, (number, amount), permit)
+            .await?
+        {
             Sent::Unknown(why) => return Ok(Next::AfterFailure(why)),
             Sent::Rejected(obstacle, code) => {
                 // The cause may be an earlier request, which has taken effect after all.
@@ -154,20 +185,36 @@ impl<N: LedgerNode> Refunder<N> {
                 let payment = &records.payment.name;
                 let obstacle = records.explain(obstacle, found.statement());
                 tracing::info!(event = "refund_rejected", %payment, code, obstacle = obstacle.name(), "the gateway paid nothing");
-                let next =
-                    self.record(records, RefundStep::Fail { number, sends, obstacle, reference: None }, progress).await?;
-                return Ok(if obstacle.remedy() == Remedy::Retry { Next::AfterFailure(code) } else { next });
+                let next = self
+                    .record(
+                        records,
+                        RefundStep::Fail { number, sends, obstacle, reference: None },
+                        progress,
+                    )
+                    .await?;
+                return Ok(if obstacle.remedy() == Remedy::Retry {
+                    Next::AfterFailure(code)
+                } else {
+                    next
+                });
             }
             Sent::Accepted(transfer) => transfer,
         };
         let step = match state {
-            TransferState::Pending => RefundStep::Accept { number, channel: Channel::Refund, amount, reference },
-            TransferState::Paid => {
-                RefundStep::RecordPayout { number, paid: PaidOut::Refund(ReversedAmount::Part(amount)), reference }
+            TransferState::Pending => {
+                RefundStep::Accept { number, channel: Channel::Refund, amount, reference }
             }
-            TransferState::Failed => {
-                RefundStep::Fail { number, sends, obstacle: Obstacle::TransferFailed, reference: Some(reference) }
-            }
+            TransferState::Paid => RefundStep::RecordPayout {
+                number,
+                paid: PaidOut::Refund(ReversedAmount::Part(amount)),
+                reference,
+            },
+            TransferState::Failed => RefundStep::Fail {
+                number,
+                sends,
+                obstacle: Obstacle::TransferFailed,
+                reference: Some(reference),
+            },
         };
         self.record(records, step, progress).await
     }
@@ -181,23 +228,39 @@ impl<N: LedgerNode> Refunder<N> {
     ) -> Result<Sent<Transfer>, Failure> {
         let payment = &records.payment.name;
         Ok(match found {
-            Found::Midtrans(it, route) => self.midtrans()?.refund((&it.id, route), payment, attempt, deadline).await,
-            Found::Xendit(it, product) => self.xendit()?.refund((&it.id, *product), payment, attempt, deadline).await,
+            Found::Midtrans(it, route) => {
+                self.midtrans()?.refund((&it.id, route), payment, attempt, deadline).await
+            }
+            Found::Xendit(it, product) => {
+                self.xendit()?.refund((&it.id, *product), payment, attempt, deadline).await
+            }
         })
     }
 
     async fn has_no_transfer(&self, records: &Records) -> Result<bool, Failure> {
-        Ok(self.inspect(records).await?.is_some_and(|found| records.transfer_of(found.statement()).is_none()))
+        Ok(self
+            .inspect(records)
+            .await?
+            .is_some_and(|found| records.transfer_of(found.statement()).is_none()))
     }
 
-    async fn record(&self, records: &Records, step: RefundStep, progress: &mut Progress) -> Result<Next, Failure> {
+    async fn record(
+        &self,
+        records: &Records,
+        step: RefundStep,
+        progress: &mut Progress,
+    ) -> Result<Next, Failure> {
         let is_news = matches!(step, RefundStep::RecordPayout { .. });
         let is_failure = matches!(step, RefundStep::Fail { .. });
         match self.take(records, step).await? {
             Taken::Done | Taken::Replayed if is_failure => progress.see(None),
             Taken::Done if is_news => return Ok(Next::AtOnce),
             // The gateway has paid what the ledger cannot record.
-            Taken::Refused(refusal @ (Refusal::ReversalTooLarge | Refusal::ReversalsFull | Refusal::ReversalReused { .. })) => {
+            Taken::Refused(
+                refusal @ (Refusal::ReversalTooLarge
+                | Refusal::ReversalsFull
+                | Refusal::ReversalReused { .. }),
+            ) => {
                 let payment = &records.payment.name;
                 let obstacle = Obstacle::BooksDiffer;
                 tracing::warn!(event = "refund_needs_clerk", %payment, obstacle = obstacle.name(), "{refusal}");
@@ -214,8 +277,12 @@ impl<N: LedgerNode> Refunder<N> {
     async fn follow_link(&self, records: &Records, attempt: &Attempt) -> Result<Next, Failure> {
         let xendit = self.xendit()?;
         let id = attempt.reference.as_ref().map_or("", |id| id.as_str());
-        let found = xendit.link(id, self.deadline()).await.map_err(|why| unavailable(Source::Xendit, &why))?;
-        let mut link = found.ok_or_else(|| unavailable(Source::Xendit, "an open payout link was not found"))?;
+        let found = xendit
+            .link(id, self.deadline())
+            .await
+            .map_err(|why| unavailable(Source::Xendit, &why))?;
+        let mut link = found
+            .ok_or_else(|| unavailable(Source::Xendit, "an open payout link was not found"))?;
         if link.is_unclaimed
             && (records.payment.is_disputed() || records.refund.owed() < attempt.amount)
             && let Sent::Accepted(voided) = xendit.void_link(&link, self.deadline()).await

@@ -60,7 +60,11 @@ impl<N: LedgerNode> Refunder<N> {
         tokio::join!(self.run_for(Source::Midtrans, &state), self.run_for(Source::Xendit, &state));
     }
 
-    async fn run_for(self: &Arc<Self>, source: Source, state: &(impl Fn() -> (N::View, Option<u64>) + Sync)) {
+    async fn run_for(
+        self: &Arc<Self>,
+        source: Source,
+        state: &(impl Fn() -> (N::View, Option<u64>) + Sync),
+    ) {
         let mut work = None::<Work>;
         let mut ticks = interval(limits::REFUND_SCAN_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -81,14 +85,29 @@ impl<N: LedgerNode> Refunder<N> {
     }
 
     /// Starts or ends the work, and schedules the refunds of up to two pages.
-    async fn survey(&self, source: Source, (view, term): (N::View, Option<u64>), work: &mut Option<Work>) {
+    async fn survey(
+        &self,
+        source: Source,
+        (view, term): (N::View, Option<u64>),
+        work: &mut Option<Work>,
+    ) {
         if self.handler.node().level() < FeatureLevel::TWO {
             return;
         }
-        let Ok(totals) = view.totals().map_err(|error| self.handler.stop_for(error)) else { return };
-        let is_configured = if source == Source::Midtrans { self.midtrans.is_some() } else { self.xendit.is_some() };
-        self.metrics.unconfigured(source).set((is_needed(&totals.payouts.policy, source) && !is_configured).into());
-        let Some(conditions) = term.filter(|_| is_configured).and_then(|term| conditions(&totals, source, term)) else {
+        let Ok(totals) = view.totals().map_err(|error| self.handler.stop_for(error)) else {
+            return;
+        };
+        let is_configured = if source == Source::Midtrans {
+            self.midtrans.is_some()
+        } else {
+            self.xendit.is_some()
+        };
+        self.metrics
+            .unconfigured(source)
+            .set((is_needed(&totals.payouts.policy, source) && !is_configured).into());
+        let Some(conditions) =
+            term.filter(|_| is_configured).and_then(|term| conditions(&totals, source, term))
+        else {
             return *work = None;
         };
         let view = Arc::new(view);
@@ -110,7 +129,8 @@ impl<N: LedgerNode> Refunder<N> {
         }
         let is_active = conditions.is_recovery_open || is_needed(&conditions.policy, source);
         if is_active || !work.newest.1 {
-            work.newest = self.read_page(source, view.clone(), work.newest.0, &mut work.schedule).await;
+            work.newest =
+                self.read_page(source, view.clone(), work.newest.0, &mut work.schedule).await;
         }
         if is_active && work.pass.1 <= now {
             work.pass = match self.read_page(source, view, work.pass.0, &mut work.schedule).await {
@@ -131,16 +151,24 @@ impl<N: LedgerNode> Refunder<N> {
         let look_up = move || {
             let mut page = Vec::new();
             for refund in view.refunds_due(after, limits::REFUND_SCAN_PAGE)? {
-                let has_link = refund.payout.open_attempt().is_some_and(|attempt| attempt.channel != Channel::Refund);
+                let has_link = refund
+                    .payout
+                    .open_attempt()
+                    .is_some_and(|attempt| attempt.channel != Channel::Refund);
                 let may_be_its = has_link || refund.payment.gateway.as_str() == source.name();
                 let payment = if may_be_its { view.payment(&refund.payment)? } else { None };
-                let records = payment.map(|payment| records_of(&*view, payment)).transpose()?.flatten();
-                let mark = records.filter(|it| it.gateway_to_ask() == Some(source)).map(|it| Mark::of(&it));
+                let records =
+                    payment.map(|payment| records_of(&*view, payment)).transpose()?.flatten();
+                let mark = records
+                    .filter(|it| it.gateway_to_ask() == Some(source))
+                    .map(|it| Mark::of(&it));
                 page.push((refund.due, refund.payment, mark));
             }
             Ok(page)
         };
-        let Ok(page) = self.handler.look_up_page(Instant::now() + CALL_DEADLINE_DEFAULT, look_up).await else {
+        let Ok(page) =
+            self.handler.look_up_page(Instant::now() + CALL_DEADLINE_DEFAULT, look_up).await
+        else {
             return (after, false);
         };
         let now = Instant::now();
@@ -175,11 +203,19 @@ fn conditions(totals: &Totals, source: Source, term: u64) -> Option<Conditions> 
     let is_recovery_open = totals.recovery.open.is_some();
     let has_had_attempt = totals.payouts.day > 0;
     let may_have_work = is_needed(&policy, source) || is_recovery_open || has_had_attempt;
-    (may_have_work && !totals.recovery.terms.is_rehearsal).then_some(Conditions { term, policy, is_recovery_open })
+    (may_have_work && !totals.recovery.terms.is_rehearsal).then_some(Conditions {
+        term,
+        policy,
+        is_recovery_open,
+    })
 }
 
 impl Work {
-    fn finish(&mut self, source: Source, (name, progress, examined): (PaymentName, Progress, Examined)) {
+    fn finish(
+        &mut self,
+        source: Source,
+        (name, progress, examined): (PaymentName, Progress, Examined),
+    ) {
         let Examined::Again { at, failure } = examined else {
             self.pace.give_back();
             self.pace.discount(Instant::now());

@@ -11,7 +11,9 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::metrics::{RefundMetrics, RequestResult};
-use super::statement::{Sent, Statement, Transfer, TransferState, call, code, id, is_in_rupiah, rupiah};
+use super::statement::{
+    Sent, Statement, Transfer, TransferState, call, code, id, is_in_rupiah, rupiah,
+};
 use crate::domain::payment::failure::FailedTransfer;
 use crate::domain::payment::key::{attempt_of_key, refund_key};
 use crate::domain::payment::obstacle::Obstacle;
@@ -48,27 +50,45 @@ impl Route {
 impl Midtrans {
     /// # Errors
     /// It is unknown whether Midtrans has the payment.
-    pub(super) async fn inspect(&self, payment: &Payment, deadline: Instant) -> Result<Option<(Statement, Route)>, String> {
+    pub(super) async fn inspect(
+        &self,
+        payment: &Payment,
+        deadline: Instant,
+    ) -> Result<Option<(Statement, Route)>, String> {
         let secrets = self.secrets.load_full();
         let own = &payment.name.payment_id;
-        let is_known_there = |id: &&PaymentId| !["foreign-", "sha256-", "."].iter().any(|it| id.as_str().starts_with(it));
+        let is_known_there = |id: &&PaymentId| {
+            !["foreign-", "sha256-", "."].iter().any(|it| id.as_str().starts_with(it))
+        };
         let mut not_found = Ok(None);
         let ids = payment.aliases.iter().chain([own]).filter(is_known_there);
-        let tries: Vec<_> = ids.clone().map(|id| (id, false)).chain(ids.map(|id| (id, true))).collect();
+        let tries: Vec<_> =
+            ids.clone().map(|id| (id, false)).chain(ids.map(|id| (id, true))).collect();
         for (asked, is_snap) in tries {
             for key in &secrets.midtrans {
                 let route = Route { key: key.clone(), is_snap };
-                let request = route.mark(self.endpoint.get(&format!("/v2/{}/status", escape(asked.as_str())), key));
+                let request = route.mark(
+                    self.endpoint.get(&format!("/v2/{}/status", escape(asked.as_str())), key),
+                );
                 let response = call(request, deadline).await;
-                let is_key_rejected =
-                    response.as_ref().is_ok_and(|(status, body)| *status == 401 || body["status_code"] == "401");
-                let found = response.and_then(|(status, body)| parse_status(&payment.name, &payment.failures, status, &body));
+                let is_key_rejected = response
+                    .as_ref()
+                    .is_ok_and(|(status, body)| *status == 401 || body["status_code"] == "401");
+                let found = response.and_then(|(status, body)| {
+                    parse_status(&payment.name, &payment.failures, status, &body)
+                });
                 self.count(if found.is_ok() { RequestResult::Ok } else { RequestResult::Failed });
-                let is_its = |id: &PaymentId| payment.aliases.is_empty() || id == own || payment.aliases.contains(id);
+                let is_its = |id: &PaymentId| {
+                    payment.aliases.is_empty() || id == own || payment.aliases.contains(id)
+                };
                 match found {
-                    Ok(Some(statement)) if is_its(&statement.id) => return Ok(Some((statement, route))),
+                    Ok(Some(statement)) if is_its(&statement.id) => {
+                        return Ok(Some((statement, route)));
+                    }
                     Ok(_) => {}
-                    Err(_) if is_key_rejected => not_found = Err("a server key was not accepted".to_owned()),
+                    Err(_) if is_key_rejected => {
+                        not_found = Err("a server key was not accepted".to_owned())
+                    }
                     Err(why) => return Err(why),
                 }
             }
@@ -84,12 +104,18 @@ impl Midtrans {
         deadline: Instant,
     ) -> Sent<Transfer> {
         let reference = refund_key(payment, number);
-        let body = json!({"refund_key": reference.as_str(), "amount": amount.as_idr(), "reason": REASON});
-        let request =
-            route.mark(self.endpoint.post(&format!("/v2/{}/refund", escape(transaction.as_str())), &route.key, &body));
-        let transfer = Transfer { number, reference, amount, total: None, state: TransferState::Pending };
-        let sent =
-            call(request, deadline).await.map_or_else(Sent::Unknown, |(status, body)| parse_refund(transfer, status, &body));
+        let body =
+            json!({"refund_key": reference.as_str(), "amount": amount.as_idr(), "reason": REASON});
+        let request = route.mark(self.endpoint.post(
+            &format!("/v2/{}/refund", escape(transaction.as_str())),
+            &route.key,
+            &body,
+        ));
+        let transfer =
+            Transfer { number, reference, amount, total: None, state: TransferState::Pending };
+        let sent = call(request, deadline)
+            .await
+            .map_or_else(Sent::Unknown, |(status, body)| parse_refund(transfer, status, &body));
         self.count(sent.result());
         sent
     }
@@ -108,11 +134,14 @@ fn parse_status(
     match (http.as_u16(), code(&body["status_code"])) {
         (200 | 404, Some("404")) => return Ok(None),
         (200, Some("200" | "201" | "202" | "407")) => {}
-        (_, code) => return Err(format!("HTTP {http} with status_code {}", code.unwrap_or("missing"))),
+        (_, code) => {
+            return Err(format!("HTTP {http} with status_code {}", code.unwrap_or("missing")));
+        }
     }
     let transaction = id(&body["transaction_id"]).ok_or("the status has no transaction_id")?;
     let order_id = body["order_id"].as_str().ok_or("the status has no order_id")?;
-    let status = body["transaction_status"].as_str().ok_or("the status has no transaction_status")?;
+    let status =
+        body["transaction_status"].as_str().ok_or("the status has no transaction_status")?;
     let gross = rupiah(&body["gross_amount"]).filter(|_| is_in_rupiah(body));
     let is_returned = ["refund", "chargeback"].contains(&status.trim_start_matches("partial_"));
     let is_accepted = body["fraud_status"].as_str().is_none_or(|fraud| fraud == "accept");
@@ -127,12 +156,28 @@ fn parse_status(
         let key = refund["refund_key"].as_str().unwrap_or_default();
         listed = listed.plus(amount);
         // The ledger's total has no refund that came back.
-        if is_confirmed && failures.iter().all(|failure| Some(&failure.reference) != refund_reference(payment, key).as_ref()) {
+        if is_confirmed
+            && failures
+                .iter()
+                .all(|failure| Some(&failure.reference) != refund_reference(payment, key).as_ref())
+        {
             confirmed = confirmed.plus(amount);
         }
-        let Some(number) = attempt_of_key(payment, key).filter(|_| amount > Rupiah::ZERO) else { continue };
-        let (state, total) = if is_confirmed { (TransferState::Paid, confirmed) } else { (TransferState::Pending, listed) };
-        transfers.push(Transfer { number, reference: refund_key(payment, number), amount, total: Some(total), state });
+        let Some(number) = attempt_of_key(payment, key).filter(|_| amount > Rupiah::ZERO) else {
+            continue;
+        };
+        let (state, total) = if is_confirmed {
+            (TransferState::Paid, confirmed)
+        } else {
+            (TransferState::Pending, listed)
+        };
+        transfers.push(Transfer {
+            number,
+            reference: refund_key(payment, number),
+            amount,
+            total: Some(total),
+            state,
+        });
     }
     if listed.as_idr() > limits::PAYMENT_AMOUNT_IDR_MAX {
         return Err("the sum of the refunds is too large".to_owned());
@@ -142,7 +187,8 @@ fn parse_status(
     let is_whole = is_returned && (stated == Rupiah::ZERO || !status.starts_with("partial_"));
     Ok(Some(Statement {
         // For some methods (DANA), the transaction's id takes the place of the merchant's.
-        merchant_id: (order_id != transaction.as_str() || payment.payment_id == transaction).then(|| order_id.to_owned()),
+        merchant_id: (order_id != transaction.as_str() || payment.payment_id == transaction)
+            .then(|| order_id.to_owned()),
         id: transaction,
         other_id: None,
         received: gross.filter(|_| is_paid),
@@ -156,16 +202,22 @@ fn parse_status(
 fn parse_refund(transfer: Transfer, http: StatusCode, body: &Value) -> Sent<Transfer> {
     let code = code(&body["status_code"]).unwrap_or("missing");
     let words = format!("status_code {code}");
-    let is_denied = body["status_message"].as_str().is_some_and(|message| message.to_lowercase().contains("denied"));
+    let is_denied = body["status_message"]
+        .as_str()
+        .is_some_and(|message| message.to_lowercase().contains("denied"));
     match code.parse::<u16>() {
-        _ if http.is_server_error() || http == StatusCode::ACCEPTED => Sent::Unknown(format!("HTTP {http}")),
+        _ if http.is_server_error() || http == StatusCode::ACCEPTED => {
+            Sent::Unknown(format!("HTTP {http}"))
+        }
         Ok(200) if http.is_success() => Sent::Accepted(transfer),
         Ok(202) if is_denied => Sent::Rejected(Obstacle::GatewayRejected, words),
         // The code also stands for a wrong amount, which the look-up has ruled out.
         Ok(414) => Sent::Rejected(Obstacle::LowBalance, words),
         Ok(401 | 403 | 429) => Sent::Rejected(Obstacle::NotReceived, words),
         // 406 is a key that Midtrans has seen before.
-        Ok(code @ 400..500) if ![406, 408, 409].contains(&code) => Sent::Rejected(Obstacle::GatewayRejected, words),
+        Ok(code @ 400..500) if ![406, 408, 409].contains(&code) => {
+            Sent::Rejected(Obstacle::GatewayRejected, words)
+        }
         _ => Sent::Unknown(words),
     }
 }
@@ -176,7 +228,10 @@ mod tests {
     use crate::domain::Gateway;
 
     fn name() -> PaymentName {
-        PaymentName { gateway: Gateway::new("midtrans").unwrap(), payment_id: PaymentId::new("order-1").unwrap() }
+        PaymentName {
+            gateway: Gateway::new("midtrans").unwrap(),
+            payment_id: PaymentId::new("order-1").unwrap(),
+        }
     }
 
     fn status(status: &str, more: &Value) -> Statement {
@@ -204,9 +259,14 @@ mod tests {
 
     #[test]
     fn only_404_in_the_body_says_that_there_is_no_payment() {
-        let parsed = |http, body| parse_status(&name(), &[], StatusCode::from_u16(http).unwrap(), &body);
+        let parsed =
+            |http, body| parse_status(&name(), &[], StatusCode::from_u16(http).unwrap(), &body);
         assert_eq!(parsed(200, json!({"status_code": "404"})), Ok(None));
-        for (http, body) in [(404, json!({})), (200, json!({"status_code": "401"})), (503, json!({"status_code": "404"}))] {
+        for (http, body) in [
+            (404, json!({})),
+            (200, json!({"status_code": "401"})),
+            (503, json!({"status_code": "404"})),
+        ] {
             assert!(parsed(http, body).is_err(), "{http}");
         }
     }
@@ -219,11 +279,19 @@ mod tests {
             {"refund_key": refund_key(&name(), 3).as_str(), "refund_amount": "4000.00"},
         ]});
         let statement = status("partial_refund", &refunds);
-        let seen: Vec<_> = statement.transfers.iter().map(|it| (it.number, it.total.unwrap().as_idr(), it.state)).collect();
+        let seen: Vec<_> = statement
+            .transfers
+            .iter()
+            .map(|it| (it.number, it.total.unwrap().as_idr(), it.state))
+            .collect();
         assert_eq!(seen, [(2, 5_000, TransferState::Paid), (3, 9_000, TransferState::Pending)]);
         assert_eq!(statement.returned.as_idr(), 9_000);
         for without_amount in ["refund", "partial_refund", "chargeback"] {
-            assert_eq!(status(without_amount, &json!({})).returned.as_idr(), 20_000, "{without_amount}");
+            assert_eq!(
+                status(without_amount, &json!({})).returned.as_idr(),
+                20_000,
+                "{without_amount}"
+            );
         }
     }
 
@@ -231,7 +299,8 @@ mod tests {
     fn only_a_definite_answer_rejects_a_request() {
         let reference = refund_key(&name(), 1);
         let amount = Rupiah::from_idr(1);
-        let transfer = Transfer { number: 1, reference, amount, total: None, state: TransferState::Pending };
+        let transfer =
+            Transfer { number: 1, reference, amount, total: None, state: TransferState::Pending };
         for (http, code, message, expected) in [
             (200, "200", "", "accepted"),
             (200, "414", "", "low_balance"),
@@ -246,11 +315,12 @@ mod tests {
             (404, "", "", "unknown"),
         ] {
             let body = json!({"status_code": code, "status_message": message});
-            let meaning = match parse_refund(transfer.clone(), StatusCode::from_u16(http).unwrap(), &body) {
-                Sent::Accepted(_) => "accepted",
-                Sent::Rejected(obstacle, _) => obstacle.name(),
-                Sent::Unknown(_) => "unknown",
-            };
+            let meaning =
+                match parse_refund(transfer.clone(), StatusCode::from_u16(http).unwrap(), &body) {
+                    Sent::Accepted(_) => "accepted",
+                    Sent::Rejected(obstacle, _) => obstacle.name(),
+                    Sent::Unknown(_) => "unknown",
+                };
             assert_eq!(meaning, expected, "{http} {code}");
         }
     }

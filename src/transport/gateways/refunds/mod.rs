@@ -114,11 +114,24 @@ enum Taken {
 }
 
 impl<N: LedgerNode> Refunder<N> {
-    pub(crate) fn new(handler: Handler<N>, apis: Apis, settings: Settings, metrics: Arc<RefundMetrics>) -> Arc<Self> {
+    pub(crate) fn new(
+        handler: Handler<N>,
+        apis: Apis,
+        settings: Settings,
+        metrics: Arc<RefundMetrics>,
+    ) -> Arc<Self> {
         Arc::new(Self {
             handler,
-            midtrans: apis.midtrans.map(|(endpoint, secrets)| Midtrans { endpoint, secrets, metrics: metrics.clone() }),
-            xendit: apis.xendit.map(|(endpoint, key)| Xendit { endpoint, key, metrics: metrics.clone() }),
+            midtrans: apis.midtrans.map(|(endpoint, secrets)| Midtrans {
+                endpoint,
+                secrets,
+                metrics: metrics.clone(),
+            }),
+            xendit: apis.xendit.map(|(endpoint, key)| Xendit {
+                endpoint,
+                key,
+                metrics: metrics.clone(),
+            }),
             settings,
             metrics,
             link_requests: Arc::new(Semaphore::new(limits::LINK_REQUESTS_IN_FLIGHT_MAX)),
@@ -126,21 +139,30 @@ impl<N: LedgerNode> Refunder<N> {
     }
 
     fn midtrans(&self) -> Result<&Midtrans, Failure> {
-        self.midtrans.as_ref().ok_or_else(|| unavailable(Source::Midtrans, "gateways.midtrans_status_url is not set"))
+        self.midtrans
+            .as_ref()
+            .ok_or_else(|| unavailable(Source::Midtrans, "gateways.midtrans_status_url is not set"))
     }
 
     fn xendit(&self) -> Result<&Xendit, Failure> {
-        self.xendit.as_ref().ok_or_else(|| unavailable(Source::Xendit, "gateways.xendit_api_url is not set"))
+        self.xendit
+            .as_ref()
+            .ok_or_else(|| unavailable(Source::Xendit, "gateways.xendit_api_url is not set"))
     }
 
     fn deadline(&self) -> Instant {
         Instant::now() + self.settings.request_timeout
     }
 
-    async fn records(&self, name: &PaymentName, consistency: Consistency) -> Result<Option<Records>, Failure> {
+    async fn records(
+        &self,
+        name: &PaymentName,
+        consistency: Consistency,
+    ) -> Result<Option<Records>, Failure> {
         let name = name.clone();
-        let look_up =
-            move |view: &N::View| payment_ids::find(view, &name)?.map_or(Ok(None), |payment| records_of(view, payment));
+        let look_up = move |view: &N::View| {
+            payment_ids::find(view, &name)?.map_or(Ok(None), |payment| records_of(view, payment))
+        };
         Ok(self.handler.read(consistency, CALL_DEADLINE_DEFAULT, look_up).await?.1)
     }
 
@@ -148,12 +170,16 @@ impl<N: LedgerNode> Refunder<N> {
     async fn inspect(&self, records: &Records) -> Result<Option<Found>, Failure> {
         let (Some(source), payment) = (records.source(), &records.payment) else { return Ok(None) };
         let found = match source {
-            Source::Midtrans => {
-                self.midtrans()?.inspect(payment, self.deadline()).await.map(|it| it.map(|it| Found::Midtrans(it.0, it.1)))
-            }
-            Source::Xendit => {
-                self.xendit()?.inspect(payment, self.deadline()).await.map(|it| it.map(|it| Found::Xendit(it.0, it.1)))
-            }
+            Source::Midtrans => self
+                .midtrans()?
+                .inspect(payment, self.deadline())
+                .await
+                .map(|it| it.map(|it| Found::Midtrans(it.0, it.1))),
+            Source::Xendit => self
+                .xendit()?
+                .inspect(payment, self.deadline())
+                .await
+                .map(|it| it.map(|it| Found::Xendit(it.0, it.1))),
         };
         let Some(found) = found.map_err(|why| unavailable(source, &why))? else { return Ok(None) };
         Ok(self.is_money_of(payment, source, found.statement()).await?.then_some(found))
@@ -161,20 +187,33 @@ impl<N: LedgerNode> Refunder<N> {
 
     /// Whether the gateway's payment is this one and no other. Otherwise a false entry that names a
     /// real transaction would be refunded with another buyer's money.
-    async fn is_money_of(&self, payment: &Payment, source: Source, statement: &Statement) -> Result<bool, Failure> {
+    async fn is_money_of(
+        &self,
+        payment: &Payment,
+        source: Source,
+        statement: &Statement,
+    ) -> Result<bool, Failure> {
         let foreign = ForeignIds::of(self.handler.presumed_original_key());
         let mut charge = None;
         if let Some(text) = statement.merchant_id.as_deref() {
             let field = Field { name: "order_id", text };
-            if ![order_of(source, &foreign, field).ok(), parse_extended_order(text)].contains(&Some(payment.order)) {
+            if ![order_of(source, &foreign, field).ok(), parse_extended_order(text)]
+                .contains(&Some(payment.order))
+            {
                 return Ok(false);
             }
-            charge = charge_of(source, &foreign, "", field).ok().filter(|_| source == Source::Midtrans);
+            charge =
+                charge_of(source, &foreign, "", field).ok().filter(|_| source == Source::Midtrans);
         }
         let name = payment.name.clone();
-        let ids: Vec<_> = [&statement.id].into_iter().chain(&statement.other_id).map(|id| name.with_id(id.clone())).collect();
+        let ids: Vec<_> = [&statement.id]
+            .into_iter()
+            .chain(&statement.other_id)
+            .map(|id| name.with_id(id.clone()))
+            .collect();
         let look_up = move |view: &N::View| {
-            let mut owners = ids.iter().map(|id| payment_ids::find(view, id)).collect::<Result<Vec<_>, _>>()?;
+            let mut owners =
+                ids.iter().map(|id| payment_ids::find(view, id)).collect::<Result<Vec<_>, _>>()?;
             // A payment that has only the merchant's id may be any transaction of that charge.
             let by_charge = charge.map(|charge| view.payment(&charge)).transpose()?.flatten();
             owners.push(by_charge.filter(|other| other.aliases.is_empty()));
@@ -187,9 +226,14 @@ impl<N: LedgerNode> Refunder<N> {
     /// ended as the ledger says.
     async fn check_earlier_links(&self, records: &Records) -> Result<Option<RefundStep>, Failure> {
         for id in records.earlier_links() {
-            let link =
-                self.xendit()?.link(id.as_str(), self.deadline()).await.map_err(|why| unavailable(Source::Xendit, &why))?;
-            let link = link.ok_or_else(|| unavailable(Source::Xendit, "an earlier payout link was not found"))?;
+            let link = self
+                .xendit()?
+                .link(id.as_str(), self.deadline())
+                .await
+                .map_err(|why| unavailable(Source::Xendit, &why))?;
+            let link = link.ok_or_else(|| {
+                unavailable(Source::Xendit, "an earlier payout link was not found")
+            })?;
             if let Some(step) = records.adopt_link(&link) {
                 return Ok(Some(step));
             }
@@ -204,7 +248,11 @@ impl<N: LedgerNode> Refunder<N> {
 
     /// Commits a `Start` or `Resend`. A node that was paused or cut off meanwhile gets no permit,
     /// because its successor may by now count the request as lost.
-    async fn permit(&self, records: &Records, command: Command) -> Result<Result<Permit, Refusal>, Failure> {
+    async fn permit(
+        &self,
+        records: &Records,
+        command: Command,
+    ) -> Result<Result<Permit, Refusal>, Failure> {
         let proposed = Instant::now();
         let proposed_ms = clock::unix_ms();
         let timeout = self.settings.request_timeout;
@@ -214,8 +262,15 @@ impl<N: LedgerNode> Refunder<N> {
             Taken::Refused(refusal) => return Ok(Err(refusal)),
         }
         // The monotonic clock stops while a machine is suspended.
-        if proposed.elapsed().max(Duration::from_millis(clock::unix_ms().saturating_sub(proposed_ms))) > timeout / 2 {
-            return Err(Failure::new(Reason::OutcomeUnknown, "the attempt was committed too slowly to be sent: try again"));
+        if proposed
+            .elapsed()
+            .max(Duration::from_millis(clock::unix_ms().saturating_sub(proposed_ms)))
+            > timeout / 2
+        {
+            return Err(Failure::new(
+                Reason::OutcomeUnknown,
+                "the attempt was committed too slowly to be sent: try again",
+            ));
         }
         Ok(Ok(Permit { deadline: proposed + timeout }))
     }
@@ -247,7 +302,9 @@ impl<N: LedgerNode> Refunder<N> {
         let (result, link) = match step {
             RefundStep::Start { channel, .. } => (AttemptResult::Started, channel.link()),
             RefundStep::Resend { .. } => (AttemptResult::Resent, open.link()),
-            RefundStep::RecordPayout { paid, .. } => (AttemptResult::Paid, paid.link_and_amount().0),
+            RefundStep::RecordPayout { paid, .. } => {
+                (AttemptResult::Paid, paid.link_and_amount().0)
+            }
             RefundStep::Fail { .. } => (AttemptResult::Failed, open.link()),
             _ => return,
         };
@@ -263,5 +320,8 @@ fn records_of<V: LedgerView>(view: &V, payment: Payment) -> Result<Option<Record
 }
 
 fn unavailable(source: Source, why: &str) -> Failure {
-    Failure::new(Reason::GatewayUnavailable, format!("the API of {} gave no result: {why}", source.name()))
+    Failure::new(
+        Reason::GatewayUnavailable,
+        format!("the API of {} gave no result: {why}", source.name()),
+    )
 }

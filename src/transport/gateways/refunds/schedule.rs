@@ -24,7 +24,12 @@ impl Mark {
     pub(super) fn of(records: &Records) -> Self {
         let payout = &records.refund.payout;
         let is_disputed = records.payment.is_disputed();
-        Self { attempts: payout.attempts(), is_open: records.open().is_some(), is_disputed, obstacle: payout.obstacle }
+        Self {
+            attempts: payout.attempts(),
+            is_open: records.open().is_some(),
+            is_disputed,
+            obstacle: payout.obstacle,
+        }
     }
 }
 
@@ -64,7 +69,9 @@ impl Schedule {
             return true;
         }
         if self.entries.len() >= self.capacity {
-            let Some(latest) = self.queue.last().filter(|((at, _), _)| *at > now).cloned() else { return false };
+            let Some(latest) = self.queue.last().filter(|((at, _), _)| *at > now).cloned() else {
+                return false;
+            };
             self.queue.remove(&latest);
             self.entries.remove(&latest.1);
         }
@@ -83,7 +90,10 @@ impl Schedule {
 
     pub(super) fn put(&mut self, name: PaymentName, progress: Progress, at: Instant) {
         self.arrivals += 1;
-        self.entries.insert(name.clone(), Entry { queued: Some((at, self.arrivals)), mark: None, progress });
+        self.entries.insert(
+            name.clone(),
+            Entry { queued: Some((at, self.arrivals)), mark: None, progress },
+        );
         self.queue.insert(((at, self.arrivals), name));
     }
 
@@ -91,7 +101,8 @@ impl Schedule {
     pub(super) fn hasten(&mut self, now: Instant) {
         while let Some(latest) = self.queue.last().filter(|((at, _), _)| *at > now).cloned() {
             self.queue.remove(&latest);
-            let progress = self.entries.get(&latest.1).map(|entry| entry.progress).unwrap_or_default();
+            let progress =
+                self.entries.get(&latest.1).map(|entry| entry.progress).unwrap_or_default();
             self.put(latest.1, progress, now);
         }
     }
@@ -129,7 +140,11 @@ impl Pace {
     /// A burst is at most what accrues between two reads of the refunds due.
     pub(super) fn spend(&mut self, now: Instant) {
         let earliest = now.checked_sub(limits::REFUND_SCAN_INTERVAL).unwrap_or(now);
-        self.next = if self.is_paused() { now + self.pause } else { self.next.max(earliest) + self.interval };
+        self.next = if self.is_paused() {
+            now + self.pause
+        } else {
+            self.next.max(earliest) + self.interval
+        };
     }
 
     /// Takes back an examination that did not call the gateway.
@@ -162,7 +177,10 @@ mod tests {
     const MINUTE: Duration = Duration::from_secs(60);
 
     fn name(id: &str) -> PaymentName {
-        PaymentName { gateway: Gateway::new("xendit").unwrap(), payment_id: PaymentId::new(id).unwrap() }
+        PaymentName {
+            gateway: Gateway::new("xendit").unwrap(),
+            payment_id: PaymentId::new(id).unwrap(),
+        }
     }
 
     fn next(schedule: &mut Schedule, now: Instant) -> Option<String> {
@@ -186,27 +204,39 @@ mod tests {
             assert_eq!(next(&mut schedule, now), None);
         }
         schedule.offer(&name("a"), MARK, now);
-        assert_eq!((next(&mut schedule, now).unwrap().as_str(), next(&mut schedule, now + MINUTE)), ("a", None));
+        assert_eq!(
+            (next(&mut schedule, now).unwrap().as_str(), next(&mut schedule, now + MINUTE)),
+            ("a", None)
+        );
     }
 
     #[test]
     fn waiting_refunds_do_not_keep_a_new_one_out() {
         let mut schedule = Schedule::new(2);
         let now = Instant::now();
-        assert_eq!(["a", "b", "c"].map(|id| schedule.offer(&name(id), MARK, now)), [true, true, false]);
+        assert_eq!(
+            ["a", "b", "c"].map(|id| schedule.offer(&name(id), MARK, now)),
+            [true, true, false]
+        );
         let (first, progress) = schedule.next(now).unwrap();
         schedule.put(first, progress, now + MINUTE);
         assert!(schedule.offer(&name("c"), MARK, now));
-        assert_eq!([(); 3].map(|()| next(&mut schedule, now + MINUTE)), [Some("b".into()), Some("c".into()), None]);
+        assert_eq!(
+            [(); 3].map(|()| next(&mut schedule, now + MINUTE)),
+            [Some("b".into()), Some("c".into()), None]
+        );
     }
 
     #[test]
     fn pace_bounds_bursts_and_tests_a_failing_gateway_with_one_refund() {
-        let burst = |pace: &mut Pace, now| std::iter::from_fn(|| pace.allows(now).then(|| pace.spend(now))).count();
+        let burst = |pace: &mut Pace, now| {
+            std::iter::from_fn(|| pace.allows(now).then(|| pace.spend(now))).count()
+        };
         let mut pace = Pace::new(100, MINUTE, Instant::now());
         let now = Instant::now() + MINUTE;
         assert_eq!(burst(&mut pace, now), 21);
-        let pauses = (0..2 * limits::GATEWAY_FAILURES_BEFORE_PAUSE).filter(|_| pace.note(true, now)).count();
+        let pauses =
+            (0..2 * limits::GATEWAY_FAILURES_BEFORE_PAUSE).filter(|_| pace.note(true, now)).count();
         assert_eq!((pauses, burst(&mut pace, now + Duration::from_secs(1))), (1, 0));
         assert_eq!(burst(&mut pace, now + MINUTE), 1);
         pace.discount(now + MINUTE);

@@ -72,8 +72,12 @@ impl<T> Sent<T> {
 }
 
 /// Makes one call. A response that is not JSON comes from a proxy, and so says nothing.
-pub(super) async fn call(request: RequestBuilder, deadline: Instant) -> Result<(StatusCode, Value), String> {
-    let (status, body) = timeout_at(deadline, exchange(request)).await.map_err(|_| "no response in time")??;
+pub(super) async fn call(
+    request: RequestBuilder,
+    deadline: Instant,
+) -> Result<(StatusCode, Value), String> {
+    let (status, body) =
+        timeout_at(deadline, exchange(request)).await.map_err(|_| "no response in time")??;
     Ok((status, read_json(&body).map_err(|_| format!("HTTP {status} without JSON"))?))
 }
 
@@ -95,6 +99,10 @@ pub(super) fn id(value: &Value) -> Option<PaymentId> {
 
 /// Reads an error code. Anything else is dropped, because it may repeat the buyer's address.
 pub(super) fn code(value: &Value) -> Option<&str> {
-    let is_code = |code: &&str| code.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
-    value.as_str().filter(|code| (1..=limits::GATEWAY_ERROR_CODE_CHARS_MAX).contains(&code.len())).filter(is_code)
+    let is_code =
+        |code: &&str| code.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_');
+    value
+        .as_str()
+        .filter(|code| (1..=limits::GATEWAY_ERROR_CODE_CHARS_MAX).contains(&code.len()))
+        .filter(is_code)
 }

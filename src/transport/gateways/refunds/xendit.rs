@@ -20,7 +20,9 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::metrics::{RefundMetrics, RequestResult};
-use super::statement::{Sent, Statement, Transfer, TransferState, call, code, id, is_in_rupiah, rupiah};
+use super::statement::{
+    Sent, Statement, Transfer, TransferState, call, code, id, is_in_rupiah, rupiah,
+};
 use crate::domain::payment::key::{attempt_of_key, link_key, link_of_key, refund_key};
 use crate::domain::payment::obstacle::Obstacle;
 use crate::domain::{OrderId, Payment, PaymentId, PaymentName, Rupiah, SettlementReference};
@@ -64,21 +66,41 @@ pub(super) struct Link {
 impl Xendit {
     /// # Errors
     /// It is unknown whether Xendit has the payment, or which refunds it has.
-    pub(super) async fn inspect(&self, payment: &Payment, deadline: Instant) -> Result<Option<(Statement, Product)>, String> {
-        for (product, id) in candidates([&payment.name.payment_id].into_iter().chain(&payment.aliases)) {
+    pub(super) async fn inspect(
+        &self,
+        payment: &Payment,
+        deadline: Instant,
+    ) -> Result<Option<(Statement, Product)>, String> {
+        for (product, id) in
+            candidates([&payment.name.payment_id].into_iter().chain(&payment.aliases))
+        {
             let escaped = escape(id.as_str()).to_string();
             let (path, list) = match product {
-                Product::Invoice => (format!("/v2/invoices/{escaped}"), Some(format!("/refunds?invoice_id={escaped}"))),
-                Product::Payment => (format!("/v3/payments/{escaped}"), Some(format!("/v3/refunds?payment_id={escaped}"))),
-                Product::WalletCharge => {
-                    (format!("/ewallets/charges/{escaped}"), Some(format!("/ewallets/charges/{escaped}/refunds")))
+                Product::Invoice => (
+                    format!("/v2/invoices/{escaped}"),
+                    Some(format!("/refunds?invoice_id={escaped}")),
+                ),
+                Product::Payment => (
+                    format!("/v3/payments/{escaped}"),
+                    Some(format!("/v3/refunds?payment_id={escaped}")),
+                ),
+                Product::WalletCharge => (
+                    format!("/ewallets/charges/{escaped}"),
+                    Some(format!("/ewallets/charges/{escaped}/refunds")),
+                ),
+                Product::VirtualAccount => {
+                    (format!("/callback_virtual_account_payments/payment_id={escaped}"), None)
                 }
-                Product::VirtualAccount => (format!("/callback_virtual_account_payments/payment_id={escaped}"), None),
             };
             let Some(body) = self.get(&path, deadline).await? else { continue };
             let mut statement = parse_payment(product, id, &body)?;
             if let Some(list) = list {
-                add_refunds(&mut statement, product, &payment.name, &self.list(&list, deadline).await?)?;
+                add_refunds(
+                    &mut statement,
+                    product,
+                    &payment.name,
+                    &self.list(&list, deadline).await?,
+                )?;
             }
             return Ok(Some((statement, product)));
         }
@@ -93,11 +115,15 @@ impl Xendit {
         deadline: Instant,
     ) -> Sent<Transfer> {
         let key = refund_key(payment, number);
-        let (path, field) =
-            if product == Product::Invoice { ("/refunds", "invoice_id") } else { ("/v3/refunds", "payment_id") };
-        let body =
-            json!({field: id.as_str(), "reference_id": key.as_str(), "amount": amount.as_idr(), "reason": "CANCELLATION"});
-        let request = self.request(path, Some(&body)).map(|request| request.header("idempotency-key", key.as_str()));
+        let (path, field) = if product == Product::Invoice {
+            ("/refunds", "invoice_id")
+        } else {
+            ("/v3/refunds", "payment_id")
+        };
+        let body = json!({field: id.as_str(), "reference_id": key.as_str(), "amount": amount.as_idr(), "reason": "CANCELLATION"});
+        let request = self
+            .request(path, Some(&body))
+            .map(|request| request.header("idempotency-key", key.as_str()));
         self.send(request, deadline, |body| parse_transfer(number, body)).await
     }
 
@@ -110,12 +136,19 @@ impl Xendit {
     ) -> Sent<Link> {
         let body = json!({"external_id": link_key(payment, number), "amount": amount.as_idr(), "email": email});
         let is_it = |link: &Link| (&link.payment, link.number) == (payment, number);
-        self.send(self.request("/payouts", Some(&body)), deadline, |body| parse_link(body).filter(is_it)).await
+        self.send(self.request("/payouts", Some(&body)), deadline, |body| {
+            parse_link(body).filter(is_it)
+        })
+        .await
     }
 
     /// Returns `None` if Xendit has no such payout, or it is not one of our links.
     pub(super) async fn link(&self, id: &str, deadline: Instant) -> Result<Option<Link>, String> {
-        Ok(self.get(&format!("/payouts/{}", escape(id)), deadline).await?.as_ref().and_then(parse_link))
+        Ok(self
+            .get(&format!("/payouts/{}", escape(id)), deadline)
+            .await?
+            .as_ref()
+            .and_then(parse_link))
     }
 
     pub(super) async fn void_link(&self, link: &Link, deadline: Instant) -> Sent<Link> {
@@ -125,8 +158,15 @@ impl Xendit {
 
     fn request(&self, path: &str, body: Option<&Value>) -> Result<RequestBuilder, String> {
         let key = self.key.load_full().ok_or("there is no API key")?;
-        let request = body.map_or_else(|| self.endpoint.get(path, &key), |body| self.endpoint.post(path, &key, body));
-        Ok(if path.starts_with("/v3/") { request.header("api-version", API_VERSION) } else { request })
+        let request = body.map_or_else(
+            || self.endpoint.get(path, &key),
+            |body| self.endpoint.post(path, &key, body),
+        );
+        Ok(if path.starts_with("/v3/") {
+            request.header("api-version", API_VERSION)
+        } else {
+            request
+        })
     }
 
     /// Returns `None` if Xendit says that there is no such object.
@@ -136,7 +176,9 @@ impl Xendit {
                 (200, None) => Ok(Some(body)),
                 // A bare NOT_FOUND is about the path.
                 (404, Some(code)) if code.contains("_NOT_FOUND") => Ok(None),
-                (_, code) => Err(format!("HTTP {status} with error_code {}", code.unwrap_or("missing"))),
+                (_, code) => {
+                    Err(format!("HTTP {status} with error_code {}", code.unwrap_or("missing")))
+                }
             }
         });
         self.count(if found.is_ok() { RequestResult::Ok } else { RequestResult::Failed });
@@ -148,17 +190,29 @@ impl Xendit {
         let mut all = Vec::<Value>::new();
         let mut next = path.to_owned();
         for _ in 0..limits::XENDIT_REFUND_PAGES_MAX {
-            let body = self.get(&next, deadline).await?.ok_or("the list of refunds was not found")?;
-            let page = body.as_array().or(body["data"].as_array()).ok_or("the list of refunds has no data")?;
-            if page.iter().any(|refund| all.iter().any(|known| refund_id(known) == refund_id(refund))) {
+            let body =
+                self.get(&next, deadline).await?.ok_or("the list of refunds was not found")?;
+            let page = body
+                .as_array()
+                .or(body["data"].as_array())
+                .ok_or("the list of refunds has no data")?;
+            if page
+                .iter()
+                .any(|refund| all.iter().any(|known| refund_id(known) == refund_id(refund)))
+            {
                 return Err("the list of refunds repeats itself".to_owned());
             }
             all.extend(page.iter().cloned());
             if body["has_more"] != true {
                 return Ok(all);
             }
-            let last = page.last().and_then(refund_id).ok_or("the list of refunds cannot be continued")?;
-            next = format!("{path}{}after_id={}", if path.contains('?') { '&' } else { '?' }, escape(last));
+            let last =
+                page.last().and_then(refund_id).ok_or("the list of refunds cannot be continued")?;
+            next = format!(
+                "{path}{}after_id={}",
+                if path.contains('?') { '&' } else { '?' },
+                escape(last)
+            );
         }
         Err("the list of refunds is too long".to_owned())
     }
@@ -170,9 +224,9 @@ impl Xendit {
         parse: impl FnOnce(&Value) -> Option<T>,
     ) -> Sent<T> {
         let sent = match request {
-            Ok(request) => {
-                call(request, deadline).await.map_or_else(Sent::Unknown, |(http, body)| classify(http, &body, parse))
-            }
+            Ok(request) => call(request, deadline)
+                .await
+                .map_or_else(Sent::Unknown, |(http, body)| classify(http, &body, parse)),
             Err(why) => Sent::Rejected(Obstacle::NotReceived, why),
         };
         self.count(sent.result());
@@ -186,22 +240,29 @@ impl Xendit {
 
 /// Returns the objects that a payment with these ids may be.
 fn candidates<'a>(ids: impl Iterator<Item = &'a PaymentId>) -> Vec<(Product, PaymentId)> {
-    const NOT_LOOKED_UP: [&str; 8] = ["qrpy_", "pr-", "pymt-", "plc_", "ddpy-", "foreign-", "sha256-", "."];
+    const NOT_LOOKED_UP: [&str; 8] =
+        ["qrpy_", "pr-", "pymt-", "plc_", "ddpy-", "foreign-", "sha256-", "."];
     let mut found = Vec::new();
     for id in ids {
         let text = id.as_str();
-        let prefixed = |product, prefix| Some((product, PaymentId::new(&format!("{prefix}{text}")).ok()?));
+        let prefixed =
+            |product, prefix| Some((product, PaymentId::new(&format!("{prefix}{text}")).ok()?));
         if text.starts_with("py-") {
             found.push((Product::Payment, id.clone()));
         } else if text.starts_with("ewc_") {
             found.push((Product::WalletCharge, id.clone()));
         } else if !NOT_LOOKED_UP.iter().any(|prefix| text.starts_with(prefix)) {
-            if text.len() == INVOICE_ID_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+            if text.len() == INVOICE_ID_DIGITS && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+            {
                 found.push((Product::Invoice, id.clone()));
             }
             // Reports leave the prefix out.
             if OrderId::parse(text).is_ok() {
-                found.extend(prefixed(Product::Payment, "py-").into_iter().chain(prefixed(Product::WalletCharge, "ewc_")));
+                found.extend(
+                    prefixed(Product::Payment, "py-")
+                        .into_iter()
+                        .chain(prefixed(Product::WalletCharge, "ewc_")),
+                );
             }
             found.push((Product::VirtualAccount, id.clone()));
         }
@@ -212,28 +273,45 @@ fn candidates<'a>(ids: impl Iterator<Item = &'a PaymentId>) -> Vec<(Product, Pay
 }
 
 fn parse_payment(product: Product, asked: PaymentId, body: &Value) -> Result<Statement, String> {
-    let first =
-        |fields: &[&str]| fields.iter().map(|field| &body[field]).find(|value| !value.is_null()).unwrap_or(&Value::Null);
+    let first = |fields: &[&str]| {
+        fields
+            .iter()
+            .map(|field| &body[field])
+            .find(|value| !value.is_null())
+            .unwrap_or(&Value::Null)
+    };
     let captures = body["captures"].as_array().filter(|captures| !captures.is_empty());
     let add = |sum: Rupiah, capture: &Value| Some(sum.plus(rupiah(&capture["capture_amount"])?));
     let (own_id, paid, amount): (_, &[&str], _) = match (product, captures) {
-        (Product::Invoice, _) => ("id", &["PAID", "SETTLED"], rupiah(first(&["paid_amount", "amount"]))),
-        (Product::Payment, Some(captures)) => ("payment_id", &["SUCCEEDED"], captures.iter().try_fold(Rupiah::ZERO, add)),
-        (Product::Payment, None) => {
-            ("payment_id", &["SUCCEEDED"], rupiah(&body["request_amount"]).filter(|_| body["capture_method"] != "MANUAL"))
+        (Product::Invoice, _) => {
+            ("id", &["PAID", "SETTLED"], rupiah(first(&["paid_amount", "amount"])))
         }
-        (Product::WalletCharge, _) => ("id", &["SUCCEEDED", "REFUNDED"], rupiah(&body["capture_amount"])),
+        (Product::Payment, Some(captures)) => {
+            ("payment_id", &["SUCCEEDED"], captures.iter().try_fold(Rupiah::ZERO, add))
+        }
+        (Product::Payment, None) => (
+            "payment_id",
+            &["SUCCEEDED"],
+            rupiah(&body["request_amount"]).filter(|_| body["capture_method"] != "MANUAL"),
+        ),
+        (Product::WalletCharge, _) => {
+            ("id", &["SUCCEEDED", "REFUNDED"], rupiah(&body["capture_amount"]))
+        }
         (Product::VirtualAccount, _) => ("payment_id", &[], rupiah(&body["amount"])),
     };
     if body[own_id] != asked.as_str() {
         return Err("the response describes a different payment".to_owned());
     }
-    let is_paid = paid.is_empty() || body["status"].as_str().is_some_and(|status| paid.contains(&status));
-    let words = ["payment_method", "payment_channel", "channel_code"].map(|field| body[field].as_str().unwrap_or_default());
+    let is_paid =
+        paid.is_empty() || body["status"].as_str().is_some_and(|status| paid.contains(&status));
+    let words = ["payment_method", "payment_channel", "channel_code"]
+        .map(|field| body[field].as_str().unwrap_or_default());
     Ok(Statement {
         id: asked,
         other_id: id(&body[if own_id == "id" { "payment_id" } else { "id" }]),
-        merchant_id: Some(first(&["external_id", "reference_id"]).as_str().unwrap_or_default().to_owned()),
+        merchant_id: Some(
+            first(&["external_id", "reference_id"]).as_str().unwrap_or_default().to_owned(),
+        ),
         received: amount.filter(|_| is_paid && is_in_rupiah(body)),
         method: xendit_method(&words),
         obstacle: (product >= Product::WalletCharge).then_some(Obstacle::MethodNotRefundable),
@@ -242,7 +320,12 @@ fn parse_payment(product: Product, asked: PaymentId, body: &Value) -> Result<Sta
     })
 }
 
-fn add_refunds(statement: &mut Statement, product: Product, payment: &PaymentName, refunds: &[Value]) -> Result<(), String> {
+fn add_refunds(
+    statement: &mut Statement,
+    product: Product,
+    payment: &PaymentName,
+    refunds: &[Value],
+) -> Result<(), String> {
     let filter = if product == Product::Invoice { "invoice_id" } else { "payment_id" };
     let mut listed = Rupiah::ZERO;
     for refund in refunds {
@@ -250,7 +333,8 @@ fn add_refunds(statement: &mut Statement, product: Product, payment: &PaymentNam
             return Err("the list has a refund of another payment".to_owned());
         }
         let number = refund["reference_id"].as_str().and_then(|key| attempt_of_key(payment, key));
-        let transfer = parse_transfer(number.unwrap_or(0), refund).ok_or("a refund has no id or amount")?;
+        let transfer =
+            parse_transfer(number.unwrap_or(0), refund).ok_or("a refund has no id or amount")?;
         if transfer.state != TransferState::Failed {
             listed = listed.plus(transfer.amount);
         }
@@ -270,9 +354,16 @@ fn parse_transfer(number: u32, refund: &Value) -> Option<Transfer> {
         Some("FAILED" | "CANCELLED" | "CANCELED") => TransferState::Failed,
         _ => TransferState::Pending,
     };
-    let amount =
-        rupiah(&refund["amount"]).or_else(|| rupiah(&refund["refund_amount"])).filter(|amount| *amount > Rupiah::ZERO)?;
-    Some(Transfer { number, reference: SettlementReference::new(refund_id(refund)?).ok()?, amount, total: None, state })
+    let amount = rupiah(&refund["amount"])
+        .or_else(|| rupiah(&refund["refund_amount"]))
+        .filter(|amount| *amount > Rupiah::ZERO)?;
+    Some(Transfer {
+        number,
+        reference: SettlementReference::new(refund_id(refund)?).ok()?,
+        amount,
+        total: None,
+        state,
+    })
 }
 
 fn parse_link(body: &Value) -> Option<Link> {
@@ -282,7 +373,8 @@ fn parse_link(body: &Value) -> Option<Link> {
         "FAILED" | "VOIDED" | "EXPIRED" => TransferState::Failed,
         _ => TransferState::Pending,
     };
-    let expires = body["expiration_timestamp"].as_str().and_then(|at| humantime::parse_rfc3339(at).ok());
+    let expires =
+        body["expiration_timestamp"].as_str().and_then(|at| humantime::parse_rfc3339(at).ok());
     Some(Link {
         payment,
         number,
@@ -291,20 +383,31 @@ fn parse_link(body: &Value) -> Option<Link> {
         state,
         is_unclaimed: body["status"] == "PENDING" || body["status"] == "ISSUED",
         url: body["payout_url"].as_str().unwrap_or_default().to_owned(),
-        expires_at_ms: expires.and_then(|at| at.duration_since(UNIX_EPOCH).ok()?.as_millis().try_into().ok()).unwrap_or(0),
+        expires_at_ms: expires
+            .and_then(|at| at.duration_since(UNIX_EPOCH).ok()?.as_millis().try_into().ok())
+            .unwrap_or(0),
     })
 }
 
 fn classify<T>(http: StatusCode, body: &Value, parse: impl FnOnce(&Value) -> Option<T>) -> Sent<T> {
     if http == StatusCode::OK || http == StatusCode::CREATED {
-        return parse(body).map_or_else(|| Sent::Unknown("the response cannot be read".to_owned()), Sent::Accepted);
+        return parse(body).map_or_else(
+            || Sent::Unknown("the response cannot be read".to_owned()),
+            Sent::Accepted,
+        );
     }
-    let Some(code) = code(&body["error_code"]) else { return Sent::Unknown(format!("HTTP {http}")) };
-    let may_be_paying = [408, 409].contains(&http.as_u16()) || code.contains("DUPLICATE") || code == "REFUND_IN_PROGRESS";
+    let Some(code) = code(&body["error_code"]) else {
+        return Sent::Unknown(format!("HTTP {http}"));
+    };
+    let may_be_paying = [408, 409].contains(&http.as_u16())
+        || code.contains("DUPLICATE")
+        || code == "REFUND_IN_PROGRESS";
     let obstacle = match code {
         _ if may_be_paying || !http.is_client_error() => return Sent::Unknown(code.to_owned()),
         _ if code.contains("INSUFFICIENT") => Obstacle::LowBalance,
-        _ if [401, 429].contains(&http.as_u16()) || code.ends_with("TEMPORARILY_UNAVAILABLE") => Obstacle::NotReceived,
+        _ if [401, 429].contains(&http.as_u16()) || code.ends_with("TEMPORARILY_UNAVAILABLE") => {
+            Obstacle::NotReceived
+        }
         "REQUEST_FORBIDDEN_ERROR" => Obstacle::NotReceived,
         "REFUND_NOT_SUPPORTED" => Obstacle::MethodNotRefundable,
         "PARTIAL_REFUND_NOT_SUPPORTED" => Obstacle::PartialNotSupported,
@@ -330,42 +433,65 @@ mod tests {
     fn each_id_is_looked_up_at_its_own_api() {
         let products = |ids: &[&str]| {
             let ids: Vec<_> = ids.iter().map(|text| id(text)).collect();
-            candidates(ids.iter()).into_iter().map(|(product, id)| format!("{product:?} {id}")).collect::<Vec<_>>()
+            candidates(ids.iter())
+                .into_iter()
+                .map(|(product, id)| format!("{product:?} {id}"))
+                .collect::<Vec<_>>()
         };
         assert_eq!(products(&["pr-1", "py-1"]), ["Payment py-1"]);
         assert_eq!(products(&["qrpy_1", "foreign-1", ".."]), [""; 0]);
         let invoice = "579c8d61f23fa4ca35e52da4";
-        assert_eq!(products(&["ewc_1", invoice])[..2], [format!("Invoice {invoice}"), "WalletCharge ewc_1".to_owned()]);
-        assert_eq!(products(&[UUID])[..2], [format!("Payment py-{UUID}"), format!("WalletCharge ewc_{UUID}")]);
+        assert_eq!(
+            products(&["ewc_1", invoice])[..2],
+            [format!("Invoice {invoice}"), "WalletCharge ewc_1".to_owned()]
+        );
+        assert_eq!(
+            products(&[UUID])[..2],
+            [format!("Payment py-{UUID}"), format!("WalletCharge ewc_{UUID}")]
+        );
     }
 
     #[test]
     fn payment_is_confirmed_with_what_was_received() {
         let parsed = |product, body: Value| {
-            parse_payment(product, id("p"), &body).map(|it| (it.received.map(Rupiah::as_idr), it.obstacle))
+            parse_payment(product, id("p"), &body)
+                .map(|it| (it.received.map(Rupiah::as_idr), it.obstacle))
         };
-        let payment =
-            |status, more: &str| json!({"payment_id": "p", "status": status, "request_amount": 20_000, "capture_method": more});
-        assert_eq!(parsed(Product::Payment, payment("SUCCEEDED", "AUTOMATIC")), Ok((Some(20_000), None)));
+        let payment = |status, more: &str| json!({"payment_id": "p", "status": status, "request_amount": 20_000, "capture_method": more});
+        assert_eq!(
+            parsed(Product::Payment, payment("SUCCEEDED", "AUTOMATIC")),
+            Ok((Some(20_000), None))
+        );
         assert_eq!(parsed(Product::Payment, payment("SUCCEEDED", "MANUAL")), Ok((None, None)));
         assert_eq!(parsed(Product::Payment, payment("AUTHORIZED", "AUTOMATIC")), Ok((None, None)));
         let captured = json!({"payment_id": "p", "status": "SUCCEEDED", "request_amount": 20_000, "captures": [{"capture_amount": 5_000}]});
         assert_eq!(parsed(Product::Payment, captured), Ok((Some(5_000), None)));
-        let invoice = json!({"id": "p", "status": "SETTLED", "amount": 20_000, "paid_amount": 10_000});
+        let invoice =
+            json!({"id": "p", "status": "SETTLED", "amount": 20_000, "paid_amount": 10_000});
         assert_eq!(parsed(Product::Invoice, invoice), Ok((Some(10_000), None)));
         let link_only = Ok((Some(20_000), Some(Obstacle::MethodNotRefundable)));
         assert_eq!(
-            parsed(Product::WalletCharge, json!({"id": "p", "status": "SUCCEEDED", "capture_amount": 20_000})),
+            parsed(
+                Product::WalletCharge,
+                json!({"id": "p", "status": "SUCCEEDED", "capture_amount": 20_000})
+            ),
             link_only
         );
-        assert_eq!(parsed(Product::VirtualAccount, json!({"payment_id": "p", "amount": 20_000})), link_only);
-        assert!(parsed(Product::Invoice, json!({"id": "other", "status": "PAID", "amount": 20_000})).is_err());
+        assert_eq!(
+            parsed(Product::VirtualAccount, json!({"payment_id": "p", "amount": 20_000})),
+            link_only
+        );
+        assert!(
+            parsed(Product::Invoice, json!({"id": "other", "status": "PAID", "amount": 20_000}))
+                .is_err()
+        );
     }
 
     #[test]
     fn every_refund_that_has_not_failed_counts_as_returned() {
         let name = PaymentName { gateway: Gateway::new("xendit").unwrap(), payment_id: id("p") };
-        let mut statement = parse_payment(Product::Payment, id("p"), &json!({"payment_id": "p"})).unwrap();
+        let mut statement =
+            parse_payment(Product::Payment, id("p"), &json!({"payment_id": "p"})).unwrap();
         let refunds = [
             json!({"refund_id": "r1", "reference_id": refund_key(&name, 1).as_str(), "amount": 1_000, "status": "FAILED"}),
             json!({"id": "r2", "reference_id": refund_key(&name, 2).as_str(), "amount": 2_000, "status": "NEW_STATUS"}),
@@ -373,7 +499,10 @@ mod tests {
         ];
         add_refunds(&mut statement, Product::Payment, &name, &refunds).unwrap();
         let seen: Vec<_> = statement.transfers.iter().map(|it| (it.number, it.state)).collect();
-        assert_eq!((seen, statement.returned.as_idr()), (vec![(1, TransferState::Failed), (2, TransferState::Pending)], 6_000));
+        assert_eq!(
+            (seen, statement.returned.as_idr()),
+            (vec![(1, TransferState::Failed), (2, TransferState::Pending)], 6_000)
+        );
         let of_another = [json!({"refund_id": "r4", "payment_id": "other", "amount": 1})];
         assert!(add_refunds(&mut statement, Product::Payment, &name, &of_another).is_err());
     }
@@ -396,7 +525,11 @@ mod tests {
             (202, "", "unknown"),
             (200, "", "unknown"),
         ] {
-            let meaning = match classify(StatusCode::from_u16(http).unwrap(), &json!({"error_code": code}), parse_link) {
+            let meaning = match classify(
+                StatusCode::from_u16(http).unwrap(),
+                &json!({"error_code": code}),
+                parse_link,
+            ) {
                 Sent::Accepted(_) => "accepted",
                 Sent::Rejected(obstacle, _) => obstacle.name(),
                 Sent::Unknown(why) if why.contains('@') => "leaked",

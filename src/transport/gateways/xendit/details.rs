@@ -10,14 +10,22 @@ use serde_json::Value;
 
 use super::Fields;
 use crate::domain::payment::method::PaymentMethod;
-use crate::domain::{PaymentDetails, PaymentName, ReversalKind, ReversedAmount, Rupiah, SettlementReference};
+use crate::domain::{
+    PaymentDetails, PaymentName, ReversalKind, ReversedAmount, Rupiah, SettlementReference,
+};
 use crate::input::gateway::xendit_method;
 use crate::transport::gateways::fields::{Field, check_currency, payment_of, whole_rupiah};
 use crate::transport::gateways::{ForeignIds, ReportedReversal, Source};
 
 /// Returns the names that the present ones of `ids` have in the ledger.
-pub(super) fn names(ids: &[Option<&String>], order: Field<'_>, foreign: &ForeignIds) -> Vec<PaymentName> {
-    ids.iter().filter_map(|id| payment_of(Source::Xendit, foreign, Field::new("id", *id), order).ok()).collect()
+pub(super) fn names(
+    ids: &[Option<&String>],
+    order: Field<'_>,
+    foreign: &ForeignIds,
+) -> Vec<PaymentName> {
+    ids.iter()
+        .filter_map(|id| payment_of(Source::Xendit, foreign, Field::new("id", *id), order).ok())
+        .collect()
 }
 
 /// Reads whole rupiah from a JSON string or number. A discount is negative.
@@ -43,8 +51,12 @@ fn fee(fields: &Fields) -> Option<i64> {
         (sign * signed_rupiah(item.get("net_unit_amount")?)?.abs()).checked_mul(quantity)
     };
     match items(fields.fees.as_ref()) {
-        [] => items(fields.items.as_ref()).iter().try_fold(0i64, |sum, item| sum.checked_add(of_item(item)?)),
-        fees => fees.iter().try_fold(0i64, |sum, item| sum.checked_add(signed_rupiah(item.get("value")?)?)),
+        [] => items(fields.items.as_ref())
+            .iter()
+            .try_fold(0i64, |sum, item| sum.checked_add(of_item(item)?)),
+        fees => fees
+            .iter()
+            .try_fold(0i64, |sum, item| sum.checked_add(signed_rupiah(item.get("value")?)?)),
     }
 }
 
@@ -65,11 +77,16 @@ pub(super) fn method(event: Option<&str>, data: &Value) -> Option<PaymentMethod>
     if data.get("callback_virtual_account_id").is_some_and(Value::is_string) {
         return Some(PaymentMethod::VirtualAccount);
     }
-    xendit_method(&FIELDS.map(|field| data.pointer(field).and_then(Value::as_str).unwrap_or_default()))
+    xendit_method(
+        &FIELDS.map(|field| data.pointer(field).and_then(Value::as_str).unwrap_or_default()),
+    )
 }
 
 /// Returns the reference of a refund, a dispute or a payout with this id.
-pub(super) fn transfer_reference(id: Option<&String>, foreign: &ForeignIds) -> Option<SettlementReference> {
+pub(super) fn transfer_reference(
+    id: Option<&String>,
+    foreign: &ForeignIds,
+) -> Option<SettlementReference> {
     let own = names(&[id], Field { name: "reference_id", text: "" }, foreign).pop()?;
     SettlementReference::new(own.payment_id.as_str()).ok()
 }
@@ -81,34 +98,63 @@ pub(super) fn of_payment(
     order: Field<'_>,
     foreign: &ForeignIds,
 ) -> PaymentDetails {
-    let fee = fee(fields).and_then(|idr| Rupiah::payment(idr).ok()).filter(|fee| *fee < amount).unwrap_or_default();
+    let fee = fee(fields)
+        .and_then(|idr| Rupiah::payment(idr).ok())
+        .filter(|fee| *fee < amount)
+        .unwrap_or_default();
     // A statement names a virtual account's payment by its `id`, and an invoice's by its
     // `payment_id`. A refund may name the payment request, unless that has many payments.
-    let is_reusable = fields.request_type.as_ref().is_some_and(|kind| kind == "REUSABLE_PAYMENT_CODE");
-    let account_payment = fields.id.as_ref().filter(|_| fields.callback_virtual_account_id.is_some());
-    let ids = [account_payment, fields.payment_id.as_ref(), fields.payment_request_id.as_ref().filter(|_| !is_reusable)];
-    let other_ids =
-        names(&ids, order, foreign).into_iter().filter(|other| other != name).map(|other| other.payment_id).collect();
+    let is_reusable =
+        fields.request_type.as_ref().is_some_and(|kind| kind == "REUSABLE_PAYMENT_CODE");
+    let account_payment =
+        fields.id.as_ref().filter(|_| fields.callback_virtual_account_id.is_some());
+    let ids = [
+        account_payment,
+        fields.payment_id.as_ref(),
+        fields.payment_request_id.as_ref().filter(|_| !is_reusable),
+    ];
+    let other_ids = names(&ids, order, foreign)
+        .into_iter()
+        .filter(|other| other != name)
+        .map(|other| other.payment_id)
+        .collect();
     PaymentDetails { fee, other_ids, exclusive_id: None, method: None }
 }
 
-pub(super) fn reversal(event: &str, data: &Fields, order: Field<'_>, foreign: &ForeignIds) -> Option<ReportedReversal> {
+pub(super) fn reversal(
+    event: &str,
+    data: &Fields,
+    order: Field<'_>,
+    foreign: &ForeignIds,
+) -> Option<ReportedReversal> {
     check_currency(data.currency.as_deref()).ok()?;
     let kind = ReversalKind::Refund;
-    if data.status.as_deref() == Some("VOIDED") || data.void_status.as_ref().is_some_and(|void| void == "SUCCEEDED") {
+    if data.status.as_deref() == Some("VOIDED")
+        || data.void_status.as_ref().is_some_and(|void| void == "SUCCEEDED")
+    {
         let names = names(&[data.payment_id.as_ref(), data.id.as_ref()], order, foreign);
         let reference = SettlementReference::new("void").ok()?;
         return Some(ReportedReversal { names, reference, kind, amount: ReversedAmount::Whole });
     }
     let idr = match (event, data.status.as_deref()) {
-        ("refund.succeeded", Some("SUCCEEDED")) => whole_rupiah(Field::new("amount", data.amount.as_ref())).ok(),
-        ("ewallet.refund" | "qr.refund", Some("SUCCEEDED")) => data.refund_amount.as_ref().and_then(signed_rupiah),
+        ("refund.succeeded", Some("SUCCEEDED")) => {
+            whole_rupiah(Field::new("amount", data.amount.as_ref())).ok()
+        }
+        ("ewallet.refund" | "qr.refund", Some("SUCCEEDED")) => {
+            data.refund_amount.as_ref().and_then(signed_rupiah)
+        }
         _ => None,
     };
     let amount = ReversedAmount::Part(Rupiah::payment(idr?).ok()?);
     let reference = transfer_reference(data.refund_id.as_ref().or(data.id.as_ref()), foreign)?;
-    let ids =
-        [&data.payment_id, &data.invoice_id, &data.charge_id, &data.qrpy_id, &data.payment_request_id].map(Option::as_ref);
+    let ids = [
+        &data.payment_id,
+        &data.invoice_id,
+        &data.charge_id,
+        &data.qrpy_id,
+        &data.payment_request_id,
+    ]
+    .map(Option::as_ref);
     // Its `reference_id` is the refund's own, which none of the payment's ids is made of.
     let names = names(&ids, Field { text: "", ..order }, foreign);
     Some(ReportedReversal { names, reference, kind, amount })

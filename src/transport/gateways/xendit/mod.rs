@@ -31,10 +31,12 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::fields::{
-    Field, charge_of, check_currency, number_as_text, order_of, parse, payment_of, record_payment, whole_rupiah,
+    Field, charge_of, check_currency, number_as_text, order_of, parse, payment_of, record_payment,
+    whole_rupiah,
 };
 use super::{
-    ForeignIds, Notification, NotificationIds, Received, Rejected, ReportedStatus, Secret, Source, constant_time_eq, malformed,
+    ForeignIds, Notification, NotificationIds, Received, Rejected, ReportedStatus, Secret, Source,
+    constant_time_eq, malformed,
 };
 use crate::domain::{Command, OrderId, PaymentDetails, PaymentName};
 use crate::input::gateway::{UUID_CHARS, parse_extended_order, parse_own_order};
@@ -42,7 +44,8 @@ use crate::input::gateway::{UUID_CHARS, parse_extended_order, parse_own_order};
 pub const TOKEN_HEADER: &str = "x-callback-token";
 
 /// Events that report a completed payment. The status is not enough: a refund also says SUCCEEDED.
-const PAID_EVENTS: [&str; 5] = ["payment.succeeded", "payment.capture", "ewallet.capture", "qr.payment", SESSION_COMPLETED];
+const PAID_EVENTS: [&str; 5] =
+    ["payment.succeeded", "payment.capture", "ewallet.capture", "qr.payment", SESSION_COMPLETED];
 const SESSION_COMPLETED: &str = "payment_session.completed";
 /// Prefixes of the events in which no money moves.
 const MONEYLESS_EVENTS: [&str; 7] = [
@@ -137,7 +140,12 @@ struct Capture {
 ///
 /// # Errors
 /// See [`Rejected`].
-pub fn read(token: Option<&[u8]>, body: &[u8], tokens: &[Secret], foreign: &ForeignIds) -> Result<Notification, Rejected> {
+pub fn read(
+    token: Option<&[u8]>,
+    body: &[u8],
+    tokens: &[Secret],
+    foreign: &ForeignIds,
+) -> Result<Notification, Rejected> {
     receive(token, body, tokens, foreign).map(|received| received.notification)
 }
 
@@ -148,13 +156,18 @@ pub(crate) fn receive(
     foreign: &ForeignIds,
 ) -> Result<Received, Rejected> {
     let given = token.unwrap_or_default();
-    if !tokens.iter().fold(false, |proved, secret| proved | constant_time_eq(given, secret.as_str().as_bytes())) {
+    if !tokens
+        .iter()
+        .fold(false, |proved, secret| proved | constant_time_eq(given, secret.as_str().as_bytes()))
+    {
         return Err(Rejected::Forged("x-callback-token does not match any token of this account"));
     }
     // The parse of a payment names the fault of a body that is not JSON.
     let json: Value = serde_json::from_slice(body).unwrap_or_default();
     // The example of a refund in Xendit's reference has one event inside another.
-    let inner = json.get("data").filter(|inner| inner["event"] == json["event"] && inner["data"].is_object());
+    let inner = json
+        .get("data")
+        .filter(|inner| inner["event"] == json["event"] && inner["data"].is_object());
     match (transfers::read(inner.unwrap_or(&json), foreign), inner) {
         (Some(transfer), _) => Ok(transfer),
         (None, Some(inner)) => read_payment(inner.to_string().as_bytes(), inner, foreign),
@@ -167,7 +180,8 @@ fn read_payment(body: &[u8], json: &Value, foreign: &ForeignIds) -> Result<Recei
     let unread = |why: Rejected| why.authenticated(NotificationIds::default());
     let envelope: Envelope = parse(body).map_err(unread)?;
     let callback: Fields = parse(body).map_err(unread)?;
-    let form = parse_format(envelope.event.as_deref(), envelope.data.as_ref(), &callback).map_err(unread)?;
+    let form = parse_format(envelope.event.as_deref(), envelope.data.as_ref(), &callback)
+        .map_err(unread)?;
     let about = form.about(foreign);
     let extends = parse_extended_order(form.order.text);
     let event = envelope.event.as_deref();
@@ -176,24 +190,37 @@ fn read_payment(body: &[u8], json: &Value, foreign: &ForeignIds) -> Result<Recei
     let is_sample = fields.id.as_deref().is_some_and(|id| SAMPLES.contains(&(id, order.text)));
     let reported = match form.stage {
         _ if is_sample => ReportedStatus::NotYet,
-        Stage::Paid => ReportedStatus::Paid(form.command(foreign).map_err(|why| why.authenticated(about.clone()))?),
+        Stage::Paid => ReportedStatus::Paid(
+            form.command(foreign).map_err(|why| why.authenticated(about.clone()))?,
+        ),
         Stage::Other(reported) => reported,
     };
     let (details, reversal) = match &reported {
         ReportedStatus::Paid(Command::RecordPayment { payment, amount, .. }) => {
-            let method = details::method(event, if envelope.data.is_some() { &json["data"] } else { json });
-            (PaymentDetails { method, ..details::of_payment(fields, payment, *amount, order, foreign) }, None)
+            let method =
+                details::method(event, if envelope.data.is_some() { &json["data"] } else { json });
+            (
+                PaymentDetails {
+                    method,
+                    ..details::of_payment(fields, payment, *amount, order, foreign)
+                },
+                None,
+            )
         }
-        ReportedStatus::Reversed(_) => {
-            (PaymentDetails::default(), event.and_then(|event| details::reversal(event, fields, order, foreign)))
-        }
+        ReportedStatus::Reversed(_) => (
+            PaymentDetails::default(),
+            event.and_then(|event| details::reversal(event, fields, order, foreign)),
+        ),
         _ => (PaymentDetails::default(), None),
     };
     // A session appends an underscore and letters to the reference of each of its payments.
-    let is_of_session = fields.payment_session_id.is_some() || order.text.get(UUID_CHARS..).is_some_and(|it| it.contains('_'));
-    let may_hide_fee =
-        is_of_session && matches!(event, Some("payment.capture" | "payment.succeeded")) && details.fee.as_idr() == 0;
-    let notification = Notification { about, told: reported, charge: None, extends, details, reversal };
+    let is_of_session = fields.payment_session_id.is_some()
+        || order.text.get(UUID_CHARS..).is_some_and(|it| it.contains('_'));
+    let may_hide_fee = is_of_session
+        && matches!(event, Some("payment.capture" | "payment.succeeded"))
+        && details.fee.as_idr() == 0;
+    let notification =
+        Notification { about, told: reported, charge: None, extends, details, reversal };
     Ok(Received { notification, transfer: None, may_hide_fee })
 }
 
@@ -249,7 +276,11 @@ impl Parsed<'_> {
     }
 }
 
-fn parse_format<'a>(event: Option<&'a str>, data: Option<&'a Fields>, callback: &'a Fields) -> Result<Parsed<'a>, Rejected> {
+fn parse_format<'a>(
+    event: Option<&'a str>,
+    data: Option<&'a Fields>,
+    callback: &'a Fields,
+) -> Result<Parsed<'a>, Rejected> {
     let status = callback.status.as_deref();
     let form = |payment, order, stage| {
         let amount = ("amount", Ok(callback.amount.clone().unwrap_or_default()));
@@ -261,20 +292,35 @@ fn parse_format<'a>(event: Option<&'a str>, data: Option<&'a Fields>, callback: 
         (Some("ewallet.payment"), None, Some(_)) => form(id, external_id, wallet_stage(status)),
         (Some("qr.payment"), None, _) => {
             let external_id = callback.qr_code.as_ref().and_then(|code| code.external_id.as_ref());
-            form(id, Field::new("qr_code.external_id", external_id), event_stage("qr.payment", status))
+            form(
+                id,
+                Field::new("qr_code.external_id", external_id),
+                event_stage("qr.payment", status),
+            )
         }
         (Some(event), Some(data), _) => parse_event(event, data),
-        (Some(event), None, _) if PAID_EVENTS.contains(&event) => return Err(malformed("data", "is missing")),
-        (Some(event), None, _) => form(id, external_id, Stage::Other(ReportedStatus::Unknown(format!("{event} without data")))),
+        (Some(event), None, _) if PAID_EVENTS.contains(&event) => {
+            return Err(malformed("data", "is missing"));
+        }
+        (Some(event), None, _) => form(
+            id,
+            external_id,
+            Stage::Other(ReportedStatus::Unknown(format!("{event} without data"))),
+        ),
         (None, _, Some(wallet)) if callback.id.is_none() => {
             let status = callback.payment_status.as_deref().or(status);
             form(Payment::Charge(wallet, external_id), external_id, wallet_stage(status))
         }
-        (None, ..) if callback.callback_virtual_account_id.is_some() && status.is_none() => {
-            form(Payment::Id(Field::new("payment_id", callback.payment_id.as_ref())), external_id, Stage::Paid)
-        }
+        (None, ..) if callback.callback_virtual_account_id.is_some() && status.is_none() => form(
+            Payment::Id(Field::new("payment_id", callback.payment_id.as_ref())),
+            external_id,
+            Stage::Paid,
+        ),
         // A virtual account was created or updated.
-        (None, ..) if callback.account_number.is_some() && matches!(status, Some("ACTIVE" | "INACTIVE")) => {
+        (None, ..)
+            if callback.account_number.is_some()
+                && matches!(status, Some("ACTIVE" | "INACTIVE")) =>
+        {
             form(id, external_id, Stage::Other(ReportedStatus::NotYet))
         }
         (None, ..) => {
@@ -293,10 +339,10 @@ fn parse_event<'a>(event: &'a str, data: &'a Fields) -> Parsed<'a> {
     let is_session = event == SESSION_COMPLETED;
     // Such a session only saves a method or authorises payments, whose captures are notified.
     let session_type = data.session_type.as_deref().unwrap_or("missing");
-    let has_no_money =
-        ["SAVE", "AUTHORIZATION", "SUBSCRIPTION"].contains(&session_type) || data.capture_method.as_deref() == Some("MANUAL");
-    let is_open_void =
-        event == "ewallet.void" && data.void_status.as_ref().is_some_and(|void| void == "PENDING" || void == "FAILED");
+    let has_no_money = ["SAVE", "AUTHORIZATION", "SUBSCRIPTION"].contains(&session_type)
+        || data.capture_method.as_deref() == Some("MANUAL");
+    let is_open_void = event == "ewallet.void"
+        && data.void_status.as_ref().is_some_and(|void| void == "PENDING" || void == "FAILED");
     let is_open_refund = event.contains("refund") && data.status.as_deref() == Some("PENDING");
     let stage = if (is_session && has_no_money) || is_open_void || is_open_refund {
         Stage::Other(ReportedStatus::NotYet)
@@ -307,15 +353,21 @@ fn parse_event<'a>(event: &'a str, data: &'a Fields) -> Parsed<'a> {
     };
     // A refund has its own id, and refers to the payment by one of these fields.
     let refunded = match stage {
-        Stage::Other(ReportedStatus::Reversed(_)) => {
-            data.invoice_id.as_ref().or(data.charge_id.as_ref()).or(data.qrpy_id.as_ref()).or(data.payment_request_id.as_ref())
-        }
+        Stage::Other(ReportedStatus::Reversed(_)) => data
+            .invoice_id
+            .as_ref()
+            .or(data.charge_id.as_ref())
+            .or(data.qrpy_id.as_ref())
+            .or(data.payment_request_id.as_ref()),
         _ => None,
     };
     // A session's own id would make a second payment of its capture.
     let id = data.payment_id.as_ref().or(refunded).or(data.id.as_ref().filter(|_| !is_session));
     Parsed {
-        payment: Payment::Id(Field::new(if is_session { "data.payment_id" } else { "data.id" }, id)),
+        payment: Payment::Id(Field::new(
+            if is_session { "data.payment_id" } else { "data.id" },
+            id,
+        )),
         order: Field::new("data.reference_id", data.reference_id.as_ref()),
         amount: event_amount(event, data),
         currency: data.currency.as_deref(),
@@ -357,8 +409,12 @@ fn event_stage(event: &str, status: Option<&str>) -> Stage {
     } else {
         match status {
             Some("SUCCEEDED") if is_paid_event => return Stage::Paid,
-            Some("COMPLETED") if ["qr.payment", SESSION_COMPLETED].contains(&event) => return Stage::Paid,
-            Some("PENDING" | "AUTHORIZED" | "AWAITING_CAPTURE" | "REQUIRES_ACTION") => ReportedStatus::NotYet,
+            Some("COMPLETED") if ["qr.payment", SESSION_COMPLETED].contains(&event) => {
+                return Stage::Paid;
+            }
+            Some("PENDING" | "AUTHORIZED" | "AWAITING_CAPTURE" | "REQUIRES_ACTION") => {
+                ReportedStatus::NotYet
+            }
             Some("FAILED" | "EXPIRED" | "CANCELED") => ReportedStatus::Ended(words()),
             Some("VOIDED") => ReportedStatus::Reversed(words()),
             _ => ReportedStatus::Unknown(words()),
@@ -404,7 +460,11 @@ mod tests {
 
     const ORDER: &str = "0192f8c0-0000-7000-8000-000000000001";
 
-    fn read(token: Option<&[u8]>, body: &[u8], tokens: &[Secret]) -> Result<Notification, Rejected> {
+    fn read(
+        token: Option<&[u8]>,
+        body: &[u8],
+        tokens: &[Secret],
+    ) -> Result<Notification, Rejected> {
         super::read(token, body, tokens, &ForeignIds::of(&SerialKey::from_bytes([7; 32])))
     }
 
@@ -454,10 +514,19 @@ mod tests {
     fn paid_and_settled_invoice_is_one_payment() {
         let of_invoice = ("xendit/579c8d61f23fa4ca35e52da4".to_owned(), ORDER.to_owned(), 20_000);
         for status in ["PAID", "SETTLED"] {
-            let invoice = with(with(invoice(status), "paid_amount", json!(20_000)), "currency", json!("IDR"));
-            assert_eq!(paid(&with(invoice, "ewallet_type", json!("OVO"))), of_invoice, "whatever it was paid with");
+            let invoice =
+                with(with(invoice(status), "paid_amount", json!(20_000)), "currency", json!("IDR"));
+            assert_eq!(
+                paid(&with(invoice, "ewallet_type", json!("OVO"))),
+                of_invoice,
+                "whatever it was paid with"
+            );
         }
-        assert_eq!(paid(&with(invoice("PAID"), "paid_amount", json!(15_000))).2, 15_000, "the amount received counts");
+        assert_eq!(
+            paid(&with(invoice("PAID"), "paid_amount", json!(15_000))).2,
+            15_000,
+            "the amount received counts"
+        );
     }
 
     #[test]
@@ -466,7 +535,11 @@ mod tests {
         let dana = json!({"external_id": ORDER, "amount": 20_000, "payment_status": "PAID", "ewallet_type": "DANA"});
         assert_eq!(paid(&dana), ours(&format!("DANA-{ORDER}")));
         let linkaja = json!({"external_id": ORDER, "amount": 20_000, "status": "SUCCESS_COMPLETED", "ewallet_type": "LINKAJA"});
-        assert_eq!(paid(&linkaja), ours(&format!("LINKAJA-{ORDER}")), "two wallets' charges of one order are two payments");
+        assert_eq!(
+            paid(&linkaja),
+            ours(&format!("LINKAJA-{ORDER}")),
+            "two wallets' charges of one order are two payments"
+        );
         let ovo = json!({
             "event": "ewallet.payment", "id": "ovo-1", "external_id": ORDER, "phone": "081234567890", "ewallet_type": "OVO",
             "amount": 20_000, "status": "COMPLETED",
@@ -498,7 +571,8 @@ mod tests {
     fn amount_is_received_amount_not_requested_amount() {
         let amount = |data: &Value| paid(&event("payment.capture", data)).2;
         let captures = |amounts: &[u64]| {
-            let captures: Vec<Value> = amounts.iter().map(|amount| json!({"capture_amount": amount})).collect();
+            let captures: Vec<Value> =
+                amounts.iter().map(|amount| json!({"capture_amount": amount})).collect();
             with(payment("SUCCEEDED"), "captures", json!(captures))
         };
         assert_eq!(amount(&captures(&[15_000])), 15_000);
@@ -506,11 +580,18 @@ mod tests {
         assert_eq!(amount(&captures(&[])), 20_000);
         assert_eq!(amount(&with(payment("SUCCEEDED"), "amount", json!(15_000))), 15_000);
         let manual = with(payment("SUCCEEDED"), "capture_method", json!("MANUAL"));
-        assert!(unusable(&event("payment.capture", &manual).to_string()).starts_with("data.captures"));
+        assert!(
+            unusable(&event("payment.capture", &manual).to_string()).starts_with("data.captures")
+        );
         let empty = with(payment("SUCCEEDED"), "captures", json!([{}]));
-        assert!(unusable(&event("payment.capture", &empty).to_string()).starts_with("data.captures"));
+        assert!(
+            unusable(&event("payment.capture", &empty).to_string()).starts_with("data.captures")
+        );
         let asked = json!({"id": "ewc_1", "reference_id": ORDER, "status": "SUCCEEDED", "charge_amount": 20_000});
-        assert!(unusable(&event("ewallet.capture", &asked).to_string()).starts_with("data.capture_amount"));
+        assert!(
+            unusable(&event("ewallet.capture", &asked).to_string())
+                .starts_with("data.capture_amount")
+        );
     }
 
     #[test]
@@ -522,9 +603,13 @@ mod tests {
             ReportedStatus::Reversed(_) => "reversed",
             ReportedStatus::Unknown(_) => "unknown",
         };
-        for (status, expected) in
-            [("PAID", "paid"), ("SETTLED", "paid"), ("PENDING", "not yet"), ("EXPIRED", "ended"), ("SPLIT", "unknown")]
-        {
+        for (status, expected) in [
+            ("PAID", "paid"),
+            ("SETTLED", "paid"),
+            ("PENDING", "not yet"),
+            ("EXPIRED", "ended"),
+            ("SPLIT", "unknown"),
+        ] {
             assert_eq!(meant(&invoice(status)), expected, "{status}");
         }
         for (name, status, expected) in [
@@ -565,32 +650,50 @@ mod tests {
     fn unpaid_notification_carries_its_ids() {
         let about = |body: &Value| read_with("token", &body.to_string()).unwrap().about;
         let shown = |about: &NotificationIds| {
-            (about.payment.as_ref().map(ToString::to_string), about.order.map(|order| order.to_string()))
+            (
+                about.payment.as_ref().map(ToString::to_string),
+                about.order.map(|order| order.to_string()),
+            )
         };
         let ours = (Some("xendit/py-1".to_owned()), Some(ORDER.to_owned()));
         for name in ["payment.failure", "payment.a_word_of_next_year"] {
             assert_eq!(shown(&about(&event(name, &payment("FAILED")))), ours, "{name}");
         }
         let refund = json!({"id": "rfd-1", "invoice_id": "inv-1", "reference_id": "refund-17", "status": "SUCCEEDED"});
-        assert_eq!(shown(&about(&event("refund.succeeded", &refund))), (Some("xendit/inv-1".to_owned()), None));
+        assert_eq!(
+            shown(&about(&event("refund.succeeded", &refund))),
+            (Some("xendit/inv-1".to_owned()), None)
+        );
         let foreign = json!({"external_id": "081234567890", "amount": 1, "payment_status": "PAID", "ewallet_type": "DANA"});
-        assert!(!format!("{:?}", about(&foreign)).contains("0812"), "no id contains a personal number");
+        assert!(
+            !format!("{:?}", about(&foreign)).contains("0812"),
+            "no id contains a personal number"
+        );
     }
 
     #[test]
     fn session_is_the_payment_of_its_capture_and_only_if_money_moved() {
-        let session =
-            json!({"id": "ps-1", "reference_id": ORDER, "status": "COMPLETED", "session_type": "PAY", "amount": 20_000});
+        let session = json!({"id": "ps-1", "reference_id": ORDER, "status": "COMPLETED", "session_type": "PAY", "amount": 20_000});
         let completed = |data: &Value| event(SESSION_COMPLETED, data);
         let named = with(session.clone(), "payment_id", json!("py-1"));
-        assert_eq!(paid(&completed(&named)), paid(&event("payment.capture", &payment("SUCCEEDED"))));
+        assert_eq!(
+            paid(&completed(&named)),
+            paid(&event("payment.capture", &payment("SUCCEEDED")))
+        );
         assert!(unusable(&completed(&session).to_string()).starts_with("data.payment_id"));
         for unknown in [json!("LEASE"), Value::Null] {
-            assert!(matches!(reported(&completed(&with(named.clone(), "session_type", unknown))), ReportedStatus::Unknown(_)));
+            assert!(matches!(
+                reported(&completed(&with(named.clone(), "session_type", unknown))),
+                ReportedStatus::Unknown(_)
+            ));
         }
         let types = ["SAVE", "AUTHORIZATION", "SUBSCRIPTION"].map(|kind| ("session_type", kind));
         for (key, value) in types.into_iter().chain([("capture_method", "MANUAL")]) {
-            assert_eq!(reported(&completed(&with(named.clone(), key, json!(value)))), ReportedStatus::NotYet, "{value}");
+            assert_eq!(
+                reported(&completed(&with(named.clone(), key, json!(value)))),
+                ReportedStatus::NotYet,
+                "{value}"
+            );
         }
     }
 
@@ -606,13 +709,22 @@ mod tests {
         assert_eq!(reported(&account), ReportedStatus::NotYet);
         let wallet = json!({"id": SAMPLES[2].0, "reference_id": "test-payload", "status": "SUCCEEDED", "capture_amount": 1});
         assert_eq!(reported(&event("ewallet.capture", &wallet)), ReportedStatus::NotYet);
-        assert_eq!(paid(&event("ewallet.capture", &with(wallet, "id", json!("ewc_1")))).0, "xendit/ewc_1");
+        assert_eq!(
+            paid(&event("ewallet.capture", &with(wallet, "id", json!("ewc_1")))).0,
+            "xendit/ewc_1"
+        );
     }
 
     #[test]
     fn wallet_refund_names_its_charge() {
-        let refund = event("ewallet.refund", &json!({"id": "ewr_1", "charge_id": "ewc_1", "status": "SUCCEEDED"}));
-        assert_eq!(read_with("token", &refund.to_string()).unwrap().about.payment.unwrap().to_string(), "xendit/ewc_1");
+        let refund = event(
+            "ewallet.refund",
+            &json!({"id": "ewr_1", "charge_id": "ewc_1", "status": "SUCCEEDED"}),
+        );
+        assert_eq!(
+            read_with("token", &refund.to_string()).unwrap().about.payment.unwrap().to_string(),
+            "xendit/ewc_1"
+        );
     }
 
     #[test]
@@ -636,9 +748,17 @@ mod tests {
             (invoice(&format!(r#""id":"a","external_id":"{ORDER}","amount":-5"#)), "amount"),
             (invoice(&format!(r#""id":"a","external_id":"{ORDER}","amount":0"#)), "amount"),
             (invoice(&format!(r#""id":"a","external_id":"{ORDER}","amount":10.5"#)), "amount"),
-            (invoice(&format!(r#""id":"a","external_id":"{ORDER}","amount":1,"currency":"USD""#)), "currency"),
+            (
+                invoice(&format!(
+                    r#""id":"a","external_id":"{ORDER}","amount":1,"currency":"USD""#
+                )),
+                "currency",
+            ),
             (r#"{"event":"payment.capture"}"#.to_owned(), "data"),
-            (r#"{"event":"payment.capture","data":{"id":"a","status":"SUCCEEDED"}}"#.to_owned(), "data.reference_id"),
+            (
+                r#"{"event":"payment.capture","data":{"id":"a","status":"SUCCEEDED"}}"#.to_owned(),
+                "data.reference_id",
+            ),
             (r#"{"id":"a""#.to_owned(), "body"),
         ] {
             let message = unusable(&body);

@@ -12,8 +12,8 @@ use crate::domain::payment::{Correction, Undone};
 use crate::domain::recovery::{LostStamping, RecoveryCommand, RecoveryOutcome, SaleEffects};
 use crate::domain::stamping::DocumentRef;
 use crate::domain::{
-    AccountId, Command, DrillId, LedgerTime, LedgerView as _, OrderId, Outcome, PaymentId, PaymentName, PaymentOutcome, Place,
-    ReversedPayment, Rupiah,
+    AccountId, Command, DrillId, LedgerTime, LedgerView as _, OrderId, Outcome, PaymentId,
+    PaymentName, PaymentOutcome, Place, ReversedPayment, Rupiah,
 };
 use crate::proto::v1;
 use crate::storage::audit::{AuditHash, AuditRecord, AuditedCommand};
@@ -62,8 +62,18 @@ impl Fact {
         Self { payment: Some(payment.clone()), amount, ..Self::of(kind, order) }
     }
 
-    fn payment(order: OrderId, payment: &PaymentName, amount: Rupiah, outcome: &PaymentOutcome) -> Self {
-        Self::money(if matches!(outcome, PaymentOutcome::Applied(_)) { ORDER_PAID } else { REFUND_DUE }, order, payment, amount)
+    fn payment(
+        order: OrderId,
+        payment: &PaymentName,
+        amount: Rupiah,
+        outcome: &PaymentOutcome,
+    ) -> Self {
+        Self::money(
+            if matches!(outcome, PaymentOutcome::Applied(_)) { ORDER_PAID } else { REFUND_DUE },
+            order,
+            payment,
+            amount,
+        )
     }
 
     fn stamped(stamping: LostStamping) -> Self {
@@ -71,7 +81,8 @@ impl Fact {
     }
 
     fn voided(order: OrderId, refund: Rupiah) -> Vec<Self> {
-        let due = (refund > Rupiah::ZERO).then(|| Self { amount: refund, ..Self::of(REFUND_DUE, order) });
+        let due =
+            (refund > Rupiah::ZERO).then(|| Self { amount: refund, ..Self::of(REFUND_DUE, order) });
         once(Self::of(ORDER_VOIDED, order)).chain(due).collect()
     }
 }
@@ -96,7 +107,12 @@ pub(super) fn of_record(
     Ok(events)
 }
 
-fn facts(view: &RocksView, audited: &AuditedCommand, place: Place, now: LedgerTime) -> Result<Vec<Fact>, StorageError> {
+fn facts(
+    view: &RocksView,
+    audited: &AuditedCommand,
+    place: Place,
+    now: LedgerTime,
+) -> Result<Vec<Fact>, StorageError> {
     let command = audited.command.in_ledger().1;
     // No wildcard, so that a new outcome has to declare its events.
     Ok(match &audited.reply.outcome {
@@ -107,9 +123,13 @@ fn facts(view: &RocksView, audited: &AuditedCommand, place: Place, now: LedgerTi
             }
             _ => Vec::new(),
         },
-        Outcome::OrdersExpired { .. } => audited.expired.iter().map(|order| Fact::of(ORDER_EXPIRED, *order)).collect(),
+        Outcome::OrdersExpired { .. } => {
+            audited.expired.iter().map(|order| Fact::of(ORDER_EXPIRED, *order)).collect()
+        }
         Outcome::OrderVoided { refund } => match command {
-            Command::VoidOrder { order } | Command::VoidForSellerFault { order } => Fact::voided(*order, *refund),
+            Command::VoidOrder { order } | Command::VoidForSellerFault { order } => {
+                Fact::voided(*order, *refund)
+            }
             _ => Vec::new(),
         },
         outcome @ (Outcome::DocumentStamped { .. } | Outcome::StampedFromAccount { .. }) => {
@@ -118,18 +138,37 @@ fn facts(view: &RocksView, audited: &AuditedCommand, place: Place, now: LedgerTi
         Outcome::RefundSettled => settled(view, command, place)?.into_iter().collect(),
         Outcome::PaymentReversed(reversed) => {
             let ReversedPayment { payment, order, reversal } = &**reversed;
-            let paid = reversal.settles_refund.then(|| Fact::money(REFUND_PAID, *order, payment, reversal.refund_part));
-            reversal.voids_order.then(|| Fact::of(ORDER_VOIDED, *order)).into_iter().chain(paid).collect()
+            let paid = reversal
+                .settles_refund
+                .then(|| Fact::money(REFUND_PAID, *order, payment, reversal.refund_part));
+            reversal
+                .voids_order
+                .then(|| Fact::of(ORDER_VOIDED, *order))
+                .into_iter()
+                .chain(paid)
+                .collect()
         }
         Outcome::EntryCorrected(correction) => match correction.undone {
-            Undone::Settlement => vec![Fact::money(REFUND_DUE, correction.order, &correction.payment, correction.amount)],
-            Undone::Payment(_) => {
-                correction.voids_order.then(|| Fact::of(ORDER_VOIDED, correction.order)).into_iter().collect()
-            }
+            Undone::Settlement => vec![Fact::money(
+                REFUND_DUE,
+                correction.order,
+                &correction.payment,
+                correction.amount,
+            )],
+            Undone::Payment(_) => correction
+                .voids_order
+                .then(|| Fact::of(ORDER_VOIDED, correction.order))
+                .into_iter()
+                .collect(),
         },
         Outcome::Refund(outcome) => match &**outcome {
             RefundOutcome::TransferFailed(failed) if failed.failure.made_due > Rupiah::ZERO => {
-                vec![Fact::money(REFUND_DUE, failed.order, &failed.payment, failed.failure.made_due)]
+                vec![Fact::money(
+                    REFUND_DUE,
+                    failed.order,
+                    &failed.payment,
+                    failed.failure.made_due,
+                )]
             }
             RefundOutcome::TransferFailed(_) | RefundOutcome::Done => Vec::new(),
         },
@@ -138,7 +177,13 @@ fn facts(view: &RocksView, audited: &AuditedCommand, place: Place, now: LedgerTi
             _ => Vec::new(),
         },
         Outcome::RestoreRecorded => {
-            vec![Fact { kind: LEDGER_RESTORED, order: None, payment: None, amount: Rupiah::ZERO, stamping: None }]
+            vec![Fact {
+                kind: LEDGER_RESTORED,
+                order: None,
+                payment: None,
+                amount: Rupiah::ZERO,
+                stamping: None,
+            }]
         }
         Outcome::SeriesOpened
         | Outcome::OrderPlaced { .. }
@@ -156,13 +201,18 @@ fn facts(view: &RocksView, audited: &AuditedCommand, place: Place, now: LedgerTi
 fn recovered(command: &RecoveryCommand, outcome: &RecoveryOutcome) -> Vec<Fact> {
     match (command, outcome) {
         (_, RecoveryOutcome::Sold(SaleEffects { order, placed, recorded, .. })) => {
-            let recorded =
-                recorded.as_ref().map(|(payment, amount, _, outcome)| Fact::payment(*order, payment, *amount, outcome));
-            let is_unpaid = placed.is_some() && recorded.as_ref().is_none_or(|fact| fact.kind != ORDER_PAID);
+            let recorded = recorded.as_ref().map(|(payment, amount, _, outcome)| {
+                Fact::payment(*order, payment, *amount, outcome)
+            });
+            let is_unpaid =
+                placed.is_some() && recorded.as_ref().is_none_or(|fact| fact.kind != ORDER_PAID);
             is_unpaid.then(|| Fact::of(ORDER_EXPIRED, *order)).into_iter().chain(recorded).collect()
         }
         (RecoveryCommand::RestoreStamping(stamping), _) => vec![Fact::stamped(*stamping)],
-        (RecoveryCommand::RecordLostPayout { amount, .. }, RecoveryOutcome::VoidedAndSettled { order }) => {
+        (
+            RecoveryCommand::RecordLostPayout { amount, .. },
+            RecoveryOutcome::VoidedAndSettled { order },
+        ) => {
             let paid = Fact { amount: *amount, ..Fact::of(REFUND_PAID, *order) };
             Fact::voided(*order, *amount).into_iter().chain([paid]).collect()
         }
@@ -171,11 +221,18 @@ fn recovered(command: &RecoveryCommand, outcome: &RecoveryOutcome) -> Vec<Fact> 
 }
 
 /// The outcome of a settlement names neither its order nor the payment's recorded name.
-fn settled(view: &RocksView, command: &Command, place: Place) -> Result<Option<Fact>, StorageError> {
+fn settled(
+    view: &RocksView,
+    command: &Command,
+    place: Place,
+) -> Result<Option<Fact>, StorageError> {
     let (name, amount) = match command {
         Command::SettleRefund { payment, amount, .. } => (payment, *amount),
         Command::Refund(command) => match &**command {
-            RefundCommand::Of(payment, RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), .. }) => (payment, *amount),
+            RefundCommand::Of(
+                payment,
+                RefundStep::RecordPayout { paid: PaidOut::Link(_, amount), .. },
+            ) => (payment, *amount),
             _ => return Ok(None),
         },
         Command::Recovery(command) => match &**command {
@@ -188,14 +245,20 @@ fn settled(view: &RocksView, command: &Command, place: Place) -> Result<Option<F
     let present = if takes_aliases { payment_ids::find(view, name)? } else { view.payment(name)? };
     let found = match present.filter(|payment| payment.recorded < place) {
         Some(payment) => Some((payment.name, payment.order)),
-        None => removed_payment(view, name, place)?.map(|correction| (correction.payment, correction.order)),
+        None => removed_payment(view, name, place)?
+            .map(|correction| (correction.payment, correction.order)),
     };
-    let (name, order) = found.map_or_else(|| (name.clone(), None), |(name, order)| (name, Some(order)));
+    let (name, order) =
+        found.map_or_else(|| (name.clone(), None), |(name, order)| (name, Some(order)));
     Ok(Some(Fact { kind: REFUND_PAID, order, payment: Some(name), amount, stamping: None }))
 }
 
 /// Returns the correction that has since removed the payment which had `name` at `place`.
-fn removed_payment(view: &RocksView, name: &PaymentName, place: Place) -> Result<Option<Correction>, StorageError> {
+fn removed_payment(
+    view: &RocksView,
+    name: &PaymentName,
+    place: Place,
+) -> Result<Option<Correction>, StorageError> {
     let mut removed = view.payments_removed_since(place)?;
     removed.retain(|correction| correction.payment.gateway == name.gateway);
     if let Some(own) = removed.iter().find(|correction| correction.payment == *name) {
@@ -203,7 +266,8 @@ fn removed_payment(view: &RocksView, name: &PaymentName, place: Place) -> Result
     }
     // An alias belongs to the first payment that reported it.
     for correction in removed {
-        let mut ids = once(correction.payment.payment_id.clone()).chain(further_ids(view, correction.entry)?);
+        let mut ids =
+            once(correction.payment.payment_id.clone()).chain(further_ids(view, correction.entry)?);
         if ids.any(|id| payment_ids::is_spelling_of(name, &id)) {
             return Ok(Some(correction));
         }
@@ -213,8 +277,11 @@ fn removed_payment(view: &RocksView, name: &PaymentName, place: Place) -> Result
 
 /// Returns the further ids with which the payment at `entry` was reported.
 fn further_ids(view: &RocksView, entry: Place) -> Result<Vec<PaymentId>, StorageError> {
-    let record = view.audit_record(entry.log_index)?.as_deref().map(decode_audit_record).transpose()?;
-    let Some(audited) = record.as_ref().and_then(|record| record.body.commands().get(entry.offset as usize)) else {
+    let record =
+        view.audit_record(entry.log_index)?.as_deref().map(decode_audit_record).transpose()?;
+    let Some(audited) =
+        record.as_ref().and_then(|record| record.body.commands().get(entry.offset as usize))
+    else {
         return Ok(Vec::new());
     };
     // A payment that a recovery records again keeps the ids of its first record.
@@ -231,14 +298,30 @@ fn further_ids(view: &RocksView, entry: Place) -> Result<Vec<PaymentId>, Storage
         },
         _ => None,
     };
-    Ok(details.into_iter().flat_map(|details| details.exclusive_id.iter().chain(&details.other_ids)).cloned().collect())
+    Ok(details
+        .into_iter()
+        .flat_map(|details| details.exclusive_id.iter().chain(&details.other_ids))
+        .cloned()
+        .collect())
 }
 
-fn event(view: &RocksView, fact: Fact, record: AuditHash, place: Place, now: LedgerTime) -> Result<Event, StorageError> {
+fn event(
+    view: &RocksView,
+    fact: Fact,
+    record: AuditHash,
+    place: Place,
+    now: LedgerTime,
+) -> Result<Event, StorageError> {
     // An order may be placed after its payment, or in the same step by a recovery.
-    let order = fact.order.map(|id| view.order(id)).transpose()?.flatten().filter(|order| order.placed <= place);
+    let order = fact
+        .order
+        .map(|id| view.order(id))
+        .transpose()?
+        .flatten()
+        .filter(|order| order.placed <= place);
     let has_payment = ![ORDER_EXPIRED, DOCUMENT_STAMPED].contains(&fact.kind);
-    let paid_by = || order.as_ref().filter(|_| has_payment)?.issue().map(|issue| issue.paid_by.clone());
+    let paid_by =
+        || order.as_ref().filter(|_| has_payment)?.issue().map(|issue| issue.paid_by.clone());
     let payment = fact.payment.or_else(paid_by);
     let account = order.map(|order| order.account);
     let order_id = fact.order.map(|id| id.to_string()).unwrap_or_default();

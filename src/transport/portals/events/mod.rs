@@ -19,7 +19,9 @@ use serde_json::Value;
 pub(crate) use self::derive::Event;
 use crate::domain::portal::FeedPosition;
 use crate::domain::{DrillId, LedgerTime};
-use crate::limits::{EVENT_CACHE_WEIGHT_MAX, EVENT_COMMANDS_PER_PAGE_MAX, EVENTS_EXAMINED_PER_PAGE_MAX};
+use crate::limits::{
+    EVENT_CACHE_WEIGHT_MAX, EVENT_COMMANDS_PER_PAGE_MAX, EVENTS_EXAMINED_PER_PAGE_MAX,
+};
 use crate::proto::{self, v1};
 use crate::storage::audit::AuditHash;
 use crate::storage::codec::decode_audit_record;
@@ -92,17 +94,25 @@ impl Reader {
             derived += if was_cached { 0 } else { 1 + entry.commands };
             let log_index = next.log_index;
             let unread = (0..).zip(&entry.events).skip(next.event as usize);
-            let mut wanted =
-                unread.filter(|(_, it)| is_wanted(it)).map(|(event, it)| (FeedPosition { log_index, event }, Arc::clone(it)));
+            let mut wanted = unread
+                .filter(|(_, it)| is_wanted(it))
+                .map(|(event, it)| (FeedPosition { log_index, event }, Arc::clone(it)));
             let room = size - events.len();
             events.extend(wanted.by_ref().take(room));
-            next = wanted.next().map_or(FeedPosition::start_of(log_index + 1), |(position, _)| position);
+            next = wanted
+                .next()
+                .map_or(FeedPosition::start_of(log_index + 1), |(position, _)| position);
         }
         Ok(Page { events, next, has_more: next.log_index < self.end() })
     }
 
-    pub(crate) fn event_at(&self, position: FeedPosition) -> Result<Option<Arc<Event>>, StorageError> {
-        Ok(self.entry(position.log_index)?.and_then(|(entry, _)| entry.events.get(position.event as usize).cloned()))
+    pub(crate) fn event_at(
+        &self,
+        position: FeedPosition,
+    ) -> Result<Option<Arc<Event>>, StorageError> {
+        Ok(self
+            .entry(position.log_index)?
+            .and_then(|(entry, _)| entry.events.get(position.event as usize).cloned()))
     }
 
     /// Returns the start of the first entry at or after `time`, or the end of the log.
@@ -121,8 +131,16 @@ impl Reader {
         let Some(stored) = self.view.audit_record(index)? else { return Ok(None) };
         let record = decode_audit_record(&stored)?;
         let hash = AuditHash::of(&stored);
-        let events = derive::of_record(&self.view, self.drill, &record, hash)?.into_iter().map(Arc::new).collect();
-        let entry = Arc::new(Entry { record: hash, time: record.ledger_time, commands: record.body.commands().len(), events });
+        let events = derive::of_record(&self.view, self.drill, &record, hash)?
+            .into_iter()
+            .map(Arc::new)
+            .collect();
+        let entry = Arc::new(Entry {
+            record: hash,
+            time: record.ledger_time,
+            commands: record.body.commands().len(),
+            events,
+        });
         self.feed.0.lock().insert((index, self.drill), Arc::clone(&entry));
         Ok(Some((entry, false)))
     }
@@ -144,10 +162,12 @@ impl Cache {
 /// Returns an event in the form that REST gives it.
 pub(crate) fn to_json(event: &v1::Event) -> Value {
     static EVENT: LazyLock<MessageDescriptor> = LazyLock::new(|| {
-        let pool = DescriptorPool::decode(proto::CLIENT_DESCRIPTORS).expect("the build wrote these descriptors");
+        let pool = DescriptorPool::decode(proto::CLIENT_DESCRIPTORS)
+            .expect("the build wrote these descriptors");
         pool.get_message_by_name("stampede.v1.Event").expect("the client port has events")
     });
-    serde_json::to_value(Json(&EVENT, &event.encode_to_vec())).expect("an event has no map and no enum")
+    serde_json::to_value(Json(&EVENT, &event.encode_to_vec()))
+        .expect("an event has no map and no enum")
 }
 
 #[cfg(test)]
@@ -156,13 +176,23 @@ mod tests {
 
     #[test]
     fn cache_is_bounded_and_keeps_the_newest_entries() {
-        let entry = || Arc::new(Entry { record: AuditHash::GENESIS, time: LedgerTime(0), commands: 0, events: Vec::new() });
+        let entry = || {
+            Arc::new(Entry {
+                record: AuditHash::GENESIS,
+                time: LedgerTime(0),
+                commands: 0,
+                events: Vec::new(),
+            })
+        };
         let mut cache = Cache::default();
         let max = EVENT_CACHE_WEIGHT_MAX as u64;
         for index in (10..max + 20).chain([5, max]) {
             cache.insert((index, None), entry());
         }
-        assert_eq!((cache.weight, cache.entries.len()), (EVENT_CACHE_WEIGHT_MAX, EVENT_CACHE_WEIGHT_MAX));
+        assert_eq!(
+            (cache.weight, cache.entries.len()),
+            (EVENT_CACHE_WEIGHT_MAX, EVENT_CACHE_WEIGHT_MAX)
+        );
         assert_eq!(cache.entries.keys().next(), Some(&(20, None)));
     }
 }

@@ -51,7 +51,9 @@ impl InFlight {
         let all = calls.values().sum::<usize>();
         let own = calls.get(&caller).copied().unwrap_or_default();
         let message = if caller.is_some() && own >= limits::EVENT_CALLS_PER_CALLER_MAX {
-            format!("you have {own} calls for events in flight at this node: read the feed with one")
+            format!(
+                "you have {own} calls for events in flight at this node: read the feed with one"
+            )
         } else if all >= limits::EVENT_CALLS_MAX {
             format!("{all} calls for events are in flight")
         } else {
@@ -87,7 +89,9 @@ enum Start {
 pub(in crate::transport) fn past_time(field: &str, unix_ms: i64) -> Result<LedgerTime, Failure> {
     let latest = clock::unix_ms().saturating_add(limits::EVENT_START_AHEAD_MS_MAX);
     let time = u64::try_from(unix_ms).ok().filter(|time| *time <= latest);
-    time.map(LedgerTime).ok_or_else(|| Failure::invalid(field, "must be a time in Unix milliseconds that is not in the future"))
+    time.map(LedgerTime).ok_or_else(|| {
+        Failure::invalid(field, "must be a time in Unix milliseconds that is not in the future")
+    })
 }
 
 fn start(request: &v1::ListEventsRequest) -> Result<Start, Failure> {
@@ -98,8 +102,12 @@ fn start(request: &v1::ListEventsRequest) -> Result<Start, Failure> {
         (Err(_), _) => Err(Failure::invalid("start", "must be beginning or now")),
         (Ok(v1::EventStart::Now), 0) => Ok(Start::Now),
         (Ok(_), 0) => Ok(Start::Beginning),
-        (Ok(v1::EventStart::Unspecified), time) => past_time("start_time_ms", time).map(Start::Time),
-        (Ok(_), _) => Err(Failure::invalid("start_time_ms", "must not be given together with start")),
+        (Ok(v1::EventStart::Unspecified), time) => {
+            past_time("start_time_ms", time).map(Start::Time)
+        }
+        (Ok(_), _) => {
+            Err(Failure::invalid("start_time_ms", "must not be given together with start"))
+        }
     }
 }
 
@@ -108,16 +116,31 @@ fn timing(request: &Request<v1::ListEventsRequest>) -> Result<(Duration, Duratio
     let wait = Duration::from_millis(request.get_ref().wait_ms.into());
     let max = limits::EVENT_WAIT_MAX;
     if wait > max {
-        return Err(Failure::invalid("wait_ms", format_args!("must be at most {}, is {}", max.as_millis(), wait.as_millis())));
+        return Err(Failure::invalid(
+            "wait_ms",
+            format_args!("must be at most {}, is {}", max.as_millis(), wait.as_millis()),
+        ));
     }
     let within = deadline::budget(request.metadata());
     // An eighth of a deadline is left for the last read and the response.
-    Ok((within, if deadline::requested(request.metadata()).is_some() { wait.min(within - within / 8) } else { wait }))
+    Ok((
+        within,
+        if deadline::requested(request.metadata()).is_some() {
+            wait.min(within - within / 8)
+        } else {
+            wait
+        },
+    ))
 }
 
 type Listed = (v1::ListEventsResponse, Cursor);
 
-fn list(reader: &Reader, start: Start, size: usize, rights: &Rights) -> Result<Result<Listed, Failure>, StorageError> {
+fn list(
+    reader: &Reader,
+    start: Start,
+    size: usize,
+    rights: &Rights,
+) -> Result<Result<Listed, Failure>, StorageError> {
     let from = match start {
         Start::Cursor(cursor) => match reader.check(cursor)? {
             Ok(()) => cursor.position,
@@ -128,7 +151,9 @@ fn list(reader: &Reader, start: Start, size: usize, rights: &Rights) -> Result<R
         Start::Time(time) => reader.position_at(time)?,
     };
     let role = rights.caller().map(|caller| caller.role);
-    let is_visible = |event: &Event| event.account.as_ref().map_or(role != Some(Role::Portal), |it| rights.sees_account(it));
+    let is_visible = |event: &Event| {
+        event.account.as_ref().map_or(role != Some(Role::Portal), |it| rights.sees_account(it))
+    };
     let page = reader.page(from, size, |event| event.is_for_all() || is_visible(event))?;
     let Some(next) = reader.cursor(page.next)? else {
         return Ok(Err(Failure::new(Reason::NoLeader, "the cluster is not initialised")));
@@ -142,7 +167,10 @@ fn list(reader: &Reader, start: Start, size: usize, rights: &Rights) -> Result<R
         message
     };
     let events = page.events.into_iter().map(shown).collect();
-    Ok(Ok((v1::ListEventsResponse { events, next_cursor: next.to_string(), has_more: page.has_more }, next)))
+    Ok(Ok((
+        v1::ListEventsResponse { events, next_cursor: next.to_string(), has_more: page.has_more },
+        next,
+    )))
 }
 
 impl<N: LedgerNode> Events<N> {
@@ -158,27 +186,44 @@ impl<N: LedgerNode> Events<N> {
         let permit = self.handler.limiter().try_acquire_for(sharer, CallKind::Read);
         let _permit = permit.ok_or_else(|| overloaded("too many reads are in flight"))?;
         let within = deadline.saturating_duration_since(Instant::now());
-        let (_, view) = self.handler.read(consistency, within, |view| Ok(N::indexed(view).cloned())).await?;
-        let view = view.ok_or_else(|| Failure::new(Reason::Unsupported, "this node has no audit trail"))?;
+        let (_, view) =
+            self.handler.read(consistency, within, |view| Ok(N::indexed(view).cloned())).await?;
+        let view =
+            view.ok_or_else(|| Failure::new(Reason::Unsupported, "this node has no audit trail"))?;
         let reader = Reader { feed: Arc::clone(&self.feed), view, drill: self.handler.drill() };
-        self.handler.look_up_in(Lane::Feed, deadline, move || list(&reader, start, size, &rights)).await?
+        self.handler
+            .look_up_in(Lane::Feed, deadline, move || list(&reader, start, size, &rights))
+            .await?
     }
 
-    async fn poll(&self, request: &Request<v1::ListEventsRequest>) -> Result<v1::ListEventsResponse, Failure> {
+    async fn poll(
+        &self,
+        request: &Request<v1::ListEventsRequest>,
+    ) -> Result<v1::ListEventsResponse, Failure> {
         let begun = Instant::now();
         let rights = Rights::of(request);
         let (within, wait) = timing(request)?;
         let start = start(request.get_ref())?;
         let size = validate::page_size(request.get_ref().page_size)?;
         let _slot = self.in_flight.enter(rights.caller().map(|caller| caller.to_string()))?;
-        let (mut response, mut next) = self.read(Consistency::Linearizable, (start, size), request, begun + within).await?;
+        let (mut response, mut next) =
+            self.read(Consistency::Linearizable, (start, size), request, begun + within).await?;
         let until = begun + wait;
-        while response.events.is_empty() && !response.has_more && Instant::now() < until && !*self.stop.borrow() {
+        while response.events.is_empty()
+            && !response.has_more
+            && Instant::now() < until
+            && !*self.stop.borrow()
+        {
             // A pause, and not a wake-up for each entry, of which a surge has thousands a second.
             sleep_until(until.min(Instant::now() + limits::EVENT_POLL_INTERVAL)).await;
             if self.handler.node().applied_index() >= Some(next.position.log_index) {
                 // The page so far is a valid response, and the next call reports a lasting error.
-                let Ok(later) = self.read(Consistency::Stale, (Start::Cursor(next), size), request, until).await else { break };
+                let Ok(later) = self
+                    .read(Consistency::Stale, (Start::Cursor(next), size), request, until)
+                    .await
+                else {
+                    break;
+                };
                 (response, next) = later;
             }
         }
@@ -188,7 +233,10 @@ impl<N: LedgerNode> Events<N> {
 
 #[tonic::async_trait]
 impl<N: LedgerNode> EventService for Events<N> {
-    async fn list_events(&self, request: Request<v1::ListEventsRequest>) -> Result<Response<v1::ListEventsResponse>, Status> {
+    async fn list_events(
+        &self,
+        request: Request<v1::ListEventsRequest>,
+    ) -> Result<Response<v1::ListEventsResponse>, Status> {
         self.calls.list_events.count(async { Ok(Response::new(self.poll(&request).await?)) }).await
     }
 }

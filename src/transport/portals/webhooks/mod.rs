@@ -37,7 +37,10 @@ pub(crate) struct Deliveries {
 fn endpoints_to_serve(view: &RocksView) -> Result<Vec<(bool, Endpoint)>, StorageError> {
     let totals = view.totals()?;
     let endpoints = if totals.recovery.terms.is_rehearsal { Vec::new() } else { view.endpoints()? };
-    Ok(endpoints.into_iter().map(|endpoint| (endpoint.is_held(totals.restored_at_index), endpoint)).collect())
+    Ok(endpoints
+        .into_iter()
+        .map(|endpoint| (endpoint.is_held(totals.restored_at_index), endpoint))
+        .collect())
 }
 
 impl Deliveries {
@@ -52,13 +55,21 @@ impl Deliveries {
             ticks.tick().await;
             let Some((term, endpoints)) = self.survey().await else { continue };
             self.metrics.follow(&endpoints);
-            let active = endpoints.iter().filter(|(is_held, endpoint)| !is_held && endpoint.state == EndpointState::Active);
-            let wanted: Vec<_> = active.map(|(_, endpoint)| (term, endpoint.portal, endpoint.version)).collect();
-            workers.iter().filter(|(key, _)| !wanted.contains(key)).for_each(|(_, worker)| worker.abort());
+            let active = endpoints
+                .iter()
+                .filter(|(is_held, endpoint)| !is_held && endpoint.state == EndpointState::Active);
+            let wanted: Vec<_> =
+                active.map(|(_, endpoint)| (term, endpoint.portal, endpoint.version)).collect();
+            workers
+                .iter()
+                .filter(|(key, _)| !wanted.contains(key))
+                .for_each(|(_, worker)| worker.abort());
             workers.retain(|key, worker| wanted.contains(key) && !worker.is_finished());
             while tasks.try_join_next().is_some() {}
             for key @ (_, portal, version) in wanted {
-                workers.entry(key).or_insert_with(|| tasks.spawn(worker::run(self.clone(), portal, version)));
+                workers
+                    .entry(key)
+                    .or_insert_with(|| tasks.spawn(worker::run(self.clone(), portal, version)));
             }
         }
     }
@@ -72,6 +83,9 @@ impl Deliveries {
         }
         let view = node.ledger().view();
         let deadline = Instant::now() + limits::CALL_DEADLINE_DEFAULT;
-        Some((status.term, self.handler.look_up(deadline, move || endpoints_to_serve(&view)).await.ok()?))
+        Some((
+            status.term,
+            self.handler.look_up(deadline, move || endpoints_to_serve(&view)).await.ok()?,
+        ))
     }
 }

@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::domain::LedgerTime;
 use crate::domain::portal::{DeliveryProblem, DeliveryProgress, FailedDelivery, FeedPosition};
 use crate::limits::{
-    DELIVERIES_IN_FLIGHT_MAX, DELIVERIES_PENDING_MAX, DELIVERY_BACKOFF_MS_MAX, DELIVERY_BACKOFF_MS_MIN, DELIVERY_FAILURES_MAX,
-    DELIVERY_RETRY_SCHEDULE_MS, DELIVERY_TRIES,
+    DELIVERIES_IN_FLIGHT_MAX, DELIVERIES_PENDING_MAX, DELIVERY_BACKOFF_MS_MAX,
+    DELIVERY_BACKOFF_MS_MIN, DELIVERY_FAILURES_MAX, DELIVERY_RETRY_SCHEDULE_MS, DELIVERY_TRIES,
 };
 use crate::planted::PortalBug;
 
@@ -50,7 +50,9 @@ const fn is_about_event(problem: DeliveryProblem) -> bool {
 }
 
 fn backoff_ms(earlier: u32) -> u64 {
-    DELIVERY_BACKOFF_MS_MIN.saturating_mul(2_u64.saturating_pow(earlier)).min(DELIVERY_BACKOFF_MS_MAX)
+    DELIVERY_BACKOFF_MS_MIN
+        .saturating_mul(2_u64.saturating_pow(earlier))
+        .min(DELIVERY_BACKOFF_MS_MAX)
 }
 
 /// The jitter, of up to a tenth, comes from the position, so that it differs between events.
@@ -65,7 +67,11 @@ impl<E: Clone> Outbox<E> {
         Self {
             unread: progress.cursor,
             pending: BTreeMap::new(),
-            failures: progress.failures.iter().map(|failure| (failure.position, *failure)).collect(),
+            failures: progress
+                .failures
+                .iter()
+                .map(|failure| (failure.position, *failure))
+                .collect(),
             in_flight: BTreeSet::new(),
             delivered: 0,
             streak: if progress.problem.is_some() { DELIVERY_TRIES as usize } else { 0 },
@@ -81,9 +87,16 @@ impl<E: Clone> Outbox<E> {
     }
 
     /// Takes a page of the feed, which ends before `next`.
-    pub(super) fn add(&mut self, events: impl IntoIterator<Item = (FeedPosition, E)>, next: FeedPosition) {
-        let unlisted = events.into_iter().filter(|(position, _)| !self.failures.contains_key(position));
-        let pending = |(position, event)| (position, Pending { event, tries: 0, not_before: 0, delivered_before: 0 });
+    pub(super) fn add(
+        &mut self,
+        events: impl IntoIterator<Item = (FeedPosition, E)>,
+        next: FeedPosition,
+    ) {
+        let unlisted =
+            events.into_iter().filter(|(position, _)| !self.failures.contains_key(position));
+        let pending = |(position, event)| {
+            (position, Pending { event, tries: 0, not_before: 0, delivered_before: 0 })
+        };
         self.pending.extend(unlisted.map(pending));
         self.unread = next;
     }
@@ -102,7 +115,11 @@ impl<E: Clone> Outbox<E> {
     }
 
     pub(super) fn progress(&self) -> DeliveryProgress {
-        let oldest = self.pending.keys().next().filter(|_| !PortalBug::RecordCursorBeforeDelivery.is_active());
+        let oldest = self
+            .pending
+            .keys()
+            .next()
+            .filter(|_| !PortalBug::RecordCursorBeforeDelivery.is_active());
         let is_failing = self.streak >= DELIVERY_TRIES as usize && !self.pending.is_empty();
         DeliveryProgress {
             cursor: oldest.copied().unwrap_or(self.unread),
@@ -123,13 +140,24 @@ impl<E: Clone> Outbox<E> {
         }
         let is_idle = |position: &FeedPosition| !self.in_flight.contains(position);
         // Retries that time out must leave room for the other events.
-        let retrying = self.in_flight.iter().filter(|position| self.failures.contains_key(position)).count();
-        let is_due = |it: &&FailedDelivery| it.retry_at.is_some_and(|at| at.0 <= now) && is_idle(&it.position);
+        let retrying =
+            self.in_flight.iter().filter(|position| self.failures.contains_key(position)).count();
+        let is_due = |it: &&FailedDelivery| {
+            it.retry_at.is_some_and(|at| at.0 <= now) && is_idle(&it.position)
+        };
         let may_retry = !self.is_down() || self.pending.is_empty();
-        let listed = self.failures.values().find(is_due).filter(|_| may_retry && retrying < DELIVERIES_IN_FLIGHT_MAX / 4);
-        let mut ready = self.pending.iter().filter(|(position, it)| is_idle(position) && (it.not_before <= now));
+        let listed = self
+            .failures
+            .values()
+            .find(is_due)
+            .filter(|_| may_retry && retrying < DELIVERIES_IN_FLIGHT_MAX / 4);
+        let mut ready = self
+            .pending
+            .iter()
+            .filter(|(position, it)| is_idle(position) && (it.not_before <= now));
         // Probes take turns, so that one bad event cannot make the endpoint look down.
-        let pending = if self.is_down() { ready.min_by_key(|(_, it)| it.tries) } else { ready.next() };
+        let pending =
+            if self.is_down() { ready.min_by_key(|(_, it)| it.tries) } else { ready.next() };
         let pending = pending.map(|(position, it)| (*position, Some(it.event.clone())));
         let next = listed.map(|failure| (failure.position, None)).or(pending)?;
         self.in_flight.insert(next.0);
@@ -185,7 +213,12 @@ impl<E: Clone> Outbox<E> {
         }
         if let Some(failure) = self.failures.get_mut(&position) {
             let retries = failure.retries + 1;
-            *failure = FailedDelivery { position, problem, retries, retry_at: retry_at(position, retries, now) };
+            *failure = FailedDelivery {
+                position,
+                problem,
+                retries,
+                retry_at: retry_at(position, retries, now),
+            };
         }
         let Some(pending) = self.pending.get_mut(&position) else { return false };
         if pending.tries == 0 {
@@ -193,14 +226,22 @@ impl<E: Clone> Outbox<E> {
         }
         pending.not_before = now + backoff_ms(pending.tries.min(DELIVERY_TRIES));
         pending.tries = pending.tries.saturating_add(1);
-        let takes_others = self.delivered > pending.delivered_before && !matches!(problem, DeliveryProblem::Status(410 | 429));
+        let takes_others = self.delivered > pending.delivered_before
+            && !matches!(problem, DeliveryProblem::Status(410 | 429));
         let is_listed = pending.tries >= DELIVERY_TRIES
             && (takes_others || is_about_event(problem) && self.streak < DELIVERIES_IN_FLIGHT_MAX)
             && self.failures.len() < DELIVERY_FAILURES_MAX;
         if is_listed {
             self.pending.remove(&position);
-            self.failures
-                .insert(position, FailedDelivery { position, problem, retries: 0, retry_at: retry_at(position, 0, now) });
+            self.failures.insert(
+                position,
+                FailedDelivery {
+                    position,
+                    problem,
+                    retries: 0,
+                    retry_at: retry_at(position, 0, now),
+                },
+            );
         }
         is_listed
     }
@@ -225,17 +266,35 @@ mod tests {
 
     impl Run {
         fn of(events: u64) -> Self {
-            let progress = DeliveryProgress { cursor: FeedPosition::start_of(0), failures: Vec::new(), problem: None };
-            Self { outbox: Outbox::new(&progress), events, now: 0, attempts: Vec::new(), received: BTreeSet::new() }
+            let progress = DeliveryProgress {
+                cursor: FeedPosition::start_of(0),
+                failures: Vec::new(),
+                problem: None,
+            };
+            Self {
+                outbox: Outbox::new(&progress),
+                events,
+                now: 0,
+                attempts: Vec::new(),
+                received: BTreeSet::new(),
+            }
         }
 
         /// Steps by `step_ms`, and checks after each step that the progress skips no event.
-        fn run(&mut self, for_ms: u64, step_ms: u64, respond: impl Fn(u64) -> Option<DeliveryProblem>) {
+        fn run(
+            &mut self,
+            for_ms: u64,
+            step_ms: u64,
+            respond: impl Fn(u64) -> Option<DeliveryProblem>,
+        ) {
             let until = self.now + for_ms;
             while self.now < until {
                 let from = self.outbox.unread.log_index;
                 let to = self.events.min(from + self.outbox.room() as u64);
-                self.outbox.add((from..to).map(|event| (FeedPosition::start_of(event), event)), FeedPosition::start_of(to));
+                self.outbox.add(
+                    (from..to).map(|event| (FeedPosition::start_of(event), event)),
+                    FeedPosition::start_of(to),
+                );
                 let started: Vec<_> = std::iter::from_fn(|| self.outbox.start(self.now)).collect();
                 assert!(started.len() <= DELIVERIES_IN_FLIGHT_MAX);
                 for (position, _) in started {
@@ -248,20 +307,29 @@ mod tests {
                     }
                 }
                 let (cursor, listed, _) = self.progress();
-                assert!((0..cursor).all(|event| self.received.contains(&event) || listed.contains(&event)));
+                assert!(
+                    (0..cursor)
+                        .all(|event| self.received.contains(&event) || listed.contains(&event))
+                );
                 self.now += step_ms;
             }
         }
 
         fn progress(&self) -> (u64, Vec<u64>, Option<DeliveryProblem>) {
             let DeliveryProgress { cursor, failures, problem } = self.outbox.progress();
-            (cursor.log_index, failures.iter().map(|failure| failure.position.log_index).collect(), problem)
+            (
+                cursor.log_index,
+                failures.iter().map(|failure| failure.position.log_index).collect(),
+                problem,
+            )
         }
     }
 
     #[test]
     fn endpoint_that_takes_nothing_is_probed_slowly_and_loses_nothing() {
-        for problem in [Unreachable, TimedOut, Status(500), Status(503), Status(429), Status(404), Status(301)] {
+        for problem in
+            [Unreachable, TimedOut, Status(500), Status(503), Status(429), Status(404), Status(301)]
+        {
             let mut run = Run::of(600);
             run.run(HOUR_MS, 1_000, |_| Some(problem));
             assert_eq!(run.progress(), (0, Vec::new(), Some(problem)));
@@ -273,13 +341,21 @@ mod tests {
 
     #[test]
     fn event_that_keeps_failing_is_listed_and_follows_the_schedule() {
-        for (events, problem) in [(1, Status(422)), (40, Status(500)), (40, TimedOut), (40, Status(404))] {
+        for (events, problem) in
+            [(1, Status(422)), (40, Status(500)), (40, TimedOut), (40, Status(404))]
+        {
             let mut run = Run::of(events);
             let respond = |event| (event == 0).then_some(problem);
             run.run(4_000, 1_000, respond);
             assert_eq!(run.progress(), (events, vec![0], None), "{problem}");
             run.run(100 * HOUR_MS, 30_000, respond);
-            let times: Vec<_> = run.attempts.iter().filter(|(event, _)| *event == 0).map(|(_, at)| *at).skip(2).collect();
+            let times: Vec<_> = run
+                .attempts
+                .iter()
+                .filter(|(event, _)| *event == 0)
+                .map(|(_, at)| *at)
+                .skip(2)
+                .collect();
             let delays: Vec<_> = times.windows(2).map(|pair| pair[1] - pair[0]).collect();
             assert_eq!(delays[1..], DELIVERY_RETRY_SCHEDULE_MS[1..], "{problem}");
             assert_eq!(run.outbox.progress().failures[0].retry_at, None);
@@ -290,7 +366,10 @@ mod tests {
     fn listed_event_leaves_the_list_once_it_is_delivered_also_under_a_new_leader() {
         let mut run = Run::of(3);
         run.run(4_000, 1_000, |event| (event == 1).then_some(Status(500)));
-        run.outbox = Outbox::new(&DeliveryProgress { cursor: FeedPosition::start_of(0), ..run.outbox.progress() });
+        run.outbox = Outbox::new(&DeliveryProgress {
+            cursor: FeedPosition::start_of(0),
+            ..run.outbox.progress()
+        });
         run.run(1_000, 1_000, |_| None);
         assert_eq!(run.progress(), (3, vec![1], None));
         run.run(10_000, 1_000, |_| None);
@@ -302,7 +381,11 @@ mod tests {
         let mut run = Run::of(4 * DELIVERY_FAILURES_MAX as u64);
         run.run(200_000, 250, |event| (event % 3 == 0).then_some(Status(422)));
         let (cursor, listed, _) = run.progress();
-        assert!(listed.len() == DELIVERY_FAILURES_MAX && cursor < run.events, "{cursor} {}", listed.len());
+        assert!(
+            listed.len() == DELIVERY_FAILURES_MAX && cursor < run.events,
+            "{cursor} {}",
+            listed.len()
+        );
         assert!((0..run.events).all(|event| event % 3 == 0 || run.received.contains(&event)));
     }
 
@@ -319,6 +402,9 @@ mod tests {
         outbox.fail(first, DeliveryProblem::GONE, None, 90_000);
         outbox.succeed(third);
         let progress = outbox.progress();
-        assert_eq!((outbox.start(HOUR_MS), progress.cursor, progress.problem), (None, at(0), Some(DeliveryProblem::GONE)));
+        assert_eq!(
+            (outbox.start(HOUR_MS), progress.cursor, progress.problem),
+            (None, at(0), Some(DeliveryProblem::GONE))
+        );
     }
 }

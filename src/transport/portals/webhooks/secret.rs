@@ -18,7 +18,9 @@ pub(in crate::transport) struct Secret([u8; 32]);
 impl Secret {
     /// The error says which serial key this node lacks.
     pub(in crate::transport) fn derive(keys: &KeyRing, seed: SecretSeed) -> Result<Self, String> {
-        let key = keys.get(seed.key).ok_or_else(|| format!("this node lacks the serial key {}", hex::encode(seed.key)))?;
+        let key = keys
+            .get(seed.key)
+            .ok_or_else(|| format!("this node lacks the serial key {}", hex::encode(seed.key)))?;
         Ok(Self(*blake3::keyed_hash(&key.derive(CONTEXT), &seed.salt).as_bytes()))
     }
 
@@ -27,7 +29,10 @@ impl Secret {
     }
 
     pub(super) fn sign(&self, id: &str, unix_seconds: u64, body: &str) -> String {
-        let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, &self.0), format!("{id}.{unix_seconds}.{body}").as_bytes());
+        let tag = hmac::sign(
+            &hmac::Key::new(hmac::HMAC_SHA256, &self.0),
+            format!("{id}.{unix_seconds}.{body}").as_bytes(),
+        );
         format!("v1,{}", STANDARD.encode(tag))
     }
 }
@@ -45,7 +50,10 @@ mod tests {
         let keys = KeyRing::new(key);
         let secret = Secret::derive(&keys, seed).unwrap();
         assert_eq!(secret.reveal(), "whsec_vT20q666YvdOa7wYAPatM0kUVqzZBWf5PcIYVXlLOsY=");
-        assert_eq!(secret.sign("evt_1", 1_725_000_000, "{}"), "v1,Erwj19oy6nc5TCG7sE8Hv543kccM68ny5PhtrJ6iZS8=");
+        assert_eq!(
+            secret.sign("evt_1", 1_725_000_000, "{}"),
+            "v1,Erwj19oy6nc5TCG7sE8Hv543kccM68ny5PhtrJ6iZS8="
+        );
         assert!(Secret::derive(&keys, SecretSeed { key: [0; 8], ..seed }).is_err());
     }
 }

@@ -40,7 +40,10 @@ pub(super) struct Sender {
 }
 
 /// Trusts only the CAs in `ca_pem`, or the system's if that is empty. It connects nowhere yet.
-pub(in crate::transport) fn client(destination: Destination, ca_pem: &str) -> Result<Client, String> {
+pub(in crate::transport) fn client(
+    destination: Destination,
+    ca_pem: &str,
+) -> Result<Client, String> {
     crate::transport::security::install_provider();
     let cas = Certificate::from_pem_bundle(ca_pem.as_bytes()).map_err(describe)?;
     let builder = Client::builder()
@@ -50,13 +53,20 @@ pub(in crate::transport) fn client(destination: Destination, ca_pem: &str) -> Re
         .timeout(limits::DELIVERY_TIMEOUT)
         .pool_idle_timeout(limits::DELIVERY_IDLE_TIMEOUT)
         .pool_max_idle_per_host(limits::DELIVERIES_IN_FLIGHT_MAX);
-    let builder = if ca_pem.is_empty() && !destination.is_plain() { builder } else { builder.tls_certs_only(cas) };
+    let builder = if ca_pem.is_empty() && !destination.is_plain() {
+        builder
+    } else {
+        builder.tls_certs_only(cas)
+    };
     builder.dns_resolver(Resolver::of_system(destination)).build().map_err(describe)
 }
 
 impl Sender {
     pub(super) fn new(endpoint: &Endpoint, keys: &KeyRing) -> Result<Self, String> {
-        let destination = Destination::new(&endpoint.target.url, address::networks(&endpoint.target.allowed_networks)?)?;
+        let destination = Destination::new(
+            &endpoint.target.url,
+            address::networks(&endpoint.target.allowed_networks)?,
+        )?;
         let previous = |(seed, until)| Secret::derive(keys, seed).map(|secret| (secret, until));
         Ok(Self {
             url: destination.url.clone(),
@@ -69,9 +79,14 @@ impl Sender {
     pub(super) async fn send(&self, event: &v1::Event) -> Result<(), Failed> {
         let body = body(event);
         let now_ms = clock::unix_ms();
-        let previous = self.previous_secret.iter().filter(|(_, until)| now_ms < until.0).map(|(secret, _)| secret);
+        let previous = self
+            .previous_secret
+            .iter()
+            .filter(|(_, until)| now_ms < until.0)
+            .map(|(secret, _)| secret);
         let secrets = std::iter::once(&self.secret).chain(previous);
-        let signatures: Vec<_> = secrets.map(|secret| secret.sign(&event.id, now_ms / 1_000, &body)).collect();
+        let signatures: Vec<_> =
+            secrets.map(|secret| secret.sign(&event.id, now_ms / 1_000, &body)).collect();
         let request = self
             .client
             .post(self.url.clone())
@@ -79,10 +94,15 @@ impl Sender {
             .header("webhook-id", &event.id)
             .header("webhook-timestamp", now_ms / 1_000)
             .header("webhook-signature", signatures.join(" "));
-        let mut response = request.body(body).send().await.map_err(|error| Failed::new(problem_of(&error), describe(error)))?;
+        let mut response = request
+            .body(body)
+            .send()
+            .await
+            .map_err(|error| Failed::new(problem_of(&error), describe(error)))?;
         let status = response.status();
         let retry_after = response.headers().get(RETRY_AFTER);
-        let retry_after_ms = retry_after.and_then(|value| retry_after_ms(value.to_str().ok()?, clock::unix_ms()));
+        let retry_after_ms =
+            retry_after.and_then(|value| retry_after_ms(value.to_str().ok()?, clock::unix_ms()));
         // The body is read only so that the connection can be used again.
         let mut read = 0;
         while read <= limits::DELIVERY_RESPONSE_BYTES_MAX
@@ -93,24 +113,35 @@ impl Sender {
         if status.is_success() {
             return Ok(());
         }
-        Err(Failed { problem: DeliveryProblem::Status(status.as_u16()), retry_after_ms, cause: String::new() })
+        Err(Failed {
+            problem: DeliveryProblem::Status(status.as_u16()),
+            retry_after_ms,
+            cause: String::new(),
+        })
     }
 }
 
 fn body(event: &v1::Event) -> String {
     // RFC 3339 ends with the year 9999.
-    let time = UNIX_EPOCH + Duration::from_millis(event.time_ms.unsigned_abs().min(253_402_300_799_999));
+    let time =
+        UNIX_EPOCH + Duration::from_millis(event.time_ms.unsigned_abs().min(253_402_300_799_999));
     let timestamp = humantime::format_rfc3339_millis(time).to_string();
-    json!({ "type": event.r#type, "timestamp": timestamp, "data": events::to_json(event) }).to_string()
+    json!({ "type": event.r#type, "timestamp": timestamp, "data": events::to_json(event) })
+        .to_string()
 }
 
 /// Reads `Retry-After`, which is a number of seconds or a date.
 fn retry_after_ms(value: &str, now_ms: u64) -> Option<u64> {
     let until_date = || {
-        let date_ms = httpdate::parse_http_date(value).ok()?.duration_since(UNIX_EPOCH).ok()?.as_millis();
+        let date_ms =
+            httpdate::parse_http_date(value).ok()?.duration_since(UNIX_EPOCH).ok()?.as_millis();
         Some(u64::try_from(date_ms).ok()?.saturating_sub(now_ms))
     };
-    let wait_ms = value.parse::<u64>().ok().map(|seconds| seconds.saturating_mul(1_000)).or_else(until_date)?;
+    let wait_ms = value
+        .parse::<u64>()
+        .ok()
+        .map(|seconds| seconds.saturating_mul(1_000))
+        .or_else(until_date)?;
     Some(wait_ms.min(limits::DELIVERY_RETRY_AFTER_MS_MAX))
 }
 

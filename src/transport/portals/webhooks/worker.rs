@@ -11,8 +11,8 @@ use super::sender::{Failed, Sender};
 use crate::clock;
 use crate::consensus::Consistency;
 use crate::domain::portal::{
-    DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointState, EndpointTarget, FeedPosition, PortalCommand,
-    PortalName,
+    DeliveryProblem, DeliveryProgress, DeliveryReport, Endpoint, EndpointState, EndpointTarget,
+    FeedPosition, PortalCommand, PortalName,
 };
 use crate::domain::{LedgerView as _, Outcome};
 use crate::limits::{self, CALL_DEADLINE_DEFAULT};
@@ -70,32 +70,49 @@ impl Deliveries {
     /// The read is linearizable, because a new leader may not have applied a removal yet.
     async fn active_endpoint(&self, portal: PortalName, version: u32) -> Option<Endpoint> {
         let look_up = move |view: &RocksView| view.endpoint(portal);
-        let (_, endpoint) = self.handler.read(Consistency::Linearizable, CALL_DEADLINE_DEFAULT, look_up).await.ok()?;
-        endpoint.filter(|endpoint| (endpoint.version, endpoint.state) == (version, EndpointState::Active))
+        let (_, endpoint) = self
+            .handler
+            .read(Consistency::Linearizable, CALL_DEADLINE_DEFAULT, look_up)
+            .await
+            .ok()?;
+        endpoint.filter(|endpoint| {
+            (endpoint.version, endpoint.state) == (version, EndpointState::Active)
+        })
     }
 
     async fn read<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Reader) -> Result<T, StorageError> + Send + 'static,
     ) -> Result<T, Failure> {
-        let reader = Reader { feed: Arc::clone(&self.feed), view: self.handler.node().ledger().view(), drill: None };
-        self.handler.look_up_in(Lane::Deliveries, Instant::now() + CALL_DEADLINE_DEFAULT, move || read(&reader)).await
+        let reader = Reader {
+            feed: Arc::clone(&self.feed),
+            view: self.handler.node().ledger().view(),
+            drill: None,
+        };
+        self.handler
+            .look_up_in(Lane::Deliveries, Instant::now() + CALL_DEADLINE_DEFAULT, move || {
+                read(&reader)
+            })
+            .await
     }
 }
 
 impl Worker {
     fn now(&self) -> u64 {
-        self.started.1.saturating_add(self.started.0.elapsed().as_millis().try_into().unwrap_or(u64::MAX))
+        self.started
+            .1
+            .saturating_add(self.started.0.elapsed().as_millis().try_into().unwrap_or(u64::MAX))
     }
 
     async fn run(&mut self) {
         let mut attempts = JoinSet::new();
         let mut is_behind = self.fill().await;
-        let [mut polls, mut records] = [limits::EVENT_POLL_INTERVAL, limits::DELIVERY_RECORD_INTERVAL].map(|period| {
-            let mut ticks = interval(period);
-            ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-            ticks
-        });
+        let [mut polls, mut records] =
+            [limits::EVENT_POLL_INTERVAL, limits::DELIVERY_RECORD_INTERVAL].map(|period| {
+                let mut ticks = interval(period);
+                ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+                ticks
+            });
         loop {
             let now = self.now();
             while let Some((position, event)) = self.outbox.start(now) {
@@ -130,7 +147,8 @@ impl Worker {
         let version = self.endpoint.version;
         let page = self.node.read(move |reader| {
             // An event that follows a change must not go out under the earlier URL or secret.
-            let is_current = reader.view.endpoint(portal)?.is_some_and(|endpoint| endpoint.version == version);
+            let is_current =
+                reader.view.endpoint(portal)?.is_some_and(|endpoint| endpoint.version == version);
             is_current.then(|| reader.page(from, room, |event| is_for(&target, event))).transpose()
         });
         // A node that sheds reads is asked again at the next poll.
@@ -172,8 +190,12 @@ impl Worker {
             Attempt::NotItsEvent => return self.outbox.forget(position),
             Attempt::NotRead => return self.outbox.postpone(position, now),
         };
-        self.node.metrics.update(portal, |stats| stats.count(result.as_ref().err().map(|failed| failed.problem)));
-        let Err(Failed { problem, retry_after_ms, cause }) = result else { return self.outbox.succeed(position) };
+        self.node.metrics.update(portal, |stats| {
+            stats.count(result.as_ref().err().map(|failed| failed.problem))
+        });
+        let Err(Failed { problem, retry_after_ms, cause }) = result else {
+            return self.outbox.succeed(position);
+        };
         if self.outbox.fail(position, problem, retry_after_ms, now) {
             tracing::warn!(
                 event = "portal_webhook_event_listed",
@@ -191,9 +213,14 @@ impl Worker {
     /// can wait, or else each record would lead to the next one.
     fn is_news(&self, progress: &DeliveryProgress) -> bool {
         let recorded = &self.endpoint.progress;
-        let has_delivered = progress.cursor != recorded.cursor && self.outbox.delivered != self.recorded_deliveries;
-        let is_far = progress.cursor.log_index.saturating_sub(recorded.cursor.log_index) >= limits::DELIVERY_CURSOR_ENTRIES_MAX;
-        has_delivered || is_far || progress.failures != recorded.failures || progress.problem != recorded.problem
+        let has_delivered =
+            progress.cursor != recorded.cursor && self.outbox.delivered != self.recorded_deliveries;
+        let is_far = progress.cursor.log_index.saturating_sub(recorded.cursor.log_index)
+            >= limits::DELIVERY_CURSOR_ENTRIES_MAX;
+        has_delivered
+            || is_far
+            || progress.failures != recorded.failures
+            || progress.problem != recorded.problem
     }
 
     /// Records the progress, if there is any. Returns whether this worker goes on.
@@ -203,18 +230,28 @@ impl Worker {
         let portal = *portal;
         let version = *version;
         let revision = *revision;
-        let lag_ms =
-            self.outbox.oldest().map_or(0, |event| clock::unix_ms().saturating_sub(event.message.time_ms.unsigned_abs()));
-        self.node.metrics.update(portal, |stats| (stats.lag_ms, stats.failures) = (lag_ms, self.outbox.failures()));
+        let lag_ms = self.outbox.oldest().map_or(0, |event| {
+            clock::unix_ms().saturating_sub(event.message.time_ms.unsigned_abs())
+        });
+        self.node.metrics.update(portal, |stats| {
+            (stats.lag_ms, stats.failures) = (lag_ms, self.outbox.failures())
+        });
         if !self.is_news(&progress) {
             return true;
         }
-        let failures = (progress.failures != self.endpoint.progress.failures).then(|| progress.failures.clone());
-        let report = DeliveryReport { cursor: progress.cursor, failures, problem: progress.problem };
+        let failures = (progress.failures != self.endpoint.progress.failures)
+            .then(|| progress.failures.clone());
+        let report =
+            DeliveryReport { cursor: progress.cursor, failures, problem: progress.problem };
         let command = PortalCommand::RecordDeliveries { portal, revision, report };
-        if !matches!(self.node.handler.execute(command.into(), CALL_DEADLINE_DEFAULT).await, Ok((_, Outcome::PortalUpdated))) {
+        if !matches!(
+            self.node.handler.execute(command.into(), CALL_DEADLINE_DEFAULT).await,
+            Ok((_, Outcome::PortalUpdated))
+        ) {
             // It may have taken effect all the same, or an earlier leader's may have.
-            let Some(endpoint) = self.node.active_endpoint(portal, version).await else { return false };
+            let Some(endpoint) = self.node.active_endpoint(portal, version).await else {
+                return false;
+            };
             self.endpoint = endpoint;
             return true;
         }
@@ -237,7 +274,9 @@ impl Worker {
             Some(problem) => {
                 tracing::warn!(event = "portal_webhook_failing", %portal, %problem, cause, "the endpoint takes no events, which wait");
             }
-            None => tracing::info!(event = "portal_webhook_recovered", %portal, "the endpoint's events no longer wait"),
+            None => {
+                tracing::info!(event = "portal_webhook_recovered", %portal, "the endpoint's events no longer wait")
+            }
         }
     }
 }

@@ -35,35 +35,71 @@ pub(super) fn is_required(field: &FieldDescriptor) -> bool {
 /// Returns whether every response has this field, which is a message.
 pub(super) fn is_always_set(field: &FieldDescriptor) -> bool {
     match (field.parent_message().name(), field.name()) {
-        ("CommandError" | "VerifySerialResponse" | "PresentState" | "Event", name) => name == "position",
-        ("RequestPayoutLinkResponse", "refund") => true,
-        (_, name) => {
-            ["receipt", "present", "mark", "order", "payment", "name", "position", "placed", "recorded", "due", "settlement"]
-                .contains(&name)
+        ("CommandError" | "VerifySerialResponse" | "PresentState" | "Event", name) => {
+            name == "position"
         }
+        ("RequestPayoutLinkResponse", "refund") => true,
+        (_, name) => [
+            "receipt",
+            "present",
+            "mark",
+            "order",
+            "payment",
+            "name",
+            "position",
+            "placed",
+            "recorded",
+            "due",
+            "settlement",
+        ]
+        .contains(&name),
     }
 }
 
 /// Returns the keywords to add to the schema of a field's type.
 pub(super) fn of(field: &FieldDescriptor) -> Value {
-    let id = |chars_min: usize, chars_max: usize| format!("^[A-Za-z0-9._-]{{{chars_min},{chars_max}}}$");
+    let id =
+        |chars_min: usize, chars_max: usize| format!("^[A-Za-z0-9._-]{{{chars_min},{chars_max}}}$");
     let is_optional = !is_required(field)
-        || ["VerifySerialRequest", "CheckStampRequest", "ListAccountStampsRequest"].contains(&field.parent_message().name());
-    let or_empty = |pattern: &str| if is_optional { format!("^({pattern})?$") } else { format!("^{pattern}$") };
+        || ["VerifySerialRequest", "CheckStampRequest", "ListAccountStampsRequest"]
+            .contains(&field.parent_message().name());
+    let or_empty = |pattern: &str| {
+        if is_optional { format!("^({pattern})?$") } else { format!("^{pattern}$") }
+    };
     match field.name() {
         "order_id" => json!({ "format": "uuid", "examples": [ORDER] }),
-        "account_id" => json!({ "pattern": id(1, limits::ACCOUNT_ID_CHARS_MAX), "examples": ["shop.buyer-1"] }),
-        "series_code" => json!({ "pattern": or_empty("[0-9A-HJKMNP-TV-Z]{3}"), "examples": ["CPN"] }),
-        "quantity" => json!({ "minimum": 1, "maximum": limits::ORDER_QUANTITY_MAX, "examples": [2] }),
-        "gateway" => json!({ "pattern": format!("^[a-z0-9-]{{1,{}}}$", limits::GATEWAY_CHARS_MAX), "examples": ["manual"] }),
-        "payment_id" => json!({ "pattern": id(1, limits::PAYMENT_ID_CHARS_MAX), "examples": ["p-1"] }),
+        "account_id" => {
+            json!({ "pattern": id(1, limits::ACCOUNT_ID_CHARS_MAX), "examples": ["shop.buyer-1"] })
+        }
+        "series_code" => {
+            json!({ "pattern": or_empty("[0-9A-HJKMNP-TV-Z]{3}"), "examples": ["CPN"] })
+        }
+        "quantity" => {
+            json!({ "minimum": 1, "maximum": limits::ORDER_QUANTITY_MAX, "examples": [2] })
+        }
+        "gateway" => {
+            json!({ "pattern": format!("^[a-z0-9-]{{1,{}}}$", limits::GATEWAY_CHARS_MAX), "examples": ["manual"] })
+        }
+        "payment_id" => {
+            json!({ "pattern": id(1, limits::PAYMENT_ID_CHARS_MAX), "examples": ["p-1"] })
+        }
         "exclusive_id" => json!({ "pattern": id(0, limits::PAYMENT_ID_CHARS_MAX) }),
-        "other_ids" => json!({ "items": { "type": "string", "pattern": id(1, limits::PAYMENT_ID_CHARS_MAX) } }),
-        "amount_idr" => json!({ "minimum": 1, "maximum": limits::PAYMENT_AMOUNT_IDR_MAX, "examples": [20_000] }),
+        "other_ids" => {
+            json!({ "items": { "type": "string", "pattern": id(1, limits::PAYMENT_ID_CHARS_MAX) } })
+        }
+        "amount_idr" => {
+            json!({ "minimum": 1, "maximum": limits::PAYMENT_AMOUNT_IDR_MAX, "examples": [20_000] })
+        }
         "fee_idr" => json!({ "minimum": 0, "maximum": limits::PAYMENT_AMOUNT_IDR_MAX }),
-        "document_sha256" | "sealed_sha256" => json!({ "pattern": or_empty("[0-9a-fA-F]{64}"), "examples": [DIGEST] }),
-        "document_ref" => json!({ "pattern": format!("^[A-Za-z0-9._:/-]{{0,{}}}$", limits::DOCUMENT_REF_CHARS_MAX) }),
-        "method" => json!({ "pattern": or_empty(&PaymentMethod::ALL.map(PaymentMethod::name).join("|")) }),
+        "document_sha256" | "sealed_sha256" => {
+            json!({ "pattern": or_empty("[0-9a-fA-F]{64}"), "examples": [DIGEST] })
+        }
+        "document_ref" => {
+            json!({ "pattern": format!("^[A-Za-z0-9._:/-]{{0,{}}}$", limits::DOCUMENT_REF_CHARS_MAX) })
+        }
+        "method" => {
+            json!({ "pattern": or_empty(&PaymentMethod::ALL.map(PaymentMethod::name).join("|")) })
+        }
         "email" => json!({ "format": "email", "examples": ["buyer@example.com"] }),
         "commands" => {
             json!({ "minItems": 1, "maxItems": limits::BATCH_COMMANDS_MAX, "examples": [[{ "cancel_order": { "order_id": ORDER } }]] })

@@ -26,28 +26,39 @@ use crate::transport::web;
 use prose::comment;
 use schemas::{Form, Schemas};
 
-const INTRODUCTION: &str = "Sells and issues serial-numbered electronic stamps. Every node accepts every request. Send an API \
-key as `Authorization: Bearer KEY`.
+const INTRODUCTION: &str = "Sells and issues serial-numbered electronic stamps. Every node \
+                            accepts every request. Send an API key as `Authorization: Bearer KEY`.
 
-Every write is idempotent by ids that the caller chooses. A repeat returns the first result, and its `present` tells the state \
-now.
+Every write is idempotent by ids that the caller chooses. A repeat returns the first result, and \
+                            its `present` tells the state now.
 
-After an error, decide by the problem's `effect`: `none` is a refusal, and `retry` and `unknown` mean that the same request \
-must be sent again. A response that is not a problem, and a broken connection, count as `unknown`. Every response has an \
-`X-Request-Id` to quote to the operator.
+After an error, decide by the problem's `effect`: `none` is a refusal, and `retry` and `unknown` \
+                            mean that the same request must be sent again. A response that is not \
+                            a problem, and a broken connection, count as `unknown`. Every \
+                            response has an `X-Request-Id` to quote to the operator.
 
-Amounts are whole rupiah, times are Unix milliseconds, and bytes are hexadecimal. Responses may gain fields and enum values.";
+Amounts are whole rupiah, times are Unix milliseconds, and bytes are hexadecimal. Responses may \
+                            gain fields and enum values.";
 
 /// Each error status, with its name among the components, and its meaning.
 const ERRORS: [(u16, &str, &str); 11] = [
     (400, "Invalid", "A field is invalid. `field` names it."),
     (401, "Unauthenticated", "The credentials are missing, unknown, expired or revoked."),
-    (403, "NotPermitted", "The caller's role does not allow this, or the request came in plaintext."),
+    (
+        403,
+        "NotPermitted",
+        "The caller's role does not allow this, or the request came in plaintext.",
+    ),
     (404, "NotFound", "The record or the route does not exist."),
     (409, "Refused", "The ledger refused the request. `reason` says why."),
     (413, "TooLarge", "The body is too large."),
     (415, "NotJson", "The body is compressed, or is not declared as JSON."),
-    (429, "Overloaded", "The request was shed or a quota is used up, and nothing was done. Send it again after `Retry-After`."),
+    (
+        429,
+        "Overloaded",
+        "The request was shed or a quota is used up, and nothing was done. Send it again after \
+         `Retry-After`.",
+    ),
     (500, "Failed", "The request may have taken effect. Send it again, to another node."),
     (503, "Unavailable", "Nothing was done. Send the request again, to another node."),
     (504, "OutcomeUnknown", "The request may have taken effect. Send it again."),
@@ -64,7 +75,11 @@ impl Reference {
     pub(super) fn of(router: &Router) -> Self {
         let [document, released] = [Form::Open, Form::Released].map(|form| document(router, form));
         let text = |document: &Value| Bytes::from(format!("{document:#}\n"));
-        Self { document: text(&document), released: text(&released), page: page::render(&document).into() }
+        Self {
+            document: text(&document),
+            released: text(&released),
+            page: page::render(&document).into(),
+        }
     }
 
     pub(super) fn at(&self, path: &str) -> Option<Response<Body>> {
@@ -93,16 +108,24 @@ fn document(router: &Router, form: Form) -> Value {
         }
         paths.entry(&operation.path).or_insert_with(|| json!({}))[method] = described;
     }
-    let webhooks = router.operations().next().and_then(|any| webhooks(any.rpc.parent_pool(), &mut schemas));
+    let webhooks =
+        router.operations().next().and_then(|any| webhooks(any.rpc.parent_pool(), &mut schemas));
     let mut schemas = schemas.into_components();
     schemas.insert("Problem".to_owned(), problem_schema());
     let (introduction, tags) = match form {
-        Form::Open => {
-            (INTRODUCTION.to_owned(), topics::TOPICS.map(|(name, text, _)| json!({ "name": name, "description": text })).into())
-        }
-        Form::Released => {
-            (format!("{INTRODUCTION}\n\nGenerate a new client from `{OPENAPI_PATH}`, whose enums are open."), Vec::new())
-        }
+        Form::Open => (
+            INTRODUCTION.to_owned(),
+            topics::TOPICS
+                .map(|(name, text, _)| json!({ "name": name, "description": text }))
+                .into(),
+        ),
+        Form::Released => (
+            format!(
+                "{INTRODUCTION}\n\nGenerate a new client from `{OPENAPI_PATH}`, whose enums are \
+                 open."
+            ),
+            Vec::new(),
+        ),
     };
     json!({
         "openapi": "3.1.0",
@@ -137,7 +160,8 @@ fn describe(operation: &Operation, schemas: &mut Schemas) -> Value {
     let input = operation.rpc.input();
     let (in_path, others): (Vec<_>, Vec<_>) =
         input.fields().partition(|field| operation.path_fields().any(|name| name == field.name()));
-    let mut parameters: Vec<_> = in_path.iter().map(|field| parameter(field, "path", schemas)).collect();
+    let mut parameters: Vec<_> =
+        in_path.iter().map(|field| parameter(field, "path", schemas)).collect();
     if !operation.has_body() {
         parameters.extend(others.iter().map(|field| parameter(field, "query", schemas)));
     }
@@ -159,10 +183,19 @@ fn describe(operation: &Operation, schemas: &mut Schemas) -> Value {
         _ => true,
     });
     let mut responses: Map<_, _> = errors
-        .map(|(status, name, _)| (status.to_string(), json!({ "$ref": format!("#/components/responses/{name}") })))
+        .map(|(status, name, _)| {
+            (status.to_string(), json!({ "$ref": format!("#/components/responses/{name}") }))
+        })
         .collect();
-    let success = if operation.route.output == Output::Image { "The image, as PNG or SVG." } else { "Success." };
-    responses.insert("200".to_owned(), json!({ "description": success, "headers": id_header(), "content": content }));
+    let success = if operation.route.output == Output::Image {
+        "The image, as PNG or SVG."
+    } else {
+        "Success."
+    };
+    responses.insert(
+        "200".to_owned(),
+        json!({ "description": success, "headers": id_header(), "content": content }),
+    );
     let mut described = json!({
         "operationId": operation.id,
         "description": description,
@@ -171,10 +204,13 @@ fn describe(operation: &Operation, schemas: &mut Schemas) -> Value {
     });
     if operation.has_body() && !others.is_empty() {
         let schema = schemas.request(&input, &others);
-        described["requestBody"] = json!({ "required": true, "content": { JSON: { "schema": schema } } });
+        described["requestBody"] =
+            json!({ "required": true, "content": { JSON: { "schema": schema } } });
     }
     match operation.allowed {
-        Allowed::Roles(roles) => described["x-roles"] = roles.iter().map(|role| role.name()).collect(),
+        Allowed::Roles(roles) => {
+            described["x-roles"] = roles.iter().map(|role| role.name()).collect()
+        }
         _ => described["security"] = json!([]),
     }
     described
@@ -225,8 +261,10 @@ fn parameter(field: &FieldDescriptor, place: &str, schemas: &mut Schemas) -> Val
 }
 
 pub(crate) fn error(status: u16, meaning: &str) -> Value {
-    let content = json!({ problem::CONTENT_TYPE: { "schema": { "$ref": "#/components/schemas/Problem" } } });
-    let mut described = json!({ "description": meaning, "headers": id_header(), "content": content });
+    let content =
+        json!({ problem::CONTENT_TYPE: { "schema": { "$ref": "#/components/schemas/Problem" } } });
+    let mut described =
+        json!({ "description": meaning, "headers": id_header(), "content": content });
     if [429, 503].contains(&status) {
         let header = json!({ "description": "`retry_after_ms`, rounded up to seconds.", "required": true, "schema": { "type": "integer" } });
         described["headers"]["Retry-After"] = header;

@@ -7,15 +7,24 @@ use crate::transport::errors::Reason;
 use crate::transport::rest::problem::http_status;
 use crate::transport::rest::to_json::enum_names;
 
-const PHRASES: [(&str, &str); 3] =
-    [("32 bytes", "64 hexadecimal digits"), ("The metadata `field`", "`field`"), ("ReceiptService", "RedeemReceipt")];
+const PHRASES: [(&str, &str); 3] = [
+    ("32 bytes", "64 hexadecimal digits"),
+    ("The metadata `field`", "`field`"),
+    ("ReceiptService", "RedeemReceipt"),
+];
 
 /// Returns the comment above a definition. A table of refusals becomes a list.
 pub(super) fn comment(file: &FileDescriptor, path: &[i32]) -> String {
-    let mut locations = file.file_descriptor_proto().source_code_info.iter().flat_map(|info| &info.location);
-    let text = locations.find(|location| location.path == path).map_or("", |location| location.leading_comments());
-    let blocks: Vec<_> = text.split("\n\n").map(|paragraph| paragraph_of(paragraph, file.parent_pool())).collect();
-    PHRASES.iter().fold(blocks.join("\n\n").trim().to_owned(), |text, (grpc, http)| text.replace(grpc, http))
+    let mut locations =
+        file.file_descriptor_proto().source_code_info.iter().flat_map(|info| &info.location);
+    let text = locations
+        .find(|location| location.path == path)
+        .map_or("", |location| location.leading_comments());
+    let blocks: Vec<_> =
+        text.split("\n\n").map(|paragraph| paragraph_of(paragraph, file.parent_pool())).collect();
+    PHRASES
+        .iter()
+        .fold(blocks.join("\n\n").trim().to_owned(), |text, (grpc, http)| text.replace(grpc, http))
 }
 
 fn paragraph_of(text: &str, pool: &DescriptorPool) -> String {
@@ -30,7 +39,12 @@ fn paragraph_of(text: &str, pool: &DescriptorPool) -> String {
     }
     let row = |words: &Vec<&str>| {
         let (head, cause) = words.split_at(2);
-        format!("\n- {}{}{}", sentence(head, pool), if cause.is_empty() { "" } else { ": " }, sentence(cause, pool))
+        format!(
+            "\n- {}{}{}",
+            sentence(head, pool),
+            if cause.is_empty() { "" } else { ": " },
+            sentence(cause, pool)
+        )
     };
     let rows: String = parts[1..].iter().map(row).collect();
     format!("{}\n{rows}", sentence(&parts[0], pool)).trim().to_owned()
@@ -44,14 +58,15 @@ fn status_at(words: &[&str]) -> Option<u16> {
 }
 
 fn sentence(words: &[&str], pool: &DescriptorPool) -> String {
-    let converted = (0..words.len()).map(|at| match (status_at(&words[at..]), split_punctuation(words[at])) {
-        (Some(status), _) => status.to_string(),
-        (None, (name, rest)) if Reason::from_name(name).is_some() => format!("`{name}`{rest}"),
-        (None, (name, rest)) if is_constant(name) && is_enum_value(name, pool) => {
-            format!("`{}`{rest}", name.to_ascii_lowercase())
-        }
-        _ => words[at].to_owned(),
-    });
+    let converted =
+        (0..words.len()).map(|at| match (status_at(&words[at..]), split_punctuation(words[at])) {
+            (Some(status), _) => status.to_string(),
+            (None, (name, rest)) if Reason::from_name(name).is_some() => format!("`{name}`{rest}"),
+            (None, (name, rest)) if is_constant(name) && is_enum_value(name, pool) => {
+                format!("`{}`{rest}", name.to_ascii_lowercase())
+            }
+            _ => words[at].to_owned(),
+        });
     converted.collect::<Vec<_>>().join(" ")
 }
 
@@ -64,5 +79,6 @@ fn is_constant(word: &str) -> bool {
 }
 
 fn is_enum_value(word: &str, pool: &DescriptorPool) -> bool {
-    pool.all_enums().any(|named| enum_names(&named).any(|(_, name)| name.eq_ignore_ascii_case(word)))
+    pool.all_enums()
+        .any(|named| enum_names(&named).any(|(_, name)| name.eq_ignore_ascii_case(word)))
 }

@@ -48,7 +48,11 @@ impl Schemas {
     }
 
     /// Returns the schema of a body with these fields of the message.
-    pub(super) fn request(&mut self, message: &MessageDescriptor, fields: &[FieldDescriptor]) -> Value {
+    pub(super) fn request(
+        &mut self,
+        message: &MessageDescriptor,
+        fields: &[FieldDescriptor],
+    ) -> Value {
         if fields.len() == message.fields().len() {
             self.reference(message, Direction::Request)
         } else {
@@ -72,28 +76,44 @@ impl Schemas {
         self.named(message.name(), schema)
     }
 
-    fn object(&mut self, message: &MessageDescriptor, fields: &[FieldDescriptor], direction: Direction) -> Value {
+    fn object(
+        &mut self,
+        message: &MessageDescriptor,
+        fields: &[FieldDescriptor],
+        direction: Direction,
+    ) -> Value {
         let is_required = |field: &&FieldDescriptor| match direction {
             Direction::Request => hints::is_required(field),
             Direction::Response => !field.supports_presence() || hints::is_always_set(field),
         };
-        let required: Vec<_> = fields.iter().filter(is_required).map(FieldDescriptor::name).collect();
+        let required: Vec<_> =
+            fields.iter().filter(is_required).map(FieldDescriptor::name).collect();
         let mut properties = Map::new();
         for field in fields {
             let mut schema = match direction {
                 Direction::Request => self.request_field(field),
                 Direction::Response => self.field(field, direction),
             };
-            if direction == Direction::Request && !hints::is_required(field) && schema["type"].is_string() {
+            if direction == Direction::Request
+                && !hints::is_required(field)
+                && schema["type"].is_string()
+            {
                 schema["type"] = json!([schema["type"], "null"]);
             }
-            properties.insert(field.name().to_owned(), described(schema, &comment(&field.parent_file(), field.path())));
+            properties.insert(
+                field.name().to_owned(),
+                described(schema, &comment(&field.parent_file(), field.path())),
+            );
         }
-        let mut schema = json!({ "type": "object", "required": required, "properties": properties });
+        let mut schema =
+            json!({ "type": "object", "required": required, "properties": properties });
         if direction == Direction::Request {
             schema["additionalProperties"] = false.into();
         }
-        if !fields.is_empty() && fields.iter().all(|field| field.containing_oneof().is_some_and(|oneof| !oneof.is_synthetic()))
+        if !fields.is_empty()
+            && fields
+                .iter()
+                .all(|field| field.containing_oneof().is_some_and(|oneof| !oneof.is_synthetic()))
         {
             schema["minProperties"] = 1.into();
             schema["maxProperties"] = 1.into();
@@ -115,8 +135,12 @@ impl Schemas {
             Kind::Bytes => json!({ "type": "string", "pattern": "^([0-9a-fA-F]{2})*$" }),
             Kind::Bool => json!({ "type": "boolean" }),
             Kind::Double | Kind::Float => json!({ "type": "number" }),
-            Kind::Uint32 | Kind::Fixed32 => json!({ "type": "integer", "format": "int64", "minimum": 0, "maximum": u32::MAX }),
-            Kind::Uint64 | Kind::Fixed64 => json!({ "type": "integer", "format": "int64", "minimum": 0 }),
+            Kind::Uint32 | Kind::Fixed32 => {
+                json!({ "type": "integer", "format": "int64", "minimum": 0, "maximum": u32::MAX })
+            }
+            Kind::Uint64 | Kind::Fixed64 => {
+                json!({ "type": "integer", "format": "int64", "minimum": 0 })
+            }
             _ => json!({ "type": "integer", "format": "int64" }),
         };
         if field.is_list() { json!({ "type": "array", "items": item }) } else { item }
@@ -130,10 +154,12 @@ fn reference_to(name: &str) -> Value {
 fn enumeration(named: &EnumDescriptor) -> Value {
     let values = || enum_names(named).filter(|(number, _)| *number != 0);
     let meaning = |(number, name)| {
-        let text = named.get_value(number).map(|value| comment(&named.parent_file(), value.path()))?;
+        let text =
+            named.get_value(number).map(|value| comment(&named.parent_file(), value.path()))?;
         (!text.is_empty()).then(|| format!("- `{name}`: {}", text.replace('\n', " ")))
     };
-    let schema = json!({ "type": "string", "enum": values().map(|(_, name)| name).collect::<Vec<_>>() });
+    let schema =
+        json!({ "type": "string", "enum": values().map(|(_, name)| name).collect::<Vec<_>>() });
     described(schema, &values().filter_map(meaning).collect::<Vec<_>>().join("\n"))
 }
 

@@ -45,20 +45,32 @@ pub(super) const TOPICS: [Topic; 7] = [
             ("ListAccountStamps", "List an account's used stamps"),
         ],
     ),
-    ("Events", "The feed of what happens to a portal's orders, in place of polling.", &[("ListEvents", "List events")]),
+    (
+        "Events",
+        "The feed of what happens to a portal's orders, in place of polling.",
+        &[("ListEvents", "List events")],
+    ),
     (
         "Batches",
         "Many writes in one request, and writes that are put back after a restore.",
-        &[("SubmitBatch", "Submit a batch of writes"), ("RedeemReceipt", "Redeem a recovery receipt")],
+        &[
+            ("SubmitBatch", "Submit a batch of writes"),
+            ("RedeemReceipt", "Redeem a recovery receipt"),
+        ],
     ),
     (
         "Sealers",
         "The calls of `stampede sealer`, which puts a label and a signature on a PDF.",
-        &[("CheckSealing", "Check that seals can be recorded"), ("RecordSeal", "Record a sealed file")],
+        &[
+            ("CheckSealing", "Check that seals can be recorded"),
+            ("RecordSeal", "Record a sealed file"),
+        ],
     ),
 ];
 
 /// Returns the tag and the summary of an operation.
 pub(super) fn of(id: &str) -> Option<(&'static str, &'static str)> {
-    TOPICS.iter().find_map(|(tag, _, operations)| operations.iter().find(|it| it.0 == id).map(|(_, summary)| (*tag, *summary)))
+    TOPICS.iter().find_map(|(tag, _, operations)| {
+        operations.iter().find(|it| it.0 == id).map(|(_, summary)| (*tag, *summary))
+    })
 }

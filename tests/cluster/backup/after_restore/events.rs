@@ -11,14 +11,31 @@ use crate::support::receiver::Receiver;
 fn feed(cluster: &Cluster, cursor: &str) -> Vec<Value> {
     let output = cluster.stampede(&["portal", "events", "--cursor", cursor]);
     assert!(output.status.success(), "{output:?}");
-    str::from_utf8(&output.stdout).unwrap().lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    str::from_utf8(&output.stdout)
+        .unwrap()
+        .lines()
+        .map(|line| serde_json::from_str(line).unwrap())
+        .collect()
 }
 
 #[test]
 fn lost_cursor_says_where_to_resume_and_a_rehearsal_sends_nothing() {
     let mut old = one_node();
     let receiver = Receiver::plain(|_| Some(503));
-    old.json(None, &["portal", "webhook", "set", "all", &receiver.url, "--accounts", "", "--allow-network", "127.0.0.1"]);
+    old.json(
+        None,
+        &[
+            "portal",
+            "webhook",
+            "set",
+            "all",
+            &receiver.url,
+            "--accounts",
+            "",
+            "--allow-network",
+            "127.0.0.1",
+        ],
+    );
     buy(&old, "1");
     let folder = backed_up(&old);
     let kept = feed(&old, "").remove(0);
@@ -36,24 +53,37 @@ fn lost_cursor_says_where_to_resume_and_a_rehearsal_sends_nothing() {
     let rehearsal = restored(&["--rehearsal"]);
     assert_eq!(rehearsal.json(None, &["portal", "webhook", "enable", "all"])["state"], "active");
     let new = restored(&FLOOR);
-    assert_eq!(feed(&new, text(&kept, "cursor")).iter().map(|it| &it["type"]).collect::<Vec<_>>(), ["ledger.restored"]);
+    assert_eq!(
+        feed(&new, text(&kept, "cursor")).iter().map(|it| &it["type"]).collect::<Vec<_>>(),
+        ["ledger.restored"]
+    );
     let orders = [(); 3].map(|()| buy(&new, "1"));
     let after_lost = ["portal", "events", "--cursor", text(&lost, "cursor")];
     assert_refused(&new.stampede(&after_lost), 12, &["was restored", "POSITION_GONE"]);
     let advice = stderr_of(&new, &after_lost);
     let resumed = feed(&new, &advice.split_once("with the cursor ").unwrap().1[..64]);
     assert_eq!(resumed[0]["type"], "ledger.restored");
-    assert_eq!(resumed[1..].iter().map(|event| text(event, "order_id")).collect::<Vec<_>>(), orders);
+    assert_eq!(
+        resumed[1..].iter().map(|event| text(event, "order_id")).collect::<Vec<_>>(),
+        orders
+    );
 
     let metric = |name: &str| new.metric(1, &format!("stampede_portal_webhook_{name}"));
     until("the endpoint is held", || metric("held{portal=\"all\"}") == Some(1));
     assert_eq!(metric("attempts_total{portal=\"all\",result=\"throttled\"}"), Some(0));
-    assert!(text(&new.json(None, &["portal", "webhook", "list"])[0], "problem").starts_with("held after a restore"));
+    assert!(
+        text(&new.json(None, &["portal", "webhook", "list"])[0], "problem")
+            .starts_with("held after a restore")
+    );
     receiver.answer(|_| Some(200));
     new.json(None, &["portal", "webhook", "enable", "all"]);
-    let expected = resumed.iter().chain([&kept]).map(|event| text(event, "id").to_owned()).collect();
-    until("the restored cluster has sent its history's events", || receiver.ids(200, 0) == expected);
-    let attempts =
-        |cluster: &Cluster| cluster.http(1, "/metrics").unwrap().1.contains("stampede_portal_webhook_attempts_total{");
+    let expected =
+        resumed.iter().chain([&kept]).map(|event| text(event, "id").to_owned()).collect();
+    until("the restored cluster has sent its history's events", || {
+        receiver.ids(200, 0) == expected
+    });
+    let attempts = |cluster: &Cluster| {
+        cluster.http(1, "/metrics").unwrap().1.contains("stampede_portal_webhook_attempts_total{")
+    };
     assert_eq!([attempts(&new), attempts(&rehearsal)], [true, false]);
 }

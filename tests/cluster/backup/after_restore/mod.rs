@@ -46,13 +46,18 @@ fn fields(value: &Value, keys: &[&str]) -> Value {
 }
 
 fn column(rows: &Value, key: &str) -> Value {
-    rows.as_array().unwrap_or_else(|| panic!("no rows in {rows}")).iter().map(|row| row[key].clone()).collect()
+    rows.as_array()
+        .unwrap_or_else(|| panic!("no rows in {rows}"))
+        .iter()
+        .map(|row| row[key].clone())
+        .collect()
 }
 
 /// Returns the exit code and the JSON of a command that may fail.
 fn attempt(cluster: &Cluster, args: &[&str]) -> (i32, Value) {
     let Output { status, stdout, stderr } = cluster.stampede(&[args, &["-o", "json"]].concat());
-    let printed = serde_json::from_slice(&stdout).unwrap_or_else(|_| panic!("{args:?}: {}", String::from_utf8_lossy(&stderr)));
+    let printed = serde_json::from_slice(&stdout)
+        .unwrap_or_else(|_| panic!("{args:?}: {}", String::from_utf8_lossy(&stderr)));
     (status.code().unwrap(), printed)
 }
 
@@ -66,7 +71,11 @@ fn save(cluster: &Cluster, name: &str, content: &str) -> String {
 }
 
 fn place(cluster: &Cluster, quantity: &str) -> String {
-    text(&cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", quantity]), "order_id").to_owned()
+    text(
+        &cluster.json(None, &["order", "place", "--series", "CPN", "--quantity", quantity]),
+        "order_id",
+    )
+    .to_owned()
 }
 
 fn pay(cluster: &Cluster, order: &str) -> Value {
@@ -86,8 +95,10 @@ fn stamp(cluster: &Cluster, order: &str, name: &str) -> Value {
 
 /// Returns `[status, document_matches, unconfirmed]` of a stamping's code and document.
 fn verified(cluster: &Cluster, stamping: &Value) -> Value {
-    let (_, answer) =
-        attempt(cluster, &["stamp", "verify", text(stamping, "code"), "--sha256", text(stamping, "document_sha256")]);
+    let (_, answer) = attempt(
+        cluster,
+        &["stamp", "verify", text(stamping, "code"), "--sha256", text(stamping, "document_sha256")],
+    );
     fields(&answer, &["status", "document_matches", "unconfirmed"])
 }
 
@@ -98,17 +109,29 @@ fn assert_on_its_document(cluster: &Cluster, stamping: &Value) {
 
 /// Redeems the receipts of these responses, and returns the outcomes.
 fn redeem(cluster: &Cluster, responses: &[&Value]) -> Value {
-    let lines: Vec<&str> = responses.iter().map(|response| text(response, "recovery_receipt")).collect();
-    column(&attempt(cluster, &["recover", "receipts", &save(cluster, "receipts.csv", &lines.join("\n"))]).1, "outcome")
+    let lines: Vec<&str> =
+        responses.iter().map(|response| text(response, "recovery_receipt")).collect();
+    column(
+        &attempt(
+            cluster,
+            &["recover", "receipts", &save(cluster, "receipts.csv", &lines.join("\n"))],
+        )
+        .1,
+        "outcome",
+    )
 }
 
 /// Posts a paid invoice of Rp20 000 to the webhook, and returns `[status, outcome]`.
 fn notify(cluster: &Cluster, invoice: &str, external_id: &str) -> Value {
-    let body = json!({ "id": invoice, "external_id": external_id, "status": "PAID", "amount": 20_000 }).to_string();
+    let body =
+        json!({ "id": invoice, "external_id": external_id, "status": "PAID", "amount": 20_000 })
+            .to_string();
     let notice = json!({ "gateway": "xendit", "headers": { "x-callback-token": XENDIT_TOKEN }, "body": body });
     let file = save(cluster, "notice.json", &notice.to_string());
-    let (_, rows) =
-        attempt(cluster, &["webhook", "replay", &file, "--webhook", &cluster.webhook_address(1), "--timeout", "2s"]);
+    let (_, rows) = attempt(
+        cluster,
+        &["webhook", "replay", &file, "--webhook", &cluster.webhook_address(1), "--timeout", "2s"],
+    );
     fields(&rows[0], &["status", "outcome"])
 }
 
@@ -119,7 +142,13 @@ fn status(cluster: &Cluster, keys: &[&str]) -> Value {
 /// Returns the steps that are known to be left.
 fn steps_left(cluster: &Cluster) -> Value {
     let steps = cluster.json(None, &["recover", "status"])["steps"].clone();
-    steps.as_array().unwrap().iter().filter(|step| step["state"] == "todo").map(|step| step["step"].clone()).collect()
+    steps
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|step| step["state"] == "todo")
+        .map(|step| step["step"].clone())
+        .collect()
 }
 
 fn assert_sound(cluster: &Cluster) {

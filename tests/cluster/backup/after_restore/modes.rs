@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::super::{assert_refused, one_node};
 use super::{
-    FLOOR, assert_on_its_document, assert_sound, backed_up, buy, notify, place, redeem, restored, save, stamp, status,
-    stderr_of, steps_left, text,
+    FLOOR, assert_on_its_document, assert_sound, backed_up, buy, notify, place, redeem, restored,
+    save, stamp, status, stderr_of, steps_left, text,
 };
 
 #[test]
@@ -18,7 +18,10 @@ fn held_cluster_takes_only_receipts_until_it_is_resumed() {
     let new = restored(old, &folder, &[FLOOR[0], FLOOR[1], "--hold"]);
 
     let document = "e".repeat(64);
-    for command in [&["order", "place", "--series", "CPN"][..], &["stamp", "apply", &paid, "--sha256", &document]] {
+    for command in [
+        &["order", "place", "--series", "CPN"][..],
+        &["stamp", "apply", &paid, "--sha256", &document],
+    ] {
         let output = new.stampede(&[command, &["--timeout", "3s"]].concat());
         assert!(matches!(output.status.code(), Some(6 | 8)), "{output:?}");
         assert!(String::from_utf8_lossy(&output.stderr).contains("recover resume"), "{output:?}");
@@ -26,15 +29,28 @@ fn held_cluster_takes_only_receipts_until_it_is_resumed() {
     assert_eq!(notify(&new, "inv-1", &open), json!([503, "unavailable"]));
     assert_eq!(new.json(None, &["order", "get", &open])["payments"], json!([]));
     assert!(stderr_of(&new, &["health"]).contains("traffic is held"));
-    assert_eq!((steps_left(&new), new.metric(1, "stampede_traffic_held")), (json!(["resume", "finish"]), Some(1)));
+    assert_eq!(
+        (steps_left(&new), new.metric(1, "stampede_traffic_held")),
+        (json!(["resume", "finish"]), Some(1))
+    );
     assert_refused(&new.stampede(&["recover", "finish", "--no-payouts"]), 5, &["recover resume"]);
     assert_eq!(redeem(&new, &[&deed]), json!(["restored"]));
 
-    assert_eq!([(); 2].map(|()| new.json(None, &["recover", "resume"])["replayed"].clone()), [false, true]);
+    assert_eq!(
+        [(); 2].map(|()| new.json(None, &["recover", "resume"])["replayed"].clone()),
+        [false, true]
+    );
     assert_eq!(notify(&new, "inv-1", &open), json!([200, "recorded"]));
-    assert_refused(&new.stampede(&["stamp", "apply", &paid, "--sha256", &document]), 1, &["ORDER_EXHAUSTED"]);
+    assert_refused(
+        &new.stampede(&["stamp", "apply", &paid, "--sha256", &document]),
+        1,
+        &["ORDER_EXHAUSTED"],
+    );
     assert_on_its_document(&new, &deed);
-    assert_eq!(status(&new, &["traffic_held", "open", "certain_loss_idr"]), json!([false, true, 0]));
+    assert_eq!(
+        status(&new, &["traffic_held", "open", "certain_loss_idr"]),
+        json!([false, true, 0])
+    );
     assert!(new.log(1).contains("traffic_resumed"));
     assert_sound(&new);
 }
@@ -67,7 +83,10 @@ fn rehearsal_never_sells_stamps_or_offers_a_refund() {
     assert_eq!(new.json(None, &["refund", "list"]), json!([]));
     assert_on_its_document(&new, &kept);
     assert!(stderr_of(&new, &["status"]).contains("rehearsal"));
-    assert_eq!((status(&new, &["rehearsal", "steps"]), new.metric(1, "stampede_rehearsal")), (json!([true, []]), Some(1)));
+    assert_eq!(
+        (status(&new, &["rehearsal", "steps"]), new.metric(1, "stampede_rehearsal")),
+        (json!([true, []]), Some(1))
+    );
     assert_sound(&new);
 }
 
@@ -75,9 +94,16 @@ fn rehearsal_never_sells_stamps_or_offers_a_refund() {
 fn cluster_that_was_never_restored_has_nothing_to_recover() {
     let cluster = one_node();
     let deed = stamp(&cluster, &buy(&cluster, "1"), "d");
-    assert_eq!(status(&cluster, &["restored", "open", "possible_loss_idr", "steps"]), json!([false, false, 0, []]));
+    assert_eq!(
+        status(&cluster, &["restored", "open", "possible_loss_idr", "steps"]),
+        json!([false, false, 0, []])
+    );
     assert_refused(&cluster.stampede(&["recover", "resume"]), 5, &["NOT_RESTORED"]);
-    assert_refused(&cluster.stampede(&["recover", "finish", "--no-payouts"]), 5, &["never restored"]);
+    assert_refused(
+        &cluster.stampede(&["recover", "finish", "--no-payouts"]),
+        5,
+        &["never restored"],
+    );
     assert_eq!(redeem(&cluster, &[&deed]), json!(["already_recorded"]));
     assert_sound(&cluster);
 }

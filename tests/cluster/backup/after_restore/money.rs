@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 
 use super::super::{assert_refused, one_node};
 use super::{
-    FLOOR, assert_sound, attempt, backed_up, buy, column, fields, notify, pay, place, redeem, restored, save, stamp, status,
-    stderr_of, steps_left,
+    FLOOR, assert_sound, attempt, backed_up, buy, column, fields, notify, pay, place, redeem,
+    restored, save, stamp, status, stderr_of, steps_left,
 };
 use crate::harness::{Cluster, until};
 
@@ -22,8 +22,13 @@ fn settle<'a>(payment: &'a str, reference: &'a str) -> [&'a str; 7] {
 
 /// Runs `recover finish` on a file with these rows, and returns its exit code and their outcomes.
 fn finish(cluster: &Cluster, rows: &[String], flags: &[&str]) -> (i32, Value) {
-    let file = save(cluster, "payouts.csv", &format!("payment,amount,reference,status\n{}", rows.join("\n")));
-    let (code, printed) = attempt(cluster, &[&["recover", "finish", "--payouts", &file], flags].concat());
+    let file = save(
+        cluster,
+        "payouts.csv",
+        &format!("payment,amount,reference,status\n{}", rows.join("\n")),
+    );
+    let (code, printed) =
+        attempt(cluster, &[&["recover", "finish", "--payouts", &file], flags].concat());
     assert_eq!(printed["finished"], code == 0 && !flags.contains(&"--dry-run"));
     (code, column(&printed["payouts"], "outcome"))
 }
@@ -38,32 +43,59 @@ fn refund_that_the_lost_history_paid_out_is_not_offered_again() {
     let new = restored(old, &folder, &FLOOR);
 
     assert_eq!(new.json(None, &["refund", "list"]), json!([]));
-    assert_eq!(column(&new.json(None, &["refund", "list", "--held"]), "payment"), json!([lost, unpaid]));
-    for command in [&["refund", "list"][..], &["payment", "list"], &["report"], &["status"], &["health"]] {
+    assert_eq!(
+        column(&new.json(None, &["refund", "list", "--held"]), "payment"),
+        json!([lost, unpaid])
+    );
+    for command in
+        [&["refund", "list"][..], &["payment", "list"], &["report"], &["status"], &["health"]]
+    {
         let said = stderr_of(&new, command);
-        assert!(said.contains("are held") && said.contains("recover status"), "{command:?}: {said}");
+        assert!(
+            said.contains("are held") && said.contains("recover status"),
+            "{command:?}: {said}"
+        );
     }
     assert_eq!(new.metric(1, "stampede_refunds_due_orders{reason=\"void\"}"), Some(2));
-    assert_eq!(status(&new, &["open", "refunds_held", "refunds_held_idr"]), json!([true, 2, 15_000]));
+    assert_eq!(
+        status(&new, &["open", "refunds_held", "refunds_held_idr"]),
+        json!([true, 2, 15_000])
+    );
     assert_refused(&new.stampede(&settle(&lost, "T-3")), 5, &["RECOVERY_OPEN"]);
     let file = save(&new, "second.csv", &format!("payment,amount,reference\n{lost},7500,T-3"));
-    assert_refused(&new.stampede(&["refund", "settle", "--file", &file]), 5, &["row 2", "recover finish --payouts"]);
+    assert_refused(
+        &new.stampede(&["refund", "settle", "--file", &file]),
+        5,
+        &["row 2", "recover finish --payouts"],
+    );
     assert_refused(&new.stampede(&["recover", "finish"]), 2, &["--no-payouts"]);
 
-    let mut rows =
-        [format!("{earlier},7500,T-1,success"), format!("{lost},7500,T-2,success"), format!("{unpaid},7500,T-4,pending")];
-    assert_eq!(finish(&new, &rows, &["--dry-run"]), (12, json!(["already_recorded", "would_record", "pending"])));
+    let mut rows = [
+        format!("{earlier},7500,T-1,success"),
+        format!("{lost},7500,T-2,success"),
+        format!("{unpaid},7500,T-4,pending"),
+    ];
+    assert_eq!(
+        finish(&new, &rows, &["--dry-run"]),
+        (12, json!(["already_recorded", "would_record", "pending"]))
+    );
     assert_eq!(status(&new, &["refunds_held"]), json!([2]));
     assert_eq!(finish(&new, &rows, &[]), (12, json!(["already_recorded", "settled", "pending"])));
     let others = [format!("{earlier},7500,T-9,success"), "manual/none,7500,T-5,success".to_owned()];
     for flags in [&["--dry-run"][..], &[]] {
         assert_eq!(finish(&new, &others, flags), (12, json!(["refused", "payment_unknown"])));
     }
-    assert_eq!((new.json(None, &["refund", "list"]), new.metric(1, "stampede_recovery_open")), (json!([]), Some(1)));
+    assert_eq!(
+        (new.json(None, &["refund", "list"]), new.metric(1, "stampede_recovery_open")),
+        (json!([]), Some(1))
+    );
 
     rows[2] = format!("{unpaid},7500,T-4,failed");
     for _ in 0..2 {
-        assert_eq!(finish(&new, &rows, &[]), (0, json!(["already_recorded", "already_recorded", "not_paid_out"])));
+        assert_eq!(
+            finish(&new, &rows, &[]),
+            (0, json!(["already_recorded", "already_recorded", "not_paid_out"]))
+        );
     }
     assert_eq!(column(&new.json(None, &["refund", "list"]), "payment"), json!([unpaid]));
     assert_refused(&new.stampede(&settle(&lost, "T-3")), 1, &["REFUND_REUSED"]);
@@ -81,10 +113,23 @@ fn payout_of_a_lost_void_voids_the_order_again_or_is_a_loss() {
     let new = restored(old, &folder, &FLOOR);
 
     stamp(&new, &used, "a");
-    let reverse = ["payment", "reverse", &format!("manual/{at_gateway}"), "--kind", "refund", "--reference", "r-1"];
+    let reverse = [
+        "payment",
+        "reverse",
+        &format!("manual/{at_gateway}"),
+        "--kind",
+        "refund",
+        "--reference",
+        "r-1",
+    ];
     new.json(None, &[&reverse[..], &["--amount-idr", "4000", "--yes"]].concat());
-    let gateway = save(&new, "gateway.csv", &format!("payment,amount,reference\nmanual/{at_gateway},4000,other"));
-    let rows = [format!("manual/{unused},7500,T-1,success"), format!("manual/{used},7500,T-2,success")];
+    let gateway = save(
+        &new,
+        "gateway.csv",
+        &format!("payment,amount,reference\nmanual/{at_gateway},4000,other"),
+    );
+    let rows =
+        [format!("manual/{unused},7500,T-1,success"), format!("manual/{used},7500,T-2,success")];
     let outcomes = json!(["voided_and_settled", "reversed", "already_recorded"]);
     assert_eq!(finish(&new, &rows, &["--gateway-payouts", &gateway]), (0, outcomes));
     assert_eq!(finish(&new, &rows, &[]), (0, json!(["already_recorded", "already_recorded"])));
@@ -105,17 +150,29 @@ fn notification_that_arrives_before_its_lost_order_ends_in_stamps() {
     let new = restored(old, &folder, &FLOOR);
 
     assert_eq!(pay(&new, &open)["outcome"], "applied");
-    for (invoice, id) in
-        [("inv-1", &plain), ("inv-2", &format!("{suffixed}-try-again")), ("inv-3", &by_receipt), ("inv-4", &abandoned)]
-    {
+    for (invoice, id) in [
+        ("inv-1", &plain),
+        ("inv-2", &format!("{suffixed}-try-again")),
+        ("inv-3", &by_receipt),
+        ("inv-4", &abandoned),
+    ] {
         assert_eq!(notify(&new, invoice, id), json!([200, "refund_due"]));
     }
     assert_eq!(status(&new, &["payments_waiting", "payments_waiting_idr"]), json!([4, 80_000]));
     assert_eq!(steps_left(&new), json!(["orders", "finish"]));
-    assert_refused(&new.stampede(&["recover", "finish", "--no-payouts"]), 5, &["4 payments", "--refund-waiting"]);
+    assert_refused(
+        &new.stampede(&["recover", "finish", "--no-payouts"]),
+        5,
+        &["4 payments", "--refund-waiting"],
+    );
     for order in [&plain, &suffixed] {
-        new.json(None, &["order", "place", "--order-id", order, "--series", "CPN", "--quantity", "2"]);
-        until("the waiting payment has issued the order", || new.json(None, &["order", "get", order])["state"] == "issued");
+        new.json(
+            None,
+            &["order", "place", "--order-id", order, "--series", "CPN", "--quantity", "2"],
+        );
+        until("the waiting payment has issued the order", || {
+            new.json(None, &["order", "get", order])["state"] == "issued"
+        });
     }
     assert_eq!(redeem(&new, &[&sale]), json!(["restored"]));
     assert_eq!(
@@ -124,7 +181,10 @@ fn notification_that_arrives_before_its_lost_order_ends_in_stamps() {
     );
     assert_eq!(notify(&new, "inv-1", &plain), json!([200, "replayed"]));
 
-    assert_eq!(status(&new, &["payments_waiting", "payments_reapplied", "sales_restored"]), json!([1, 2, 1]));
+    assert_eq!(
+        status(&new, &["payments_waiting", "payments_reapplied", "sales_restored"]),
+        json!([1, 2, 1])
+    );
     new.json(None, &["recover", "finish", "--no-payouts", "--refund-waiting"]);
     assert_eq!(column(&new.json(None, &["refund", "list"]), "order_id"), json!([abandoned]));
     assert_sound(&new);
@@ -147,9 +207,18 @@ fn bounce_that_the_lost_history_recorded_is_recorded_again() {
         (&netted, "T-4,success"),
     ]
     .map(|(payment, rest)| format!("{payment},7500,{rest}"));
-    let returns = save(&new, "returns.csv", &format!("payment,amount,reference,status\n{netted},7500,T-4,returned"));
-    let outcomes = |undone, paid| json!(["not_paid_out", undone, paid, undone, "not_paid_out", "not_paid_out"]);
-    assert_eq!(finish(&new, &rows, &["--payouts", &returns, "--dry-run"]), (0, outcomes("would_record", "would_record")));
+    let returns = save(
+        &new,
+        "returns.csv",
+        &format!("payment,amount,reference,status\n{netted},7500,T-4,returned"),
+    );
+    let outcomes = |undone, paid| {
+        json!(["not_paid_out", undone, paid, undone, "not_paid_out", "not_paid_out"])
+    };
+    assert_eq!(
+        finish(&new, &rows, &["--payouts", &returns, "--dry-run"]),
+        (0, outcomes("would_record", "would_record"))
+    );
     assert_eq!(finish(&new, &rows, &["--payouts", &returns]), (0, outcomes("bounced", "settled")));
     assert_eq!(column(&new.json(None, &["refund", "list"]), "payment"), json!([netted, bounced]));
     assert_sound(&new);

@@ -10,22 +10,48 @@ use crate::harness::Cluster;
 pub(super) fn assert_reports_agree(cluster: &Cluster) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
-        let mut client = ReportServiceClient::connect(format!("http://{}", cluster.admin_address(1))).await.unwrap();
-        let report = client.get_sales(GetSalesRequest::default()).await.unwrap().into_inner().report.unwrap();
+        let mut client =
+            ReportServiceClient::connect(format!("http://{}", cluster.admin_address(1)))
+                .await
+                .unwrap();
+        let report = client
+            .get_sales(GetSalesRequest::default())
+            .await
+            .unwrap()
+            .into_inner()
+            .report
+            .unwrap();
         let sales = report.all.unwrap();
         let totals = report.totals.unwrap();
         let sold = totals.orders_issued + totals.orders_voided;
-        assert_eq!((sales.orders, sales.stamps, sales.value_idr), (sold, totals.serials_issued, totals.issued_value_idr));
+        assert_eq!(
+            (sales.orders, sales.stamps, sales.value_idr),
+            (sold, totals.serials_issued, totals.issued_value_idr)
+        );
 
-        let orders = client.list_newest_orders(ListNewestRequest::default()).await.unwrap().into_inner().records;
+        let orders = client
+            .list_newest_orders(ListNewestRequest::default())
+            .await
+            .unwrap()
+            .into_inner()
+            .records;
         assert_eq!(
             orders.len() as u64,
             sold + totals.orders_awaiting_payment + totals.orders_cancelled + totals.orders_expired
         );
-        let payments = client.list_newest_payments(ListNewestRequest::default()).await.unwrap().into_inner().records;
-        assert_eq!(payments.into_iter().map(|it| it.payment.unwrap().amount_idr).sum::<i64>(), totals.received_idr);
+        let payments = client
+            .list_newest_payments(ListNewestRequest::default())
+            .await
+            .unwrap()
+            .into_inner()
+            .records;
+        assert_eq!(
+            payments.into_iter().map(|it| it.payment.unwrap().amount_idr).sum::<i64>(),
+            totals.received_idr
+        );
 
-        let restored_at_ms = client.get_nodes(GetNodesRequest {}).await.unwrap().into_inner().restored_at_ms;
+        let restored_at_ms =
+            client.get_nodes(GetNodesRequest {}).await.unwrap().into_inner().restored_at_ms;
         assert_eq!(restored_at_ms.is_some(), totals.restored_at_index > 0);
     });
 }

@@ -24,7 +24,9 @@ const DOCUMENT: u8 = 0xdd;
 #[track_caller]
 fn call<T>(address: String, send: impl AsyncFnOnce(Channel) -> Result<Response<T>, Status>) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
-    let connect = async { Channel::from_shared(format!("http://{address}")).unwrap().connect().await.unwrap() };
+    let connect = async {
+        Channel::from_shared(format!("http://{address}")).unwrap().connect().await.unwrap()
+    };
     runtime.block_on(async { send(connect.await).await }).unwrap().into_inner()
 }
 
@@ -35,20 +37,26 @@ fn stamp(cluster: &Cluster, reference: &str) -> v1::StampFromAccountResponse {
         document_ref: reference.to_owned(),
         ..Default::default()
     };
-    call(cluster.client_address(1), async |channel| IssuanceServiceClient::new(channel).stamp_from_account(request).await)
+    call(cluster.client_address(1), async |channel| {
+        IssuanceServiceClient::new(channel).stamp_from_account(request).await
+    })
 }
 
 /// Returns the recovery receipt.
 fn seal(cluster: &Cluster, code: &str, file: u8) -> String {
-    let request =
-        v1::RecordSealRequest { code: code.into(), document_sha256: vec![DOCUMENT; 32], sealed_sha256: vec![file; 32] };
+    let request = v1::RecordSealRequest {
+        code: code.into(),
+        document_sha256: vec![DOCUMENT; 32],
+        sealed_sha256: vec![file; 32],
+    };
     let send = async |channel| DocumentServiceClient::new(channel).record_seal(request).await;
     call(cluster.client_address(1), send).recovery_receipt
 }
 
 /// Returns whether the receipt put anything back.
 fn redeem(cluster: &Cluster, receipt: &str) -> bool {
-    let request = v1::RedeemReceiptRequest { recovery_receipt: receipt.to_owned(), ..Default::default() };
+    let request =
+        v1::RedeemReceiptRequest { recovery_receipt: receipt.to_owned(), ..Default::default() };
     let send = async |channel| ReceiptServiceClient::new(channel).redeem_receipt(request).await;
     !call(cluster.client_address(1), send).receipt.unwrap().replayed
 }
@@ -56,13 +64,17 @@ fn redeem(cluster: &Cluster, receipt: &str) -> bool {
 /// Returns the status, `seal_matches` and `seal_may_be_lost`.
 fn check(cluster: &Cluster, code: &str, file: u8) -> (SerialStatus, bool, bool) {
     let request = v1::CheckStampRequest { code: code.to_owned(), document_sha256: vec![file; 32] };
-    let found = call(cluster.client_address(1), async |channel| StampServiceClient::new(channel).check_stamp(request).await);
+    let found = call(cluster.client_address(1), async |channel| {
+        StampServiceClient::new(channel).check_stamp(request).await
+    });
     (found.status(), found.seal_matches, found.seal_may_be_lost)
 }
 
 /// The stampings and seals in the console's history of the order.
 fn timeline(cluster: &Cluster, order: &str) -> Vec<String> {
-    let send = async |channel| ConsoleServiceClient::new(channel).search(SearchRequest { query: order.to_owned() }).await;
+    let send = async |channel| {
+        ConsoleServiceClient::new(channel).search(SearchRequest { query: order.to_owned() }).await
+    };
     let events = call(cluster.admin_address(1), send).history.unwrap().events.into_iter();
     let lines = events.filter_map(|event| match event.event? {
         Event::Stamping(it) => Some(format!("{} is {}", it.number, it.document_ref)),
@@ -78,7 +90,10 @@ fn json_lines(lines: &str) -> impl Iterator<Item = Value> {
 
 /// Checks a cluster that has put everything back. `codes` are those of the two stamps.
 fn assert_repaired(new: &Cluster, order: &str, codes: [&str; 2]) {
-    assert_eq!([check(new, codes[0], 1), check(new, codes[1], 2)], [(SerialStatus::Stamped, true, false); 2]);
+    assert_eq!(
+        [check(new, codes[0], 1), check(new, codes[1], 2)],
+        [(SerialStatus::Stamped, true, false); 2]
+    );
     assert!(!check(new, codes[0], 2).1, "a file verifies only with its own stamp");
     assert_eq!(["seller", "buyer"].map(|reference| stamp(new, reference).code), codes);
     assert_eq!(status(new, &["certain_loss_idr", "unconfirmed_stamps"]), json!([0, 1]));
@@ -100,13 +115,20 @@ fn receipts_put_back_a_lost_seal_and_one_whose_stamping_is_lost_too() {
     let late = backed_up(&old);
 
     let first = (through.parse::<u64>().unwrap() + 1).to_string();
-    let events = String::from_utf8(old.stampede(&["events", "--from", &first, "--limit", "3"]).stdout).unwrap();
-    let events: Value =
-        json_lines(&events).map(|it| fields(&it, &["event", "number", "document_ref", "sealed_sha256"])).collect();
+    let events =
+        String::from_utf8(old.stampede(&["events", "--from", &first, "--limit", "3"]).stdout)
+            .unwrap();
+    let events: Value = json_lines(&events)
+        .map(|it| fields(&it, &["event", "number", "document_ref", "sealed_sha256"]))
+        .collect();
     let [one, two] = ["01", "02"].map(|byte| byte.repeat(32));
     assert_eq!(
         events,
-        json!([["document_stamped", 1, "buyer", null], ["seal_recorded", 0, null, one], ["seal_recorded", 1, null, two]])
+        json!([
+            ["document_stamped", 1, "buyer", null],
+            ["seal_recorded", 0, null, one],
+            ["seal_recorded", 1, null, two]
+        ])
     );
 
     // Only the callers have any record of the lost writes.
@@ -123,11 +145,15 @@ fn receipts_put_back_a_lost_seal_and_one_whose_stamping_is_lost_too() {
 
     // A restore that discards the same writes makes their receipts itself.
     let mut new = NewCluster::of(1);
-    let report = new.json(&[&["backup", "restore", late.arg(), "--through", &through], &FLOOR[..]].concat());
+    let report =
+        new.json(&[&["backup", "restore", late.arg(), "--through", &through], &FLOOR[..]].concat());
     let discarded = fs::read_to_string(text(&report, "discarded_file")).unwrap();
-    let commands = json_lines(&discarded).flat_map(|line| line["commands"].as_array().cloned().unwrap_or_default());
+    let commands = json_lines(&discarded)
+        .flat_map(|line| line["commands"].as_array().cloned().unwrap_or_default());
     assert_eq!(
-        commands.map(|it| fields(&it, &["command", "outcome", "document_ref", "sealed_sha256"])).collect::<Value>(),
+        commands
+            .map(|it| fields(&it, &["command", "outcome", "document_ref", "sealed_sha256"]))
+            .collect::<Value>(),
         json!([
             ["STAMP_FROM_ACCOUNT", "DOCUMENT_STAMPED", "buyer", null],
             ["RECORD_SEAL", "SEAL_RECORDED", null, one],

@@ -4,8 +4,8 @@ use serde_json::json;
 
 use super::super::{assert_refused, one_node};
 use super::{
-    FLOOR, assert_on_its_document, assert_sound, attempt, backed_up, buy, column, fields, pay, place, redeem, restored, save,
-    stamp, status, stderr_of, steps_left, text, verified,
+    FLOOR, assert_on_its_document, assert_sound, attempt, backed_up, buy, column, fields, pay,
+    place, redeem, restored, save, stamp, status, stderr_of, steps_left, text, verified,
 };
 
 #[test]
@@ -23,14 +23,20 @@ fn code_of_a_lost_stamping_goes_onto_no_other_document() {
         &["cannot be confirmed"],
     );
     assert_eq!(new.json(None, &["order", "get", &order])["unconfirmed"], true);
-    assert_eq!(status(&new, &["unconfirmed_idr", "gap_serials", "possible_loss_idr"]), json!([10_000, 999, 10_000_000]));
+    assert_eq!(
+        status(&new, &["unconfirmed_idr", "gap_serials", "possible_loss_idr"]),
+        json!([10_000, 999, 10_000_000])
+    );
     let next = new.json(None, &["stamp", "apply", "--account", "cli", "--sha256", &"e".repeat(64)]);
     assert_eq!(next["number"], 1000);
     assert_eq!(verified(&new, &deed)[0], "gap");
 
     assert_eq!(redeem(&new, &[&deed]), json!(["restored"]));
     [&deed, &next].into_iter().for_each(|stamping| assert_on_its_document(&new, stamping));
-    assert_eq!(status(&new, &["surplus_stamps", "certain_loss_idr", "unconfirmed_idr"]), json!([1, 10_000, 0]));
+    assert_eq!(
+        status(&new, &["surplus_stamps", "certain_loss_idr", "unconfirmed_idr"]),
+        json!([1, 10_000, 0])
+    );
     assert_eq!(new.metric(1, "stampede_restore_certain_loss_idr"), Some(10_000));
     let series = new.json(None, &["series", "list"]);
     assert_eq!(
@@ -54,7 +60,11 @@ fn stampings_come_back_in_any_order_and_whether_or_not_they_were_repeated() {
     assert_eq!(redeem(&new, &[&b, &repeated]), json!(["already_recorded", "already_recorded"]));
     [&a, &b, &c, &repeated].into_iter().for_each(|stamping| assert_on_its_document(&new, stamping));
     assert_eq!(stamp(&new, &order, "a")["code"], a["code"]);
-    assert_refused(&new.stampede(&["stamp", "apply", &order, "--sha256", &"f".repeat(64)]), 1, &["ORDER_EXHAUSTED"]);
+    assert_refused(
+        &new.stampede(&["stamp", "apply", &order, "--sha256", &"f".repeat(64)]),
+        1,
+        &["ORDER_EXHAUSTED"],
+    );
     assert_eq!(status(&new, &["certain_loss_idr", "unconfirmed_stamps"]), json!([0, 0]));
     assert_sound(&new);
 }
@@ -69,7 +79,11 @@ fn order_with_a_lost_stamping_cannot_be_voided() {
     let new = restored(old, &folder, &FLOOR);
 
     for flag in ["--dry-run", "--yes"] {
-        assert_refused(&new.stampede(&["order", "void", &used, flag]), 5, &["RECOVERY_OPEN", "recover finish"]);
+        assert_refused(
+            &new.stampede(&["order", "void", &used, flag]),
+            5,
+            &["RECOVERY_OPEN", "recover finish"],
+        );
     }
     redeem(&new, &[&deed]);
     new.json(None, &["recover", "finish", "--no-payouts"]);
@@ -92,24 +106,40 @@ fn receipts_put_lost_sales_back_into_a_sealed_series() {
     assert_eq!(verified(&new, &deed)[0], "gap");
 
     // The first lacks its account, which only the later receipt of the stamping has.
-    let [first, second, third] = [&sale, &other_sale, &deed].map(|response| text(response, "recovery_receipt"));
-    let saved = format!("\u{feff}Recovery Receipt;Account ID\r\n\"{first}\";\r\n\r\n{second}\r\nsr1.cut\r\n {third} ;cli\r\n");
+    let [first, second, third] =
+        [&sale, &other_sale, &deed].map(|response| text(response, "recovery_receipt"));
+    let saved = format!(
+        "\u{feff}Recovery Receipt;Account ID\r\n\"{first}\";\r\n\r\n{second}\r\nsr1.cut\r\n {third} ;cli\r\n"
+    );
     let (code, rows) = attempt(&new, &["recover", "receipts", &save(&new, "saved.csv", &saved)]);
     assert_eq!((code, column(&rows, "line")), (12, json!([2, 4, 5, 6])));
-    assert_eq!(column(&rows, "outcome"), json!(["already_recorded", "refused", "refused", "restored"]));
+    assert_eq!(
+        column(&rows, "outcome"),
+        json!(["already_recorded", "refused", "refused", "restored"])
+    );
     assert!(
-        text(&rows[1], "message").ends_with("(ORDER_UNKNOWN)") && text(&rows[2], "message").ends_with("(INVALID_FIELD)"),
+        text(&rows[1], "message").ends_with("(ORDER_UNKNOWN)")
+            && text(&rows[2], "message").ends_with("(INVALID_FIELD)"),
         "{rows}"
     );
     new.json(None, &["recover", "receipts", &save(&new, "saved.csv", &format!("{second},cli"))]);
-    assert_refused(&new.stampede(&["recover", "receipts", &save(&new, "empty.csv", "\r\n")]), 2, &["no receipt"]);
+    assert_refused(
+        &new.stampede(&["recover", "receipts", &save(&new, "empty.csv", "\r\n")]),
+        2,
+        &["no receipt"],
+    );
     assert_on_its_document(&new, &deed);
     assert_eq!(new.json(None, &["order", "get", &paid_order])["codes"], other_sale["codes"]);
     assert_eq!(fields(&pay(&new, &paid_order), &["outcome", "replayed"]), json!(["applied", true]));
 
     let series = new.json(None, &["series", "list"]);
-    assert_eq!(fields(&series[0], &["issued", "restored", "free", "sealed"]), json!([4, 3, 0, true]));
-    assert!(stderr_of(&new, &["series", "open", "CPN", "--capacity", "1000000"]).contains("sealed"));
+    assert_eq!(
+        fields(&series[0], &["issued", "restored", "free", "sealed"]),
+        json!([4, 3, 0, true])
+    );
+    assert!(
+        stderr_of(&new, &["series", "open", "CPN", "--capacity", "1000000"]).contains("sealed")
+    );
     assert_refused(
         &new.stampede(&["stamp", "apply", &kept, "--sha256", &"e".repeat(64)]),
         1,
@@ -117,7 +147,8 @@ fn receipts_put_lost_sales_back_into_a_sealed_series() {
     );
     assert_eq!(steps_left(&new), json!(["series", "finish"]));
     let table = String::from_utf8(new.stampede(&["recover", "status"]).stdout).unwrap();
-    let pasted = table.lines().find(|line| line.contains("series open")).unwrap().replace("NEW_CODE", "NEW");
+    let pasted =
+        table.lines().find(|line| line.contains("series open")).unwrap().replace("NEW_CODE", "NEW");
     new.json(None, &pasted.split_whitespace().skip(1).collect::<Vec<_>>());
     assert_eq!(steps_left(&new), json!(["finish"]));
     assert_eq!(stamp(&new, &kept, "e")["series"], "NEW");

@@ -3,7 +3,9 @@
 use std::fs;
 use std::path::Path;
 
-use super::{FREE, LEASES, Volume, copy, formed, kill_all, pay, place, placed, start_all, until_status_says};
+use super::{
+    FREE, LEASES, Volume, copy, formed, kill_all, pay, place, placed, start_all, until_status_says,
+};
 use crate::backup::restored::NewCluster;
 use crate::backup::{assert_refused, flip_a_bit};
 use crate::harness::{Cluster, until};
@@ -13,7 +15,9 @@ const ARCHIVE: [&str; 1] = ["backup.archive_interval=100ms"];
 fn until_archived(cluster: &Cluster, volume: &Volume) {
     let applied = cluster.statuses().iter().filter_map(|status| status["applied"].as_u64()).max();
     until("every write is archived", || {
-        let listed = cluster.stampede(&["backup", "list", volume.target().to_str().unwrap(), "-o", "json"]).stdout;
+        let listed = cluster
+            .stampede(&["backup", "list", volume.target().to_str().unwrap(), "-o", "json"])
+            .stdout;
         serde_json::from_slice::<serde_json::Value>(&listed)
             .is_ok_and(|listed| listed[0]["archived_through"].as_u64() >= applied)
     });
@@ -23,7 +27,10 @@ fn until_archived(cluster: &Cluster, volume: &Volume) {
 fn revert_all_disks(cluster: &mut Cluster, lost: impl FnOnce(&Cluster)) {
     let copy_of = |cluster: &Cluster, node| cluster.path(&format!("copy-of-{node}"));
     kill_all(cluster);
-    cluster.nodes().into_iter().for_each(|node| copy(&cluster.data_dir(node), &copy_of(cluster, node)));
+    cluster
+        .nodes()
+        .into_iter()
+        .for_each(|node| copy(&cluster.data_dir(node), &copy_of(cluster, node)));
     start_all(cluster, &[]);
     lost(cluster);
     kill_all(cluster);
@@ -35,8 +42,13 @@ fn revert_all_disks(cluster: &mut Cluster, lost: impl FnOnce(&Cluster)) {
 
 fn assert_halts(cluster: &Cluster, cause: &str) {
     let metric = format!("stampede_history_halted{{cause=\"{cause}\"}}");
-    until("every node has halted", || cluster.nodes().into_iter().all(|node| cluster.metric(node, &metric) == Some(1)));
-    assert_eq!(until_status_says(cluster, &["the cluster has halted", "stampede recover"]).status.code(), Some(10));
+    until("every node has halted", || {
+        cluster.nodes().into_iter().all(|node| cluster.metric(node, &metric) == Some(1))
+    });
+    assert_eq!(
+        until_status_says(cluster, &["the cluster has halted", "stampede recover"]).status.code(),
+        Some(10)
+    );
     assert!(!place(cluster, "CPN", 1).status.success());
 }
 
@@ -49,7 +61,8 @@ fn cluster_on_old_disks_halts_before_it_sells_and_stays_halted() {
         pay(cluster, &placed(cluster, "CPN", 2));
         until_archived(cluster, &volume);
     });
-    let objects = || ["backups", "audit"].map(|folder| volume.0.names(&format!("mounted/backups/{folder}")));
+    let objects =
+        || ["backups", "audit"].map(|folder| volume.0.names(&format!("mounted/backups/{folder}")));
     let before = objects();
 
     cluster.nodes().into_iter().for_each(|node| cluster.start(node));
@@ -109,7 +122,8 @@ fn restarts_and_changes_of_leader_during_renewals_halt_nothing() {
             cluster.signal(leader, "-STOP");
             until("another node leads", || {
                 let mut others = cluster.nodes().into_iter().filter(|node| *node != leader);
-                others.any(|node| cluster.metric(node, "stampede_raft_leader_node_id") == Some(node))
+                others
+                    .any(|node| cluster.metric(node, "stampede_raft_leader_node_id") == Some(node))
             });
             cluster.signal(leader, "-CONT");
         }
@@ -166,8 +180,10 @@ fn restore_halts_the_old_cluster_and_its_successor_renews_in_the_same_target() {
 #[test]
 fn lost_or_damaged_newest_record_proves_no_ceiling() {
     type Loss = fn(&Path);
-    let losses: [(Loss, &str); 2] =
-        [(|record| fs::remove_file(record).unwrap(), "lacks lease records"), (flip_a_bit, "leases/0000")];
+    let losses: [(Loss, &str); 2] = [
+        (|record| fs::remove_file(record).unwrap(), "lacks lease records"),
+        (flip_a_bit, "leases/0000"),
+    ];
     for (lose, reason) in losses {
         let volume = Volume::new();
         let mut old = formed(1, &volume, &[LEASES[0], LEASES[1], LEASES[3]]);
@@ -177,7 +193,13 @@ fn lost_or_damaged_newest_record_proves_no_ceiling() {
         until_archived(&old, &volume);
         kill_all(&mut old);
         lose(volume.records().last().unwrap());
-        let output = NewCluster::of(1).run(&["backup", "restore", volume.target().to_str().unwrap(), "-o", "json"]);
+        let output = NewCluster::of(1).run(&[
+            "backup",
+            "restore",
+            volume.target().to_str().unwrap(),
+            "-o",
+            "json",
+        ]);
         let said = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         assert!(said.contains(reason) && !said.contains("\"lease\""), "{said}");
     }

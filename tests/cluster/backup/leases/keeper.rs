@@ -2,7 +2,9 @@
 
 use std::fs;
 
-use super::{FREE, LEASES, Volume, copy, formed, kill_all, pay, place, placed, start_all, until_status_says};
+use super::{
+    FREE, LEASES, Volume, copy, formed, kill_all, pay, place, placed, start_all, until_status_says,
+};
 use crate::backup::{assert_refused, flip_a_bit};
 use crate::harness::{Cluster, until};
 
@@ -54,14 +56,21 @@ fn orders_stop_at_the_ceiling_while_the_target_is_away_and_then_resume() {
 
     let open = placed(&cluster, "CPN", 20);
     let refused = place(&cluster, "CPN", 1);
-    assert!(!refused.status.success() && String::from_utf8_lossy(&refused.stderr).contains("lease"), "{refused:?}");
+    assert!(
+        !refused.status.success() && String::from_utf8_lossy(&refused.stderr).contains("lease"),
+        "{refused:?}"
+    );
     pay(&cluster, &open);
     let metrics = [FREE, "stampede_lease_failing", "stampede_history_unchecked"];
-    until("the metrics say so", || metrics.map(|name| cluster.metric(1, name)) == [Some(0), Some(1), Some(1)]);
+    until("the metrics say so", || {
+        metrics.map(|name| cluster.metric(1, name)) == [Some(0), Some(1), Some(1)]
+    });
 
     volume.mount();
     pay(&cluster, &placed(&cluster, "CPN", 1));
-    until("the problems are over", || metrics[1..].iter().all(|name| cluster.metric(1, name) == Some(0)));
+    until("the problems are over", || {
+        metrics[1..].iter().all(|name| cluster.metric(1, name) == Some(0))
+    });
     assert!(ceiling(&volume, 0) > 20);
 }
 
@@ -76,10 +85,16 @@ fn lease_moves_with_the_target_and_ends_with_the_setting() {
     second.unmount();
     start_all(&mut cluster, &[&second.setting()]);
     pay(&cluster, &placed(&cluster, "CPN", 500));
-    assert!(first.newest()["is_bounded"] == true && ceiling(&first, 0) >= 500, "the old target serves meanwhile");
+    assert!(
+        first.newest()["is_bounded"] == true && ceiling(&first, 0) >= 500,
+        "the old target serves meanwhile"
+    );
     second.mount();
     second.until_bounded();
-    assert_eq!((&first.newest()["is_bounded"], &first.newest()["continued_in"]), (&false.into(), &second.newest()["target"]));
+    assert_eq!(
+        (&first.newest()["is_bounded"], &first.newest()["continued_in"]),
+        (&false.into(), &second.newest()["target"])
+    );
     assert!(ceiling(&second, 0) >= ceiling(&first, 0));
     kill_all(&mut cluster);
 
@@ -102,11 +117,16 @@ fn copy_of_the_target_gets_no_lease_until_the_original_is_abandoned() {
     let records = volume.records();
 
     start_all(&mut cluster, &[]);
-    until_status_says(&cluster, &["is not the folder that has the lease", &format!("abandon-leases '{name}'")]);
+    until_status_says(
+        &cluster,
+        &["is not the folder that has the lease", &format!("abandon-leases '{name}'")],
+    );
     assert_eq!(volume.records(), records);
     assert_refused(&cluster.stampede(&["backup", "abandon-leases", "/elsewhere"]), 2, &[&name]);
     assert_refused(&cluster.stampede(&["backup", "abandon-leases", &name]), 0, &["never restore"]);
-    until("a new lease begins", || volume.newest()["target"] != name.as_str() && volume.newest()["is_bounded"] == true);
+    until("a new lease begins", || {
+        volume.newest()["target"] != name.as_str() && volume.newest()["is_bounded"] == true
+    });
     pay(&cluster, &placed(&cluster, "CPN", 500));
 }
 
@@ -121,7 +141,9 @@ fn lost_records_are_written_again_and_an_unknown_damaged_one_stops_renewals() {
     for lose in losses {
         volume.until_bounded();
         let number = volume.newest()["number"].as_u64().unwrap();
-        until("the ledger has the record", || cluster.log(1).contains(&format!("\"record\":{number}")));
+        until("the ledger has the record", || {
+            cluster.log(1).contains(&format!("\"record\":{number}"))
+        });
         kill_all(&mut cluster);
         lose(&volume);
         start_all(&mut cluster, &[]);

@@ -15,8 +15,12 @@ use crate::harness::{Cluster, until};
 
 const FREE: &str = "stampede_lease_free_serials{series=\"CPN\"}";
 /// Leases of 20 stamps, unless more were sold in the last second.
-const LEASES: [&str; 4] =
-    ["backup.serial_leases=true", "backup.lease_stamps_min=20", "backup.lease_ahead=1s", "backup.archive_interval=100ms"];
+const LEASES: [&str; 4] = [
+    "backup.serial_leases=true",
+    "backup.lease_stamps_min=20",
+    "backup.lease_ahead=1s",
+    "backup.archive_interval=100ms",
+];
 
 /// A folder target on a volume that can be taken away.
 struct Volume(Folder);
@@ -51,16 +55,21 @@ impl Volume {
     }
 
     fn records(&self) -> Vec<PathBuf> {
-        let names = self.0.names("mounted/backups/leases").into_iter().filter(|name| name != "probe");
+        let names =
+            self.0.names("mounted/backups/leases").into_iter().filter(|name| name != "probe");
         names.map(|name| self.target().join("leases").join(name)).collect()
     }
 
     fn newest(&self) -> Value {
-        self.records().last().map_or(Value::Null, |path| serde_json::from_slice(&fs::read(path).unwrap()).unwrap_or_default())
+        self.records().last().map_or(Value::Null, |path| {
+            serde_json::from_slice(&fs::read(path).unwrap()).unwrap_or_default()
+        })
     }
 
     fn until_bounded(&self) {
-        until("the lease is bounded", || self.newest()["is_bounded"] == true && self.newest()["series"][0].is_object());
+        until("the lease is bounded", || {
+            self.newest()["is_bounded"] == true && self.newest()["series"][0].is_object()
+        });
     }
 }
 
@@ -74,7 +83,8 @@ fn kill_all(cluster: &mut Cluster) {
 }
 
 fn formed(nodes: usize, volume: &Volume, settings: &[&str]) -> Cluster {
-    let mut cluster = Cluster::with_settings(nodes, &[&[volume.setting().as_str()], settings].concat());
+    let mut cluster =
+        Cluster::with_settings(nodes, &[&[volume.setting().as_str()], settings].concat());
     start_all(&mut cluster, &[]);
     cluster.form();
     cluster
@@ -105,7 +115,8 @@ fn placed(cluster: &Cluster, series: &str, quantity: u64) -> String {
 }
 
 fn pay(cluster: &Cluster, order: &str) {
-    let paid = cluster.json(None, &["order", "pay", order, "--gateway", "manual", "--timeout", "1m"]);
+    let paid =
+        cluster.json(None, &["order", "pay", order, "--gateway", "manual", "--timeout", "1m"]);
     assert_eq!(paid["outcome"], "applied");
 }
 

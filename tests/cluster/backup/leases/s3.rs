@@ -17,7 +17,10 @@ type Variables = Vec<(&'static str, String)>;
 
 /// Starts a cluster of one node, without the machine's own AWS and proxy settings.
 fn start(target: &str, variables: &Variables) -> Cluster {
-    let mut cluster = Cluster::with_settings(1, &[&[format!("backup.target={target}").as_str()], &LEASES[..]].concat());
+    let mut cluster = Cluster::with_settings(
+        1,
+        &[&[format!("backup.target={target}").as_str()], &LEASES[..]].concat(),
+    );
     start_node(&mut cluster, variables);
     cluster.form();
     cluster
@@ -53,7 +56,10 @@ fn without_conditions(s3: &Server) -> Variables {
         thread::spawn(move || {
             let mut buffer = vec![0; 64 * 1024];
             while let Ok(read @ 1..) = from.read(&mut buffer) {
-                if let Some(at) = buffer[..read].windows(HEADER.len()).position(|text| text.eq_ignore_ascii_case(HEADER)) {
+                if let Some(at) = buffer[..read]
+                    .windows(HEADER.len())
+                    .position(|text| text.eq_ignore_ascii_case(HEADER))
+                {
                     buffer[at + 2] = b'x';
                 }
                 if to.write_all(&buffer[..read]).is_err() {
@@ -85,7 +91,9 @@ fn one_of_several_conditional_writes_at_once_succeeds() {
     let create = |key: usize, content: usize, barrier: &Barrier| {
         let mut stream = TcpStream::connect(("127.0.0.1", s3.port())).unwrap();
         stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-        let request = format!("PUT /backups/{key} HTTP/1.0\r\nIf-None-Match: *\r\nContent-Length: 1\r\n\r\n{content}");
+        let request = format!(
+            "PUT /backups/{key} HTTP/1.0\r\nIf-None-Match: *\r\nContent-Length: 1\r\n\r\n{content}"
+        );
         barrier.wait();
         stream.write_all(request.as_bytes()).unwrap();
         let mut response = String::new();
@@ -97,7 +105,9 @@ fn one_of_several_conditional_writes_at_once_succeeds() {
         let barrier = &Barrier::new(WRITERS);
         let create = &create;
         let codes: Vec<String> = thread::scope(|scope| {
-            let writers: Vec<_> = (0..WRITERS).map(|writer| scope.spawn(move || create(key, writer, barrier))).collect();
+            let writers: Vec<_> = (0..WRITERS)
+                .map(|writer| scope.spawn(move || create(key, writer, barrier)))
+                .collect();
             writers.into_iter().map(|writer| writer.join().unwrap()).collect()
         });
         // Under load, a writer that loses may get 500 in place of 412.
@@ -106,7 +116,10 @@ fn one_of_several_conditional_writes_at_once_succeeds() {
         let mut stored = String::new();
         write!(stream, "GET /backups/{key} HTTP/1.0\r\n\r\n").unwrap();
         stream.read_to_string(&mut stored).unwrap();
-        assert!(winners.len() == 1 && stored.ends_with(&format!("\r\n\r\n{}", winners[0])), "{codes:?} {stored}");
+        assert!(
+            winners.len() == 1 && stored.ends_with(&format!("\r\n\r\n{}", winners[0])),
+            "{codes:?} {stored}"
+        );
     }
 }
 
@@ -123,7 +136,10 @@ fn lease_in_s3_is_renewed_and_only_a_restore_that_can_write_takes_it() {
     stop_after_a_backup(&mut old);
     assert_eq!(restore(target, &read_only)["gaps"][0]["basis"], "sealed");
     let gap = restore(target, &variables)["gaps"][0].clone();
-    assert!(gap["basis"] == "lease" && (500..1_000_000).contains(&gap["end_number"].as_u64().unwrap()), "{gap}");
+    assert!(
+        gap["basis"] == "lease" && (500..1_000_000).contains(&gap["end_number"].as_u64().unwrap()),
+        "{gap}"
+    );
     start_node(&mut old, &variables);
     until_status_says(&old, &["the cluster has halted", "a restore has marked"]);
 }
@@ -134,7 +150,9 @@ fn store_without_conditional_writes_gets_no_lease_and_proves_no_ceiling() {
     let honest = s3.variables(SECRET).to_vec();
     let ignoring = without_conditions(&s3);
     let refusing = [honest.clone(), vec![("AWS_CONDITIONAL_PUT", "disabled".to_owned())]].concat();
-    for (target, variables) in [("s3://backups/ignoring", &ignoring), ("s3://backups/refusing", &refusing)] {
+    for (target, variables) in
+        [("s3://backups/ignoring", &ignoring), ("s3://backups/refusing", &refusing)]
+    {
         let cluster = start(target, variables);
         until_status_says(&cluster, &["has no conditional writes", "backup.serial_leases"]);
         pay(&cluster, &placed(&cluster, "CPN", 500));

@@ -4,7 +4,9 @@ use serde_json::json;
 
 use super::super::restored::{NewCluster, serial_status, sold};
 use super::super::{Folder, assert_refused, one_node};
-use super::{archiving, gap, restore, run_cut_off, started, stderr, successor, text, until_archived};
+use super::{
+    archiving, gap, restore, run_cut_off, started, stderr, successor, text, until_archived,
+};
 use crate::harness::{Cluster, until};
 use crate::security::secure;
 
@@ -24,7 +26,11 @@ fn running_member_refuses_the_restore_but_another_cluster_at_its_address_does_no
     let folder = Folder::new();
     let new = NewCluster::of(1);
     folder.json(&old, "create", &[]);
-    assert_refused(&new.run(&restore(&folder, &["--floor", "CPN=9"])), 5, &["still running", &old.peer_address(1)]);
+    assert_refused(
+        &new.run(&restore(&folder, &["--floor", "CPN=9"])),
+        5,
+        &["still running", &old.peer_address(1)],
+    );
     assert!(!new.data_dir().exists() && folder.names("leases").is_empty());
 
     old.kill(1);
@@ -54,10 +60,20 @@ fn archive_that_grows_refuses_the_restore() {
     let new = NewCluster::of(1);
     let mut command = new.command(&restore(&folder, &[]));
     command.env("STAMPEDE_OLD_MEMBERS_AT", silent.local_addr().unwrap().to_string());
-    let running = command.stdout(std::process::Stdio::piped()).stderr(std::process::Stdio::piped()).spawn().unwrap();
+    let running = command
+        .stdout(std::process::Stdio::piped())
+        .stderr(std::process::Stdio::piped())
+        .spawn()
+        .unwrap();
     let _first_probe = silent.accept().unwrap();
     let signal = |name: &str| {
-        assert!(std::process::Command::new("kill").args([name, &running.id().to_string()]).status().unwrap().success());
+        assert!(
+            std::process::Command::new("kill")
+                .args([name, &running.id().to_string()])
+                .status()
+                .unwrap()
+                .success()
+        );
     };
     signal("-STOP");
     sold(&old, "CPN");
@@ -71,7 +87,8 @@ fn archive_that_grows_refuses_the_restore() {
 fn repeated_runbook_does_not_sell_the_series_of_the_first_restore_again() {
     let folder = lost_cluster();
     let (first, its_target) = successor(&[]);
-    let first_id = text(&first.json(&restore(&folder, &["--floor", "CPN=50"])), "cluster_id").to_owned();
+    let first_id =
+        text(&first.json(&restore(&folder, &["--floor", "CPN=50"])), "cluster_id").to_owned();
     let mut first = started(first);
     let key = first.json(None, &["key", "create", "clerk", "desk"]);
     until("its first backup exists", || !its_target.names("backups").is_empty());
@@ -82,16 +99,32 @@ fn repeated_runbook_does_not_sell_the_series_of_the_first_restore_again() {
     first.kill(1);
 
     let second = NewCluster::of(1);
-    assert_refused(&second.run(&restore(&folder, &["--floor", "CPN=50"])), 5, &["too low", &first_id]);
-    assert_refused(&second.run(&restore(&folder, &["--floor", "CPN=51"])), 5, &["too low", "below 52"]);
-    assert_refused(&second.run(&restore(&folder, &["--unused-restore", &first_id])), 5, &["not an unused restore"]);
+    assert_refused(
+        &second.run(&restore(&folder, &["--floor", "CPN=50"])),
+        5,
+        &["too low", &first_id],
+    );
+    assert_refused(
+        &second.run(&restore(&folder, &["--floor", "CPN=51"])),
+        5,
+        &["too low", "below 52"],
+    );
+    assert_refused(
+        &second.run(&restore(&folder, &["--unused-restore", &first_id])),
+        5,
+        &["not an unused restore"],
+    );
     let restored = second.json(&restore(&folder, &["--floor", "CPN=52"]));
     assert_eq!([&gap(&restored, "CPB")["sealed"], &restored["needs_new_key"]], [true, false]);
     assert_eq!(restored["discarded_payments"], 2);
     let second = started(second);
     assert_eq!(orders.each_ref().map(|order| serial_status(&second, order)), ["gap", "gap"]);
     let _ = second.stampede(&["series", "open", "CPB", "--capacity", "10", "--floor", "0"]);
-    assert_refused(&second.stampede(&["order", "place", "--series", "CPB"]), 1, &["STOCK_EXHAUSTED"]);
+    assert_refused(
+        &second.stampede(&["order", "place", "--series", "CPB"]),
+        1,
+        &["STOCK_EXHAUSTED"],
+    );
 }
 
 fn assert_needs_new_key(cluster: &Cluster) {
@@ -105,11 +138,19 @@ fn earlier_restore_without_records_requires_a_new_key_unless_it_never_ran() {
     let first_id = text(&NewCluster::of(1).json(&restore(&folder, &[])), "cluster_id").to_owned();
     let unknown = ["--unused-restore", "0191b0a0-0000-7000-8000-000000000000"];
     assert_refused(&NewCluster::of(1).run(&restore(&folder, &unknown)), 7, &["no target knows"]);
-    let unused = NewCluster::of(1).json(&restore(&folder, &["--unused-restore", &first_id, "--floor", "CPN=2"]));
-    assert_eq!((&unused["needs_new_key"], &unused["earlier_restores"]), (&json!(false), &json!([])));
+    let unused = NewCluster::of(1)
+        .json(&restore(&folder, &["--unused-restore", &first_id, "--floor", "CPN=2"]));
+    assert_eq!(
+        (&unused["needs_new_key"], &unused["earlier_restores"]),
+        (&json!(false), &json!([]))
+    );
 
     let third = NewCluster::of(1);
-    assert_refused(&third.run(&restore(&folder, &[])), 0, &["newly generated serial key", &first_id]);
+    assert_refused(
+        &third.run(&restore(&folder, &[])),
+        0,
+        &["newly generated serial key", &first_id],
+    );
     let mut third = started(third);
     assert_needs_new_key(&third);
 
@@ -143,7 +184,9 @@ fn restore_of_every_node_is_explained() {
     both.cluster.start(1);
     both.cluster.start(2);
     let exited = std::cell::Cell::new(0);
-    until("a node exits", || [1, 2].into_iter().any(|node| (exited.set(node), !both.cluster.is_running(node)).1));
+    until("a node exits", || {
+        [1, 2].into_iter().any(|node| (exited.set(node), !both.cluster.is_running(node)).1)
+    });
     assert_eq!(both.cluster.wait(exited.get()).code(), Some(22));
     let log = both.cluster.log(exited.get());
     assert!(log.contains("one node only") && !log.contains("member add"), "{log}");
@@ -154,7 +197,13 @@ fn target_may_be_a_relative_path() {
     let folder = lost_cluster();
     let new = NewCluster::of(1);
     let target = std::path::Path::new(folder.arg());
-    let mut command = new.command(&["backup", "restore", target.file_name().unwrap().to_str().unwrap(), "--floor", "CPN=9"]);
+    let mut command = new.command(&[
+        "backup",
+        "restore",
+        target.file_name().unwrap().to_str().unwrap(),
+        "--floor",
+        "CPN=9",
+    ]);
     assert_refused(&command.current_dir(target.parent().unwrap()).output().unwrap(), 0, &[]);
 }
 
@@ -163,5 +212,9 @@ fn configuration_with_the_old_target_is_pointed_out() {
     let folder = lost_cluster();
     let new = NewCluster::of(1);
     let same = format!("backup.target={}", folder.arg());
-    assert_refused(&run_cut_off(&new, &restore(&folder, &["--set", &same])), 0, &["backup.target is still"]);
+    assert_refused(
+        &run_cut_off(&new, &restore(&folder, &["--set", &same])),
+        0,
+        &["backup.target is still"],
+    );
 }

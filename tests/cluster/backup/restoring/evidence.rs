@@ -21,7 +21,9 @@ fn snapshot(cluster: &mut Cluster) -> String {
 }
 
 fn copy_dir(from: &Path, to: &Path) {
-    assert!(std::process::Command::new("cp").arg("-a").args([from, to]).status().unwrap().success());
+    assert!(
+        std::process::Command::new("cp").arg("-a").args([from, to]).status().unwrap().success()
+    );
 }
 
 #[test]
@@ -44,7 +46,10 @@ fn segments_past_a_damaged_or_missing_one_are_read_and_no_floor_is_accepted() {
         let floored = new.run(&restore(&damaged, &["--through", &intact, "--floor", "CPN=900"]));
         assert_refused(&floored, 5, &["a floor cannot be checked", "gap or a damaged segment"]);
         let restored = new.json(&restore(&damaged, &["--through", &intact]));
-        assert_eq!((&gap(&restored, "NEW")["sealed"], &restored["discarded_payments"]), (&json!(true), &json!(1)));
+        assert_eq!(
+            (&gap(&restored, "NEW")["sealed"], &restored["discarded_payments"]),
+            (&json!(true), &json!(1))
+        );
     }
 }
 
@@ -57,7 +62,11 @@ fn newer_backup_is_evidence_against_a_floor_for_an_older_one() {
     sold(&old, "CPN");
     let newer = folder.json(&old, "create", &[]);
     old.kill(1);
-    assert_refused(&new.run(&restore(&folder, &[id_of(&older), "--floor", "CPN=1"])), 5, &["too low", "below 2"]);
+    assert_refused(
+        &new.run(&restore(&folder, &[id_of(&older), "--floor", "CPN=1"])),
+        5,
+        &["too low", "below 2"],
+    );
 
     let damaged = folder.copy();
     flip_a_bit(&damaged.manifest_path(id_of(&newer)));
@@ -66,7 +75,10 @@ fn newer_backup_is_evidence_against_a_floor_for_an_older_one() {
         5,
         &["cannot be checked", id_of(&newer)],
     );
-    assert_eq!(new.json(&restore(&folder, &[id_of(&older), "--floor", "CPN=2"]))["discarded_payments"], 1);
+    assert_eq!(
+        new.json(&restore(&folder, &[id_of(&older), "--floor", "CPN=2"]))["discarded_payments"],
+        1
+    );
 }
 
 #[test]
@@ -77,21 +89,32 @@ fn recover_keeps_the_archived_records_that_continue_the_survivor() {
     let last = until_archived(&old, &folder);
     old.kill(1);
 
-    assert_refused(&old.stampede(&["recover", "plan", "--from", &behind]), 0, &["no backup target was read"]);
+    assert_refused(
+        &old.stampede(&["recover", "plan", "--from", &behind]),
+        0,
+        &["no backup target was read"],
+    );
     let source = ["--from", &behind, "--target", folder.arg()];
     let plan = |more: &[&str]| old.stampede(&[&["recover", "plan"], &source[..], more].concat());
     assert_refused(&plan(&["--floor", "CPN=1"]), 5, &["too low", "below 2"]);
     let planned = old.json(None, &[&["recover", "plan"], &source[..]].concat());
     let new = NewCluster::of(1);
     let recovered = new.json(&[&["recover", "apply", "--confirm", "test"], &source[..]].concat());
-    assert_eq!((&recovered["kept_through"], &recovered["discarded_entries"]), (&json!(last), &json!(0)));
+    assert_eq!(
+        (&recovered["kept_through"], &recovered["discarded_entries"]),
+        (&json!(last), &json!(0))
+    );
     assert_eq!(recovered["kept_audit_head"], planned["kept_audit_head"]);
     assert_eq!(serial_status(&started(new), &later), "issued");
 
     let other = one_node();
     let foreign = Folder::new();
     foreign.json(&other, "create", &[]);
-    assert_refused(&old.stampede(&["recover", "plan", "--from", &behind, "--target", foreign.arg()]), 5, &["holds cluster"]);
+    assert_refused(
+        &old.stampede(&["recover", "plan", "--from", &behind, "--target", foreign.arg()]),
+        5,
+        &["holds cluster"],
+    );
 }
 
 #[test]
@@ -103,8 +126,16 @@ fn survivor_is_evidence_for_a_restore_from_a_backup() {
     sold(&old, "CPN");
     old.kill(1);
     let dir = old.data_dir(1).display().to_string();
-    assert_refused(&new.run(&restore(&folder, &["--from", &dir, "--floor", "CPN=1"])), 5, &["too low", "below 2"]);
-    assert_refused(&new.run(&restore(&folder, &["--from", &dir, "--floor", "CPN=2"])), 0, &["`stampede recover` would keep"]);
+    assert_refused(
+        &new.run(&restore(&folder, &["--from", &dir, "--floor", "CPN=1"])),
+        5,
+        &["too low", "below 2"],
+    );
+    assert_refused(
+        &new.run(&restore(&folder, &["--from", &dir, "--floor", "CPN=2"])),
+        0,
+        &["`stampede recover` would keep"],
+    );
 }
 
 #[test]
@@ -117,12 +148,16 @@ fn cluster_that_its_target_has_halted_is_recovered_above_the_archive() {
     old.wipe_disk(1);
     copy_dir(copy.as_ref(), &old.data_dir(1));
     old.start(1);
-    until("the cluster has halted", || String::from_utf8_lossy(&old.stampede(&["status"]).stderr).contains("stampede recover"));
+    until("the cluster has halted", || {
+        String::from_utf8_lossy(&old.stampede(&["status"]).stderr).contains("stampede recover")
+    });
     old.kill(1);
 
     let dir = old.data_dir(1).display().to_string();
     let new = NewCluster::of(1);
-    let apply = |more: &[&str]| new.run(&[&["recover", "apply", "--from", &dir, "--confirm", "test"], more].concat());
+    let apply = |more: &[&str]| {
+        new.run(&[&["recover", "apply", "--from", &dir, "--confirm", "test"], more].concat())
+    };
     assert_refused(&apply(&["--floor", "CPN=9"]), 5, &["was halted", "--target"]);
     assert_refused(&apply(&["--target", folder.arg(), "--floor", "CPN=1"]), 5, &["too low"]);
     assert_refused(&apply(&["--target", folder.arg(), "--floor", "CPN=9"]), 0, &[]);

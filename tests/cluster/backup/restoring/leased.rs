@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 use super::super::restored::{NewCluster, serial_status, sold};
 use super::super::{Folder, assert_refused};
 use super::{
-    LEASES, archiving, end_of, gap, number_of, restore, run_cut_off, sell_number, started, successor, text, until_archived,
+    LEASES, archiving, end_of, gap, number_of, restore, run_cut_off, sell_number, started,
+    successor, text, until_archived,
 };
 use crate::harness::until;
 
@@ -29,13 +30,19 @@ fn restore_continues_above_the_ceilings_and_open_orders_can_be_paid() {
     assert!(!new.data_dir().exists());
     let restored = new.json(&restore(&folder, &[]));
     for series in ["CPN", "NEW"] {
-        assert_eq!([&gap(&restored, series)["basis"], &gap(&restored, series)["sealed"]], [&json!("lease"), &json!(false)]);
+        assert_eq!(
+            [&gap(&restored, series)["basis"], &gap(&restored, series)["sealed"]],
+            [&json!("lease"), &json!(false)]
+        );
     }
     assert_eq!([&restored["knows_all_series"], &restored["needs_new_key"]], [true, false]);
     let new = started(new);
     assert_eq!(lost.each_ref().map(|order| serial_status(&new, order)), ["gap", "gap"]);
     new.json(None, &["order", "pay", text(&unpaid, "order_id"), "--gateway", "manual"]);
-    assert_eq!(number_of(&new, &new.json(None, &["order", "get", text(&unpaid, "order_id")])), end_of(&restored, "CPN"));
+    assert_eq!(
+        number_of(&new, &new.json(None, &["order", "get", text(&unpaid, "order_id")])),
+        end_of(&restored, "CPN")
+    );
     assert_eq!(sell_number(&new, "NEW"), end_of(&restored, "NEW"));
     new.json(None, &["series", "open", "NXT", "--capacity", "10"]);
     new.json(None, &["check", "invariants"]);
@@ -54,10 +61,17 @@ fn second_restore_continues_above_the_first_and_knows_its_series() {
     let sold_first = ["CPN", "CPB"].map(|series| sell_number(&first, series));
 
     let (second, _second_target) = successor(&LEASES);
-    assert_refused(&second.run(&restore(&folder, &[])), 5, &[first_id.as_str().unwrap(), "still running"]);
+    assert_refused(
+        &second.run(&restore(&folder, &[])),
+        5,
+        &[first_id.as_str().unwrap(), "still running"],
+    );
     first.kill(1);
     let restored = second.json(&restore(&folder, &[]));
-    assert_eq!((&restored["earlier_restores"], &restored["needs_new_key"]), (&json!([first_id]), &json!(false)));
+    assert_eq!(
+        (&restored["earlier_restores"], &restored["needs_new_key"]),
+        (&json!([first_id]), &json!(false))
+    );
     let second = started(second);
     for (series, earlier) in ["CPN", "CPB"].into_iter().zip(sold_first) {
         assert!(sell_number(&second, series) > earlier + 1, "{series}");
@@ -90,13 +104,23 @@ fn restore_that_is_killed_after_its_mark_is_repeated_without_a_flag() {
         let (new, _own) = successor(settings);
         let args = restore(&folder, if settings.is_empty() { &["--floor", "CPN=50"] } else { &[] });
         let records = folder.names("leases").len();
-        let killed = new.command(&args).env("STAMPEDE_CRASH_POINT", "data_dir.set_cluster.after_rename").output().unwrap();
+        let killed = new
+            .command(&args)
+            .env("STAMPEDE_CRASH_POINT", "data_dir.set_cluster.after_rename")
+            .output()
+            .unwrap();
         assert!(killed.status.code().is_none() && folder.names("leases").len() > records);
         assert_refused(&new.run(&restore(&folder, &["--floor", "CPN=1"])), 5, &["too low"]);
 
         let restored = new.json(&args);
-        assert_eq!(gap(&restored, "CPN")["basis"], if settings.is_empty() { "floor" } else { "lease" });
-        assert_eq!((&restored["earlier_restores"], &restored["needs_new_key"]), (&json!([]), &json!(false)));
+        assert_eq!(
+            gap(&restored, "CPN")["basis"],
+            if settings.is_empty() { "floor" } else { "lease" }
+        );
+        assert_eq!(
+            (&restored["earlier_restores"], &restored["needs_new_key"]),
+            (&json!([]), &json!(false))
+        );
         assert_eq!(sell_number(&started(new), "CPN"), end_of(&restored, "CPN"));
     }
 }
@@ -147,7 +171,8 @@ fn rehearsal_runs_beside_the_cluster_marks_nothing_and_never_sells() {
     copy.kill(1);
     let before = rehearsed["kept_through"].to_string();
     for flags in [&[][..], &["--through", &before]] {
-        let again = run_cut_off(&NewCluster::of(1), &restore(&of_copy, &[flags, &["-o", "json"]].concat()));
+        let again =
+            run_cut_off(&NewCluster::of(1), &restore(&of_copy, &[flags, &["-o", "json"]].concat()));
         assert_refused(&again, 0, &["can never sell"]);
     }
     sold(&old, "CPN");

@@ -15,7 +15,8 @@ use super::Folder;
 use super::restored::{NewCluster, code_of, sold};
 use crate::harness::{Cluster, free_port, until};
 
-const LEASES: [&str; 3] = ["backup.serial_leases=true", "backup.lease_stamps_min=100", "backup.lease_ahead=1s"];
+const LEASES: [&str; 3] =
+    ["backup.serial_leases=true", "backup.lease_stamps_min=100", "backup.lease_ahead=1s"];
 
 /// Configures one node that archives to `folder`.
 fn configured(folder: &Folder, more: &[&str]) -> Cluster {
@@ -75,7 +76,8 @@ fn text<'a>(value: &'a Value, key: &str) -> &'a str {
 
 fn gap<'a>(restored: &'a Value, series: &str) -> &'a Value {
     let mut gaps = restored["gaps"].as_array().unwrap().iter();
-    gaps.find(|gap| gap["series"] == series).unwrap_or_else(|| panic!("no gap of {series} in {restored}"))
+    gaps.find(|gap| gap["series"] == series)
+        .unwrap_or_else(|| panic!("no gap of {series} in {restored}"))
 }
 
 fn end_of(restored: &Value, series: &str) -> u64 {
@@ -88,7 +90,10 @@ fn restore<'a>(folder: &'a Folder, flags: &[&'a str]) -> Vec<&'a str> {
 
 /// Runs a restore that cannot reach the old members.
 fn run_cut_off(new: &NewCluster, args: &[&str]) -> Output {
-    new.command(args).env("STAMPEDE_OLD_MEMBERS_AT", format!("127.0.0.1:{}", free_port())).output().unwrap()
+    new.command(args)
+        .env("STAMPEDE_OLD_MEMBERS_AT", format!("127.0.0.1:{}", free_port()))
+        .output()
+        .unwrap()
 }
 
 fn stderr(output: &Output) -> String {

@@ -25,7 +25,10 @@ fn restore_starts_from_the_newest_verified_backup_before_its_point_and_gives_the
         let (started_from, head, new) = start_of(&folder, flags);
         assert_eq!((&started_from, &head), (base, &second["audit_head"]), "{flags:?}");
         let new = started(new);
-        assert_eq!([&first_order, &second_order].map(|order| serial_status(&new, order)), ["issued"; 2]);
+        assert_eq!(
+            [&first_order, &second_order].map(|order| serial_status(&new, order)),
+            ["issued"; 2]
+        );
         new.json(None, &["check", "invariants"]);
     };
     assert_whole(&[], &json!(null));
@@ -34,9 +37,17 @@ fn restore_starts_from_the_newest_verified_backup_before_its_point_and_gives_the
 
     let damaged = folder.copy();
     let later = damaged.manifest(id_of(&second)).files;
-    let own = damaged.manifest(id_of(&first)).files.into_iter().find(|file| later.iter().all(|it| it.blake3 != file.blake3));
+    let own = damaged
+        .manifest(id_of(&first))
+        .files
+        .into_iter()
+        .find(|file| later.iter().all(|it| it.blake3 != file.blake3));
     flip_a_bit(&damaged.path(&format!("files/{}", own.unwrap().blake3)));
-    assert_refused(&NewCluster::of(1).run(&restore(&damaged, &[])), 0, &["the whole history is replayed"]);
+    assert_refused(
+        &NewCluster::of(1).run(&restore(&damaged, &[])),
+        0,
+        &["the whole history is replayed"],
+    );
 
     folder.json(&old, "verify", &[id_of(&second)]);
     assert_whole(&[], &second["id"]);

@@ -6,7 +6,9 @@ use sha2::{Digest as _, Sha256};
 
 use super::gate::{Gate, Held};
 use super::http::{self, Reply};
-use super::{Sealer, cluster_with_stamps, document, path, request_line, seals, sha256, signal, unused};
+use super::{
+    Sealer, cluster_with_stamps, document, path, request_line, seals, sha256, signal, unused,
+};
 use crate::harness::{free_port, until};
 
 /// The first field of RecordSeal: a code of 22 characters in the series CPN.
@@ -17,11 +19,20 @@ fn repeat_after_a_kill_at_each_step_gets_the_same_stamp_and_bytes() {
     let (cluster, _) = cluster_with_stamps(9);
     // The kernel accepts its connections, and nothing ever answers.
     let hung = TcpListener::bind("127.0.0.1:0").unwrap();
-    let servers = format!("127.0.0.1:{},{},{}", free_port(), hung.local_addr().unwrap(), cluster.client_address(1));
+    let servers = format!(
+        "127.0.0.1:{},{},{}",
+        free_port(),
+        hung.local_addr().unwrap(),
+        cluster.client_address(1)
+    );
     let other = Sealer::spawn(&cluster, cluster.client(), &["--server", &servers]);
     // The call that is held, and the seals of each stamp on the document at that point.
-    let steps: [(bool, Held, &[usize]); 4] =
-        [(false, Held::Call, &[]), (false, Held::Response, &[0]), (true, Held::Call, &[0]), (true, Held::Response, &[1])];
+    let steps: [(bool, Held, &[usize]); 4] = [
+        (false, Held::Call, &[]),
+        (false, Held::Response, &[0]),
+        (true, Held::Call, &[0]),
+        (true, Held::Response, &[1]),
+    ];
     for (step, (is_seal, held, before)) in (1..).zip(steps) {
         let gate = Gate::start(cluster.client_address(1));
         let original = document(&format!("step {step}"));
@@ -30,16 +41,24 @@ fn repeat_after_a_kill_at_each_step_gets_the_same_stamp_and_bytes() {
         gate.hold(if is_seal { RECORD_SEAL } else { &digest[..] }, held);
         let mut client = http::begin(&killed.address, &request_line(""), &[], &original).unwrap();
         gate.until_called();
-        until("the node has what was passed on", || seals(&cluster, &original).iter().map(Vec::len).eq(before.iter().copied()));
+        until("the node has what was passed on", || {
+            seals(&cluster, &original).iter().map(Vec::len).eq(before.iter().copied())
+        });
         drop(killed);
-        assert!(Reply::read(&mut client).is_err(), "step {step}: a response came before the seal was confirmed");
+        assert!(
+            Reply::read(&mut client).is_err(),
+            "step {step}: a response came before the seal was confirmed"
+        );
 
         let repeated = other.post("", &original).ok();
         assert_eq!(repeated.header("stampede-replayed"), (!before.is_empty()).to_string());
         // What the killed sealer sent may still arrive.
         gate.release();
         let restarted = Sealer::start(&cluster, &[]).post("", &original).ok();
-        assert!(restarted.body == repeated.body && repeated.body.starts_with(&original), "step {step}");
+        assert!(
+            restarted.body == repeated.body && repeated.body.starts_with(&original),
+            "step {step}"
+        );
         assert_eq!(seals(&cluster, &original), [[sha256(&repeated.body)]]);
         assert_eq!(unused(&cluster), 9 - step);
     }
@@ -51,7 +70,8 @@ fn used_stamp_is_sealed_despite_a_lost_client_or_is_reported_as_unknown() {
     let gate = Gate::start(cluster.client_address(1));
     let key_file = path(&cluster, "sealer.key");
     let key = cluster.json(None, &["key", "create", "sealer", "one", "--file", &key_file]);
-    let mut sealer = Sealer::start(&cluster, &["--server", &gate.address, "--api-key-file", &key_file]);
+    let mut sealer =
+        Sealer::start(&cluster, &["--server", &gate.address, "--api-key-file", &key_file]);
     let begin_held = |sealer: &Sealer, original: &[u8]| {
         gate.hold(&Sha256::digest(original), Held::Call);
         let client = http::begin(&sealer.address, &request_line(""), &[], original).unwrap();
@@ -65,7 +85,11 @@ fn used_stamp_is_sealed_despite_a_lost_client_or_is_reported_as_unknown() {
     let mut client = begin_held(&sealer, &first);
     cluster.json(None, &["key", "revoke", key["id"].as_str().unwrap()]);
     gate.release();
-    Reply::read(&mut client).unwrap().assert_problem(504, "OUTCOME_UNKNOWN", "send the same request again");
+    Reply::read(&mut client).unwrap().assert_problem(
+        504,
+        "OUTCOME_UNKNOWN",
+        "send the same request again",
+    );
     sealer.until_not_ready("revoked");
     sealer.post("", &second).assert_problem(503, "SEALER_UNAVAILABLE", "no stamp was used");
     sealer.post("preview", &second).ok();
@@ -87,7 +111,11 @@ fn used_stamp_is_sealed_despite_a_lost_client_or_is_reported_as_unknown() {
     let sealer = Sealer::start(&cluster, &[]);
     cluster.kill(1);
     sealer.until_not_ready("no node in --server");
-    sealer.post("", &document("third")).assert_problem(503, "SEALER_UNAVAILABLE", "no stamp was used");
+    sealer.post("", &document("third")).assert_problem(
+        503,
+        "SEALER_UNAVAILABLE",
+        "no stamp was used",
+    );
     assert_eq!([sealer.probe("/livez").status, sealer.probe("/startupz").status], [200, 200]);
     assert_eq!(sealer.metric("ready"), 0);
 }

@@ -32,7 +32,11 @@ pub(super) struct Gate {
 
 impl Gate {
     pub(super) fn start(node: String) -> Self {
-        let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(1).enable_all().build().unwrap();
+        let runtime = tokio::runtime::Builder::new_multi_thread()
+            .worker_threads(1)
+            .enable_all()
+            .build()
+            .unwrap();
         let listener = runtime.block_on(TcpListener::bind("127.0.0.1:0")).unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let state = watch::Sender::new(State::default());
@@ -45,8 +49,20 @@ impl Gate {
                         it.into_split()
                     });
                 let has_call = Arc::new(OnceLock::new());
-                tokio::spawn(forward(from_sealer, to_node, Held::Call, shared.clone(), has_call.clone()));
-                tokio::spawn(forward(from_node, to_sealer, Held::Response, shared.clone(), has_call));
+                tokio::spawn(forward(
+                    from_sealer,
+                    to_node,
+                    Held::Call,
+                    shared.clone(),
+                    has_call.clone(),
+                ));
+                tokio::spawn(forward(
+                    from_node,
+                    to_sealer,
+                    Held::Response,
+                    shared.clone(),
+                    has_call,
+                ));
             }
         });
         Self { address, state, _runtime: runtime }
@@ -77,7 +93,10 @@ async fn forward(
     while let Ok(read @ 1..) = from.read(&mut buffer).await {
         let bytes = &buffer[..read];
         state.send_if_modified(|state| {
-            let found = state.rule.as_ref().filter(|(wanted, _)| bytes.windows(wanted.len()).any(|window| window == wanted));
+            let found = state
+                .rule
+                .as_ref()
+                .filter(|(wanted, _)| bytes.windows(wanted.len()).any(|window| window == wanted));
             let Some((_, held)) = found.filter(|_| carried == Held::Call) else { return false };
             has_call.get_or_init(|| *held);
             state.was_found = true;

@@ -19,13 +19,22 @@ pub(super) fn open(address: &str, line: &str, headers: &[&str]) -> io::Result<Tc
     stream.set_read_timeout(Some(WAIT_TIMEOUT))?;
     stream.set_write_timeout(Some(WAIT_TIMEOUT))?;
     let headers: String = headers.iter().map(|header| format!("{header}\r\n")).collect();
-    stream.write_all(format!("{line} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n{headers}\r\n").as_bytes())?;
+    stream.write_all(
+        format!("{line} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n{headers}\r\n")
+            .as_bytes(),
+    )?;
     Ok(stream)
 }
 
 /// Sends a request, and leaves its response to be read.
-pub(super) fn begin(address: &str, line: &str, headers: &[&str], body: &[u8]) -> io::Result<TcpStream> {
-    let mut stream = open(address, line, &[headers, &[&format!("Content-Length: {}", body.len())]].concat())?;
+pub(super) fn begin(
+    address: &str,
+    line: &str,
+    headers: &[&str],
+    body: &[u8],
+) -> io::Result<TcpStream> {
+    let mut stream =
+        open(address, line, &[headers, &[&format!("Content-Length: {}", body.len())]].concat())?;
     stream.write_all(body)?;
     Ok(stream)
 }
@@ -44,15 +53,23 @@ impl Reply {
             head.extend(byte);
         }
         let head = String::from_utf8(head).unwrap();
-        let mut reply = Self { status: head.split(' ').nth(1).unwrap().parse().unwrap(), head, body: Vec::new() };
-        let length = if reply.status == 100 { 0 } else { reply.header("content-length").parse().unwrap() };
+        let mut reply = Self {
+            status: head.split(' ').nth(1).unwrap().parse().unwrap(),
+            head,
+            body: Vec::new(),
+        };
+        let length =
+            if reply.status == 100 { 0 } else { reply.header("content-length").parse().unwrap() };
         assert_eq!(stream.take(length).read_to_end(&mut reply.body)? as u64, length);
         Ok(reply)
     }
 
     /// Returns empty text if the header is missing.
     pub(super) fn header(&self, name: &str) -> &str {
-        self.head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": ")).unwrap_or_default()
+        self.head
+            .lines()
+            .find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
+            .unwrap_or_default()
     }
 
     pub(super) fn text(&self) -> String {
@@ -66,7 +83,12 @@ impl Reply {
     /// Checks that this is a file, and that it is the one which its header names.
     #[track_caller]
     pub(super) fn ok(self) -> Self {
-        assert_eq!((self.status, self.header("content-type")), (200, "application/pdf"), "{}", self.text());
+        assert_eq!(
+            (self.status, self.header("content-type")),
+            (200, "application/pdf"),
+            "{}",
+            self.text()
+        );
         assert_eq!(self.header("stampede-sha256"), super::sha256(&self.body));
         self
     }
@@ -80,7 +102,11 @@ impl Reply {
             _ => "none",
         };
         let problem = self.json();
-        assert_eq!(json!([self.status, problem["reason"], problem["effect"]]), json!([status, reason, effect]), "{problem}");
+        assert_eq!(
+            json!([self.status, problem["reason"], problem["effect"]]),
+            json!([status, reason, effect]),
+            "{problem}"
+        );
         assert!(problem["detail"].as_str().unwrap().contains(detail), "no {detail:?} in {problem}");
         assert_eq!(self.header("content-type"), "application/problem+json");
         assert_eq!(self.header("retry-after").is_empty(), effect != "retry");

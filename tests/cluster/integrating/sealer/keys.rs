@@ -27,13 +27,28 @@ fn signing_certificate_is_renewed_without_a_restart_or_a_second_stamp() {
     }
     let create = |args: &[&str]| {
         cluster
-            .stampede(&[&["cert", "signing", "--name", "Test issuer", "--out", &path(&cluster, "signing")], args].concat())
+            .stampede(
+                &[
+                    &[
+                        "cert",
+                        "signing",
+                        "--name",
+                        "Test issuer",
+                        "--out",
+                        &path(&cluster, "signing"),
+                    ],
+                    args,
+                ]
+                .concat(),
+            )
             .status
     };
     assert_eq!((create(&[]).code(), read("signing.key")), (Some(5), key.clone()));
 
     fs::write(cluster.path("signing/signing.key"), &key[..key.len() / 2]).unwrap();
-    until("the refusal is counted", || sealer.metric(r#"reload_failures_total{files="signing_certificate"}"#) > 0);
+    until("the refusal is counted", || {
+        sealer.metric(r#"reload_failures_total{files="signing_certificate"}"#) > 0
+    });
     assert_eq!(sealer.metric(r#"reload_failing{files="signing_certificate"}"#), 1);
     assert!(sealer.post("", &letter).ok().body == first.body);
     let mut refused = cluster.client();
@@ -44,30 +59,63 @@ fn signing_certificate_is_renewed_without_a_restart_or_a_second_stamp() {
         "--signing-cert",
         &path(&cluster, "signing/signing.crt"),
     ]);
-    refused.args(["--listen", "127.0.0.1:0", "--metrics-listen", "127.0.0.1:0", "--exit-with-stdin"]);
-    let refused = refused.args(["--signing-key", &path(&cluster, "signing/signing.key")]).output().unwrap();
+    refused.args([
+        "--listen",
+        "127.0.0.1:0",
+        "--metrics-listen",
+        "127.0.0.1:0",
+        "--exit-with-stdin",
+    ]);
+    let refused =
+        refused.args(["--signing-key", &path(&cluster, "signing/signing.key")]).output().unwrap();
     assert_eq!(refused.status.code(), Some(9), "{}", String::from_utf8_lossy(&refused.stderr));
 
     // This certificate loads, but is too close to its end for a stamp.
     assert!(create(&["--overwrite", "--valid-for", "4m"]).success());
     sealer.until_not_ready("renew it");
-    sealer.post("", &document("late")).assert_problem(503, "SEALER_UNAVAILABLE", "signing certificate");
+    sealer.post("", &document("late")).assert_problem(
+        503,
+        "SEALER_UNAVAILABLE",
+        "signing certificate",
+    );
 
     assert!(create(&["--overwrite", "--valid-for", "1year"]).success());
     sealer.until_ready();
     assert!(sealer.metric(EXPIRY) < expiry && read("root.crt") == root);
     assert_eq!(sealer.metric(r#"reload_failing{files="signing_certificate"}"#), 0);
     let renewed = sealer.post("", &letter).ok();
-    assert!(renewed.body != first.body && renewed.header("stampede-code") == first.header("stampede-code"));
+    assert!(
+        renewed.body != first.body
+            && renewed.header("stampede-code") == first.header("stampede-code")
+    );
     assert_eq!((unused(&cluster), seals(&cluster, &letter).concat().len()), (1, 2));
 }
 
 /// Sends the cluster's `letter.pdf` as a user of curl would.
 fn curl(cluster: &Cluster, url: &str, options: &[&str]) -> Reply {
     let mut command = Command::new("curl");
-    command.args(["--silent", "--show-error", "--noproxy", "*", "--max-time", "60", "--include", "--header", "Expect:"]);
-    command.args(["--cacert", &path(cluster, "certs/ca.crt"), "--data-binary", &format!("@{}", path(cluster, "letter.pdf"))]);
-    let output = command.arg(format!("{url}/v1/accounts/{ACCOUNT}/documents")).args(options).output().unwrap();
+    command.args([
+        "--silent",
+        "--show-error",
+        "--noproxy",
+        "*",
+        "--max-time",
+        "60",
+        "--include",
+        "--header",
+        "Expect:",
+    ]);
+    command.args([
+        "--cacert",
+        &path(cluster, "certs/ca.crt"),
+        "--data-binary",
+        &format!("@{}", path(cluster, "letter.pdf")),
+    ]);
+    let output = command
+        .arg(format!("{url}/v1/accounts/{ACCOUNT}/documents"))
+        .args(options)
+        .output()
+        .unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     Reply::read(&mut output.stdout.as_slice()).unwrap()
 }
@@ -80,13 +128,22 @@ fn caller_has_only_its_own_rights_and_the_sealer_needs_its_role() {
     let (cluster, _authority) = secure(1);
     buy(&cluster, 1);
     fs::write(cluster.path("letter.pdf"), document("letter")).unwrap();
-    let [shop, rival, auditor, other_sealer] = [("portal", "shop"), ("portal", "rival"), ("auditor", "any"), ("sealer", "two")]
-        .map(|(role, name)| {
-            cluster.json(None, &["key", "create", role, name, "--file", &path(&cluster, name)]);
-            format!("Authorization: Bearer {}", fs::read_to_string(cluster.path(name)).unwrap().trim())
-        });
-    let issue =
-        |args: &[&str]| cluster.json(None, &[&["cert", "create-client", "--dir", &path(&cluster, "certs")], args].concat());
+    let [shop, rival, auditor, other_sealer] =
+        [("portal", "shop"), ("portal", "rival"), ("auditor", "any"), ("sealer", "two")].map(
+            |(role, name)| {
+                cluster.json(None, &["key", "create", role, name, "--file", &path(&cluster, name)]);
+                format!(
+                    "Authorization: Bearer {}",
+                    fs::read_to_string(cluster.path(name)).unwrap().trim()
+                )
+            },
+        );
+    let issue = |args: &[&str]| {
+        cluster.json(
+            None,
+            &[&["cert", "create-client", "--dir", &path(&cluster, "certs")], args].concat(),
+        )
+    };
     issue(&["portal", "shop"]);
     let portal = path(&cluster, "certs/portal-shop");
 
@@ -99,9 +156,18 @@ fn caller_has_only_its_own_rights_and_the_sealer_needs_its_role() {
 
     let sealer = Sealer::secure(&cluster);
     let url = format!("https://{}", sealer.address);
-    let certificate = ["--cert", &format!("{portal}/tls.crt"), "--key", &format!("{portal}/tls.key")];
-    curl(&cluster, &url, &certificate).assert_problem(401, "CREDENTIALS_INVALID", "client certificate");
-    curl(&cluster, &url, &["--header", &shop[..shop.len() - 1]]).assert_problem(401, "CREDENTIALS_INVALID", "incomplete");
+    let certificate =
+        ["--cert", &format!("{portal}/tls.crt"), "--key", &format!("{portal}/tls.key")];
+    curl(&cluster, &url, &certificate).assert_problem(
+        401,
+        "CREDENTIALS_INVALID",
+        "client certificate",
+    );
+    curl(&cluster, &url, &["--header", &shop[..shop.len() - 1]]).assert_problem(
+        401,
+        "CREDENTIALS_INVALID",
+        "incomplete",
+    );
     for denied in [&rival, &auditor, &other_sealer] {
         curl(&cluster, &url, &["--header", denied]).assert_problem(403, "NOT_PERMITTED", "");
     }
@@ -109,16 +175,25 @@ fn caller_has_only_its_own_rights_and_the_sealer_needs_its_role() {
     let stamped = curl(&cluster, &url, &["--header", &shop]).ok();
     assert_eq!(stamped.header("stampede-replayed"), "false");
 
-    let expiries = || ["https", "client"].map(|name| sealer.metric(&EXPIRY.replace("signing", name)));
+    let expiries =
+        || ["https", "client"].map(|name| sealer.metric(&EXPIRY.replace("signing", name)));
     let before = expiries();
     issue(&["sealer", "one", "--hosts", "localhost", "--overwrite", "--valid-for", "2years"]);
-    until("both certificates are reloaded", || expiries().iter().zip(before).all(|(now, before)| *now > before));
+    until("both certificates are reloaded", || {
+        expiries().iter().zip(before).all(|(now, before)| *now > before)
+    });
     cluster.json(None, &["key", "revoke", "--certificate", &previous_certificate(&cluster)]);
     assert!(curl(&cluster, &url, &["--header", &shop]).ok().body == stamped.body);
-    assert!([sealer.log(), miscast.log()].iter().all(|log| !log.contains(&shop[shop.len() - 32..])));
+    assert!(
+        [sealer.log(), miscast.log()].iter().all(|log| !log.contains(&shop[shop.len() - 32..]))
+    );
 }
 
 fn previous_certificate(cluster: &Cluster) -> String {
-    let mut files = cluster.path("certs/sealer-one").read_dir().unwrap().map(|file| file.unwrap().path().display().to_string());
+    let mut files = cluster
+        .path("certs/sealer-one")
+        .read_dir()
+        .unwrap()
+        .map(|file| file.unwrap().path().display().to_string());
     files.find(|file| file.contains("/previous-")).unwrap()
 }

@@ -10,7 +10,10 @@ use flate2::Compression;
 use flate2::write::ZlibEncoder;
 
 use super::http::{self, Reply};
-use super::{PRIVATE_TEXT, Sealer, cluster_with_stamps, document, document_with, request_line, signal, stream, unused};
+use super::{
+    PRIVATE_TEXT, Sealer, cluster_with_stamps, document, document_with, request_line, signal,
+    stream, unused,
+};
 use crate::harness::until;
 
 /// Returns the state and the parent of a process.
@@ -27,9 +30,14 @@ fn has_ended(process: u32) -> bool {
 }
 
 fn workers(sealer: &Sealer) -> Vec<u32> {
-    let processes = fs::read_dir("/proc").unwrap().filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
+    let processes = fs::read_dir("/proc")
+        .unwrap()
+        .filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
     processes
-        .filter(|process| stat(*process).is_some_and(|(state, parent)| state != 'Z' && parent == sealer.child.id()))
+        .filter(|process| {
+            stat(*process)
+                .is_some_and(|(state, parent)| state != 'Z' && parent == sealer.child.id())
+        })
         .collect()
 }
 
@@ -57,7 +65,8 @@ fn stall_one_request(sealer: &Sealer) -> (Stopped, mpsc::Receiver<Reply>) {
     }
     let (replied, replies) = mpsc::channel();
     for replied in [replied.clone(), replied] {
-        let mut client = http::begin(&sealer.address, &request_line("preview"), &[], &document("slow")).unwrap();
+        let mut client =
+            http::begin(&sealer.address, &request_line("preview"), &[], &document("slow")).unwrap();
         std::thread::spawn(move || replied.send(Reply::read(&mut client).unwrap()).is_ok());
     }
     replies.recv().unwrap().ok();
@@ -71,7 +80,8 @@ fn hostile_file_or_lost_worker_fails_only_its_own_request() {
     let folder = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
     let program = folder.path().join("stampede");
     fs::hard_link(env!("CARGO_BIN_EXE_stampede"), &program).unwrap();
-    let sealer = Sealer::spawn(&cluster, Command::new(&program), &["--server", &cluster.client_address(1)]);
+    let sealer =
+        Sealer::spawn(&cluster, Command::new(&program), &["--server", &cluster.client_address(1)]);
     fs::remove_file(&program).unwrap();
     fs::write(&program, "not a program").unwrap();
     sealer.until_ready();
@@ -91,7 +101,10 @@ fn hostile_file_or_lost_worker_fails_only_its_own_request() {
     let mut zeros = ZlibEncoder::new(Vec::new(), Compression::fast());
     zeros.write_all(&vec![0; 64 << 20]).unwrap();
     let bombs = [
-        (stream("/Type/ObjStm/N 1/First 4/Filter/FlateDecode", &zeros.finish().unwrap()), "decompresses"),
+        (
+            stream("/Type/ObjStm/N 1/First 4/Filter/FlateDecode", &zeros.finish().unwrap()),
+            "decompresses",
+        ),
         (format!("{}{}", "[".repeat(100_000), "]".repeat(100_000)).into_bytes(), "nested"),
         // Each element takes a hundred bytes once it is parsed. 1 GiB would hold them.
         (format!("[({PRIVATE_TEXT}){}]", "/a".repeat(3_000_000)).into_bytes(), "too much memory"),
@@ -105,13 +118,18 @@ fn hostile_file_or_lost_worker_fails_only_its_own_request() {
     stalled.recv().unwrap().assert_problem(422, "PDF_TOO_COMPLEX", "too much time");
     assert_eq!((unused(&cluster), sealer.metric("worker_restarts_total")), (5, 4));
     let log = sealer.log();
-    assert!(log.contains("worker_lost") && !log.contains(PRIVATE_TEXT) && !log.contains("allocation"), "{log}");
+    assert!(
+        log.contains("worker_lost") && !log.contains(PRIVATE_TEXT) && !log.contains("allocation"),
+        "{log}"
+    );
 
     assert_load_is_shed(&sealer, &scan);
     let orphans = workers(&sealer);
     assert!(!orphans.is_empty());
     drop(sealer);
-    until("the workers have ended with their sealer", || orphans.iter().all(|worker| has_ended(*worker)));
+    until("the workers have ended with their sealer", || {
+        orphans.iter().all(|worker| has_ended(*worker))
+    });
 }
 
 /// The budget holds ten files like `scan`, which count only once their bytes have arrived.

@@ -45,30 +45,59 @@ impl Sealer {
         let authority = path(cluster, "certs");
         let folder = path(cluster, "certs/sealer-one");
         if !Path::new(&folder).exists() {
-            cluster.json(None, &["cert", "create-client", "sealer", "one", "--hosts", "localhost", "--dir", &authority]);
+            cluster.json(
+                None,
+                &[
+                    "cert",
+                    "create-client",
+                    "sealer",
+                    "one",
+                    "--hosts",
+                    "localhost",
+                    "--dir",
+                    &authority,
+                ],
+            );
         }
         let certificate = format!("{folder}/tls.crt");
         let key = format!("{folder}/tls.key");
-        Self::start(cluster, &["--tls-dir", &folder, "--https-cert", &certificate, "--https-key", &key])
+        Self::start(
+            cluster,
+            &["--tls-dir", &folder, "--https-cert", &certificate, "--https-key", &key],
+        )
     }
 
     /// Returns once its ports are open.
     fn spawn(cluster: &Cluster, mut program: Command, args: &[&str]) -> Self {
         if !cluster.path("signing").exists() {
-            cluster.json(None, &["cert", "signing", "--name", "Test issuer", "--out", &path(cluster, "signing")]);
+            cluster.json(
+                None,
+                &["cert", "signing", "--name", "Test issuer", "--out", &path(cluster, "signing")],
+            );
         }
         let [port, metrics_port] = [free_port(), free_port()];
-        let [address, metrics_address] = [port, metrics_port].map(|port| format!("127.0.0.1:{port}"));
+        let [address, metrics_address] =
+            [port, metrics_port].map(|port| format!("127.0.0.1:{port}"));
         let log = cluster.path(&format!("sealer-{port}.log"));
-        program.args(["sealer", "--listen", &address, "--metrics-listen", &metrics_address]).args(args);
-        program.env("STAMPEDE_SEALER_PUBLIC_URL", "https://meterai.example").env("STAMPEDE_SEALER_WORKERS", "2");
+        program
+            .args(["sealer", "--listen", &address, "--metrics-listen", &metrics_address])
+            .args(args);
+        program
+            .env("STAMPEDE_SEALER_PUBLIC_URL", "https://meterai.example")
+            .env("STAMPEDE_SEALER_WORKERS", "2");
         program.env("STAMPEDE_SEALER_SIGNING_CERT", cluster.path("signing/signing.crt"));
         program.env("STAMPEDE_SEALER_SIGNING_KEY", cluster.path("signing/signing.key"));
-        let child = program.stdin(Stdio::null()).stdout(Stdio::null()).stderr(fs::File::create(&log).unwrap()).spawn().unwrap();
+        let child = program
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(fs::File::create(&log).unwrap())
+            .spawn()
+            .unwrap();
         let mut sealer = Self { child, address, metrics_address, log };
         until("the sealer has started", || {
             assert_eq!(sealer.child.try_wait().unwrap(), None);
-            http::send(&sealer.metrics_address, "GET /startupz", &[], b"").is_ok_and(|reply| reply.status == 200)
+            http::send(&sealer.metrics_address, "GET /startupz", &[], b"")
+                .is_ok_and(|reply| reply.status == 200)
         });
         sealer
     }
@@ -90,7 +119,8 @@ impl Sealer {
 
     /// Takes the series without the prefix `stampede_sealer_`.
     fn metric(&self, series: &str) -> u64 {
-        let value = MetricsPage::parse(&self.probe("/metrics").text()).value(&format!("stampede_sealer_{series}"));
+        let value = MetricsPage::parse(&self.probe("/metrics").text())
+            .value(&format!("stampede_sealer_{series}"));
         value.unwrap_or_else(|| panic!("no {series}")).to_string().parse().unwrap()
     }
 
@@ -142,15 +172,32 @@ fn cluster_with_stamps(count: u32) -> (Cluster, String) {
 }
 
 fn buy(cluster: &Cluster, count: u32) -> String {
-    let placed =
-        cluster.json(None, &["order", "place", "--series", "CPN", "--account", ACCOUNT, "--quantity", &count.to_string()]);
+    let placed = cluster.json(
+        None,
+        &[
+            "order",
+            "place",
+            "--series",
+            "CPN",
+            "--account",
+            ACCOUNT,
+            "--quantity",
+            &count.to_string(),
+        ],
+    );
     let order = placed["order_id"].as_str().unwrap();
     cluster.json(None, &["order", "pay", order, "--gateway", "manual"]);
     order.to_owned()
 }
 
 fn read_account(cluster: &Cluster, what: &str) -> Value {
-    let reply = http::send(&cluster.client_address(1), &format!("GET /v1/accounts/{ACCOUNT}/{what}"), &[], b"").unwrap();
+    let reply = http::send(
+        &cluster.client_address(1),
+        &format!("GET /v1/accounts/{ACCOUNT}/{what}"),
+        &[],
+        b"",
+    )
+    .unwrap();
     assert_eq!(reply.status, 200, "{}", reply.text());
     reply.json()
 }
@@ -162,7 +209,12 @@ fn unused(cluster: &Cluster) -> u64 {
 /// Returns the digests of the sealed files, for each stamp on the document.
 fn seals(cluster: &Cluster, document: &[u8]) -> Vec<Vec<String>> {
     let listed = read_account(cluster, &format!("stamps?document_sha256={}", sha256(document)));
-    listed["stamps"].as_array().unwrap().iter().map(|it| serde_json::from_value(it["sealed_sha256"].clone()).unwrap()).collect()
+    listed["stamps"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|it| serde_json::from_value(it["sealed_sha256"].clone()).unwrap())
+        .collect()
 }
 
 fn sha256(bytes: &[u8]) -> String {
@@ -188,10 +240,18 @@ fn document_with(object: &[u8]) -> Vec<u8> {
         table += &format!("{:010} 00000 n \n", file.len());
         file.extend([format!("{number} 0 obj\n").as_bytes(), object, b"\nendobj\n"].concat());
     }
-    file.extend(format!("{table}trailer\n<</Size 5/Root 1 0 R>>\nstartxref\n{}\n%%EOF\n", file.len()).bytes());
+    file.extend(
+        format!("{table}trailer\n<</Size 5/Root 1 0 R>>\nstartxref\n{}\n%%EOF\n", file.len())
+            .bytes(),
+    );
     file
 }
 
 fn stream(entries: &str, content: &[u8]) -> Vec<u8> {
-    [format!("<<{entries}/Length {}>>\nstream\n", content.len()).as_bytes(), content, b"\nendstream"].concat()
+    [
+        format!("<<{entries}/Length {}>>\nstream\n", content.len()).as_bytes(),
+        content,
+        b"\nendstream",
+    ]
+    .concat()
 }

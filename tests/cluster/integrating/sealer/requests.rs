@@ -6,7 +6,10 @@ use std::io::Write as _;
 use base64::Engine as _;
 
 use super::http::{self, Reply};
-use super::{PRIVATE_TEXT, Sealer, cluster_with_stamps, document, document_with, request_line, seals, sha256, stream, unused};
+use super::{
+    PRIVATE_TEXT, Sealer, cluster_with_stamps, document, document_with, request_line, seals,
+    sha256, stream, unused,
+};
 
 const FORM: &str = "Content-Type: application/x-www-form-urlencoded";
 
@@ -18,13 +21,18 @@ fn document_gets_one_stamp_unless_the_request_asks_for_another() {
     let preview = sealer.post("preview=true", &letter).ok();
     assert!(preview.body.starts_with(&letter) && preview.header("stampede-code").is_empty());
     let bound: usize = preview.header("stampede-sealed-bytes-max").parse().unwrap();
-    sealer.post(&format!("max_bytes={}", bound - 1), &letter).assert_problem(413, "RESULT_TOO_LARGE", "before stamping");
+    sealer.post(&format!("max_bytes={}", bound - 1), &letter).assert_problem(
+        413,
+        "RESULT_TOO_LARGE",
+        "before stamping",
+    );
     sealer.post("", &preview.body).assert_problem(422, "PDF_IS_PREVIEW", "");
     assert_eq!(unused(&cluster), 5);
 
     let first = sealer.post(&format!("max_bytes={bound}"), &letter).ok();
     assert!(first.body.starts_with(&letter) && first.body.len() <= bound);
-    let headers = ["stampede-order-id", "stampede-replayed", "stampede-seals-left"].map(|name| first.header(name));
+    let headers = ["stampede-order-id", "stampede-replayed", "stampede-seals-left"]
+        .map(|name| first.header(name));
     assert_eq!(headers, [order.as_str(), "false", "7"]);
     assert!(!first.header("stampede-recovery-receipt").is_empty());
     let code = first.header("stampede-code");
@@ -35,24 +43,41 @@ fn document_gets_one_stamp_unless_the_request_asks_for_another() {
 
     // The order's route, curl's default content type, chunks and `Expect` give the same file.
     let headers = [FORM, "Transfer-Encoding: chunked", "Expect: 100-continue"];
-    let mut client =
-        http::open(&sealer.address, &format!("POST /v1/orders/{order}/documents?max_bytes=1MB"), &headers).unwrap();
+    let mut client = http::open(
+        &sealer.address,
+        &format!("POST /v1/orders/{order}/documents?max_bytes=1MB"),
+        &headers,
+    )
+    .unwrap();
     assert_eq!(Reply::read(&mut client).unwrap().status, 100);
     for chunk in letter.chunks(50).chain([&[][..]]) {
-        client.write_all(&[format!("{:x}\r\n", chunk.len()).as_bytes(), chunk, b"\r\n"].concat()).unwrap();
+        client
+            .write_all(&[format!("{:x}\r\n", chunk.len()).as_bytes(), chunk, b"\r\n"].concat())
+            .unwrap();
     }
     assert!(Reply::read(&mut client).unwrap().ok().body == first.body);
 
     for moves in 1..=7 {
         let moved = sealer.post(&format!("page=1&x={moves}0mm&y=2,5+cm&width=20%25"), &letter).ok();
-        assert_eq!([moved.header("stampede-code"), moved.header("stampede-seals-left")], [code, &(7 - moves).to_string()]);
+        assert_eq!(
+            [moved.header("stampede-code"), moved.header("stampede-seals-left")],
+            [code, &(7 - moves).to_string()]
+        );
     }
     sealer.post("x=1in&y=1in", &letter).assert_problem(409, "SEALS_FULL", "earlier files");
     assert!(sealer.post("", &letter).ok().body == first.body);
-    assert!(sealer.post("page=&x=&y=&width=&additional=&max_bytes=&document_ref=", &letter).ok().body == first.body);
-    let compressed = http::send(&sealer.address, &request_line(""), &["Content-Encoding: gzip"], &letter).unwrap();
+    assert!(
+        sealer.post("page=&x=&y=&width=&additional=&max_bytes=&document_ref=", &letter).ok().body
+            == first.body
+    );
+    let compressed =
+        http::send(&sealer.address, &request_line(""), &["Content-Encoding: gzip"], &letter)
+            .unwrap();
     assert_eq!(compressed.json()["request_id"], compressed.header("x-request-id"));
-    assert!(compressed.header("accept-encoding") == "identity" && first.header("x-request-id").starts_with("req_"));
+    assert!(
+        compressed.header("accept-encoding") == "identity"
+            && first.header("x-request-id").starts_with("req_")
+    );
     sealer.post("", &first.body).assert_problem(422, "ALREADY_STAMPED", "additional");
     assert_eq!((unused(&cluster), seals(&cluster, &letter).concat().len()), (4, 8));
 
@@ -60,32 +85,59 @@ fn document_gets_one_stamp_unless_the_request_asks_for_another() {
     let (other_cluster, _) = cluster_with_stamps(1);
     let foreign = Sealer::start(&other_cluster, &[]).post("", &document("foreign")).ok();
     for query in ["additional=true", "additional=true&preview"] {
-        sealer.post(query, &foreign.body).assert_problem(422, "EARLIER_STAMP_BROKEN", "did not make");
+        sealer.post(query, &foreign.body).assert_problem(
+            422,
+            "EARLIER_STAMP_BROKEN",
+            "did not make",
+        );
     }
     let twice = sealer.post("additional=true", &first.body).ok();
     assert!(twice.body.starts_with(&first.body) && twice.header("stampede-code") != code);
     let by_reference = |document: &[u8]| {
-        http::send(&sealer.address, &request_line("document_ref=contract/7"), &["Idempotency-Key: any"], document).unwrap()
+        http::send(
+            &sealer.address,
+            &request_line("document_ref=contract/7"),
+            &["Idempotency-Key: any"],
+            document,
+        )
+        .unwrap()
     };
     let referenced = by_reference(&letter).ok();
-    assert!(referenced.header("stampede-code") != code && by_reference(&letter).ok().body == referenced.body);
+    assert!(
+        referenced.header("stampede-code") != code
+            && by_reference(&letter).ok().body == referenced.body
+    );
     by_reference(&document("rendered again")).assert_problem(409, "DOCUMENT_REF_REUSED", "");
     assert_eq!(unused(&cluster), 2);
 
     assert_eq!(sealer.metric(r#"requests_total{kind="preview",reason="OK"}"#), 1);
     assert_eq!(sealer.metric(r#"requests_total{kind="stamp",reason="SEALS_FULL"}"#), 1);
     let log = sealer.log();
-    assert!(log.lines().all(|line| serde_json::from_str::<serde_json::Value>(line).unwrap()["event"].is_string()), "{log}");
-    assert!([PRIVATE_TEXT, "contract/7", code, &sha256(&letter)].iter().all(|secret| !log.contains(secret)), "{log}");
+    assert!(
+        log.lines()
+            .all(|line| serde_json::from_str::<serde_json::Value>(line).unwrap()["event"]
+                .is_string()),
+        "{log}"
+    );
+    assert!(
+        [PRIVATE_TEXT, "contract/7", code, &sha256(&letter)]
+            .iter()
+            .all(|secret| !log.contains(secret)),
+        "{log}"
+    );
     assert_metrics_are_documented(&sealer.probe("/metrics").text());
 }
 
 fn assert_metrics_are_documented(page: &str) {
     let served = page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split_once(' '));
-    let served = served.map(|(name, kind)| (format!("{name}{}", if kind == "counter" { "_total" } else { "" }), kind));
+    let served = served.map(|(name, kind)| {
+        (format!("{name}{}", if kind == "counter" { "_total" } else { "" }), kind)
+    });
     let reference = include_str!("../../../../cluster-config/monitoring/sealer-metrics.md");
-    let documented = reference.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` | "));
-    let documented = documented.map(|(name, rest)| (name.to_owned(), rest.split(' ').next().unwrap()));
+    let documented =
+        reference.lines().filter_map(|line| line.strip_prefix("| `")?.split_once("` | "));
+    let documented =
+        documented.map(|(name, rest)| (name.to_owned(), rest.split(' ').next().unwrap()));
     let is_own = |(name, _): &(String, &str)| name.starts_with("stampede_");
     assert_eq!(served.filter(is_own).collect::<BTreeSet<_>>(), documented.filter(is_own).collect());
 }
@@ -95,8 +147,16 @@ fn refusal_names_its_remedy_and_uses_no_stamp() {
     let (cluster, order) = cluster_with_stamps(1);
     let sealer = Sealer::start(&cluster, &["--max-file-size", "64KiB"]);
     let letter = document("letter");
-    for query in ["pgae=1", "page=0", "page=1&page=1", "x=left", "additional", "max_bytes=-1", "document_ref=a+b", "preview=2"]
-    {
+    for query in [
+        "pgae=1",
+        "page=0",
+        "page=1&page=1",
+        "x=left",
+        "additional",
+        "max_bytes=-1",
+        "document_ref=a+b",
+        "preview=2",
+    ] {
         let reply = sealer.post(query, &letter);
         reply.assert_problem(400, "INVALID_FIELD", "");
         assert!(query.starts_with(reply.json()["field"].as_str().unwrap()), "{query}");
@@ -115,22 +175,42 @@ fn refusal_names_its_remedy_and_uses_no_stamp() {
         ("Accept: */*", &huge, 413, "FILE_TOO_LARGE", "64KiB"),
         ("Accept: */*", &huge[..64 << 10], 422, "NOT_A_PDF", ""),
         (FORM, &one_line, 422, "NOT_A_PDF", "--data-binary"),
-        ("Content-Type: multipart/form-data; boundary=a", &letter, 415, "UNSUPPORTED", "--data-binary"),
+        (
+            "Content-Type: multipart/form-data; boundary=a",
+            &letter,
+            415,
+            "UNSUPPORTED",
+            "--data-binary",
+        ),
         ("Content-Encoding: gzip", &letter, 415, "UNSUPPORTED", "Content-Encoding"),
         ("Origin: https://other.example", &letter, 415, "UNSUPPORTED", "application/pdf"),
         ("Idempotency-Key: 7", &letter, 400, "INVALID_FIELD", "document_ref"),
         ("Stampede-Drill: 7", &letter, 400, "INVALID_FIELD", "real stamps"),
     ];
     for (header, body, status, reason, detail) in table {
-        http::send(&sealer.address, &request_line(""), &[header], body).unwrap().assert_problem(status, reason, detail);
+        http::send(&sealer.address, &request_line(""), &[header], body)
+            .unwrap()
+            .assert_problem(status, reason, detail);
     }
-    let mut waiting =
-        http::open(&sealer.address, &request_line(""), &["Content-Length: 65537", "Expect: 100-continue"]).unwrap();
+    let mut waiting = http::open(
+        &sealer.address,
+        &request_line(""),
+        &["Content-Length: 65537", "Expect: 100-continue"],
+    )
+    .unwrap();
     Reply::read(&mut waiting).unwrap().assert_problem(413, "FILE_TOO_LARGE", "");
-    let mut chunked = http::open(&sealer.address, &request_line(""), &["Transfer-Encoding: chunked"]).unwrap();
-    chunked.write_all(&[format!("{:x}\r\n", huge.len()).as_bytes(), &huge, b"\r\n0\r\n\r\n"].concat()).unwrap();
+    let mut chunked =
+        http::open(&sealer.address, &request_line(""), &["Transfer-Encoding: chunked"]).unwrap();
+    chunked
+        .write_all(&[format!("{:x}\r\n", huge.len()).as_bytes(), &huge, b"\r\n0\r\n\r\n"].concat())
+        .unwrap();
     Reply::read(&mut chunked).unwrap().assert_problem(413, "FILE_TOO_LARGE", "");
-    let mut cut = http::open(&sealer.address, &request_line(""), &[&format!("Content-Length: {}", letter.len() + 1)]).unwrap();
+    let mut cut = http::open(
+        &sealer.address,
+        &request_line(""),
+        &[&format!("Content-Length: {}", letter.len() + 1)],
+    )
+    .unwrap();
     cut.write_all(&letter).unwrap();
     cut.shutdown(std::net::Shutdown::Write).unwrap();
     Reply::read(&mut cut).unwrap().assert_problem(400, "MALFORMED_REQUEST", "broke off");
@@ -151,14 +231,23 @@ fn refusal_names_its_remedy_and_uses_no_stamp() {
     // Every documented parameter is accepted, on each documented route.
     let large = document_with(&stream("", &huge[..60 << 10]));
     let openapi = http::send(&sealer.address, "GET /v1/openapi.json", &[], b"").unwrap().json();
-    let query = "page=1&x=1cm&y=1cm&width=3cm&document_ref=a&additional=false&max_bytes=99999&preview=false";
+    let query = "page=1&x=1cm&y=1cm&width=3cm&document_ref=a&additional=false&max_bytes=99999&\
+                 preview=false";
     for (route, methods) in openapi["paths"].as_object().unwrap() {
-        let names = methods["post"]["parameters"].as_array().unwrap()[1..].iter().map(|it| it["name"].as_str().unwrap());
+        let names = methods["post"]["parameters"].as_array().unwrap()[1..]
+            .iter()
+            .map(|it| it["name"].as_str().unwrap());
         assert!(names.eq(query.split('&').map(|pair| pair.split_once('=').unwrap().0)));
         let route = route.replace("{account_id}", super::ACCOUNT).replace("{order_id}", &order);
-        let reply = http::send(&sealer.address, &format!("POST {route}?{query}"), &[], &large).unwrap().ok();
+        let reply = http::send(&sealer.address, &format!("POST {route}?{query}"), &[], &large)
+            .unwrap()
+            .ok();
         let headers = methods["post"]["responses"]["200"]["headers"].as_object().unwrap().keys();
-        assert!(headers.filter(|name| reply.header(&name.to_lowercase()).is_empty()).eq(["Stampede-Sealed-Bytes-Max"]));
+        assert!(
+            headers
+                .filter(|name| reply.header(&name.to_lowercase()).is_empty())
+                .eq(["Stampede-Sealed-Bytes-Max"])
+        );
     }
     assert_eq!(unused(&cluster), 0);
 }

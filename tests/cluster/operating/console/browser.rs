@@ -5,8 +5,12 @@ use std::process::Command;
 use crate::support::skip;
 
 fn pytest(file: &str) {
-    let succeeds = |program, args: &[&str]| Command::new(program).args(args).output().is_ok_and(|it| it.status.success());
-    let has_chromium = ["chromium", "chromium-browser"].into_iter().any(|program| succeeds(program, &["--version"]));
+    let succeeds = |program, args: &[&str]| {
+        Command::new(program).args(args).output().is_ok_and(|it| it.status.success())
+    };
+    let has_chromium = ["chromium", "chromium-browser"]
+        .into_iter()
+        .any(|program| succeeds(program, &["--version"]));
     if !has_chromium || !succeeds("python3", &["-c", "import playwright, pyhanko, pytest"]) {
         return skip("Chromium, or the Python packages of tests/requirements.txt");
     }
@@ -20,7 +24,11 @@ fn pytest(file: &str) {
     let report = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success(), "{report}{}", String::from_utf8_lossy(&output.stderr));
     // For example `SKIPPED [1] test_failures.py:92: a smaller disk`.
-    for (_, reason) in report.lines().filter(|line| line.starts_with("SKIPPED")).filter_map(|line| line.split_once(": ")) {
+    for (_, reason) in report
+        .lines()
+        .filter(|line| line.starts_with("SKIPPED"))
+        .filter_map(|line| line.split_once(": "))
+    {
         skip(reason);
     }
 }

@@ -3,7 +3,9 @@
 use std::time::Instant;
 
 use stampede::proto::admin::MemberContact::{self, Responded, Unreachable};
-use stampede::proto::admin::{GetClusterRequest, GetClusterResponse, GetNodesRequest, NodeDetails, NodeRole};
+use stampede::proto::admin::{
+    GetClusterRequest, GetClusterResponse, GetNodesRequest, NodeDetails, NodeRole,
+};
 
 use super::reports::reports;
 use super::{console, run};
@@ -13,7 +15,12 @@ fn survey(cluster: &Cluster, node: u64) -> GetClusterResponse {
     console(cluster, node, async |client| client.get_cluster(GetClusterRequest {}).await).unwrap()
 }
 
-fn survey_when(cluster: &Cluster, node: u64, what: &str, holds: impl Fn(&GetClusterResponse) -> bool) -> GetClusterResponse {
+fn survey_when(
+    cluster: &Cluster,
+    node: u64,
+    what: &str,
+    holds: impl Fn(&GetClusterResponse) -> bool,
+) -> GetClusterResponse {
     let mut last = None;
     until(what, || holds(last.insert(survey(cluster, node))));
     last.unwrap()
@@ -36,37 +43,66 @@ fn any_node_reports_all_members_and_the_calls_that_other_nodes_served() {
     let target = tempfile::tempdir().unwrap();
     let cluster = Cluster::running_with(&[&format!("backup.target={}", target.path().display())]);
     for node in cluster.nodes() {
-        let seen = survey_when(&cluster, node, "all members have caught up, and one has seen a backup", |seen| {
-            let is_whole = contacts(seen) == [Responded; 3] && seen.members.iter().all(|it| it.lag_entries == Some(0));
-            is_whole && seen.backup.unwrap().taken_at_ms > 0
-        });
-        assert_eq!((seen.cluster_name.as_str(), seen.node_id, seen.backup.unwrap().interval_ms), ("test", node, 6 * 3_600_000));
+        let seen = survey_when(
+            &cluster,
+            node,
+            "all members have caught up, and one has seen a backup",
+            |seen| {
+                let is_whole = contacts(seen) == [Responded; 3]
+                    && seen.members.iter().all(|it| it.lag_entries == Some(0));
+                is_whole && seen.backup.unwrap().taken_at_ms > 0
+            },
+        );
+        assert_eq!(
+            (seen.cluster_name.as_str(), seen.node_id, seen.backup.unwrap().interval_ms),
+            ("test", node, 6 * 3_600_000)
+        );
         for member in &seen.members {
             let report = member.report.as_ref().unwrap();
-            assert_eq!(report.role() == NodeRole::Leader, member.node_id == seen.leader_id, "{seen:?}");
+            assert_eq!(
+                report.role() == NodeRole::Leader,
+                member.node_id == seen.leader_id,
+                "{seen:?}"
+            );
             assert_eq!((report.version.as_str(), report.level), (env!("CARGO_PKG_VERSION"), 2));
             assert_eq!(member.client_address, cluster.client_address(member.node_id));
         }
     }
     let mut seen = survey(&cluster, 1);
-    assert!(seen.p99_ms.is_none() && seen.orders_per_second.is_none_or(|rate| rate == 0.0), "{seen:?}");
+    assert!(
+        seen.p99_ms.is_none() && seen.orders_per_second.is_none_or(|rate| rate == 0.0),
+        "{seen:?}"
+    );
     until("node 1 reports the orders that node 2 takes", || {
         cluster.json(Some(2), &["order", "place", "--series", "CPN"]);
         seen = survey(&cluster, 1);
         seen.orders_per_second.is_some_and(|rate| rate > 0.0) && seen.p99_ms.is_some()
     });
-    assert_eq!(seen.members.iter().map(|member| member.p99_ms).collect::<Vec<_>>(), [None, seen.p99_ms, None]);
+    assert_eq!(
+        seen.members.iter().map(|member| member.p99_ms).collect::<Vec<_>>(),
+        [None, seen.p99_ms, None]
+    );
 
-    until("the history of every node has those orders, and the leader has verified a backup", || {
-        let nodes = details(&cluster);
-        let has_orders = |node: &NodeDetails| node.load.iter().any(|sample| sample.orders_per_second > Some(0.0));
-        cluster.json(Some(2), &["order", "place", "--series", "CPN"]);
-        nodes.iter().filter(|node| has_orders(node)).count() == 3
-            && nodes.iter().any(|it| it.backup.unwrap().verified_at_ms > 0)
-    });
+    until(
+        "the history of every node has those orders, and the leader has verified a backup",
+        || {
+            let nodes = details(&cluster);
+            let has_orders = |node: &NodeDetails| {
+                node.load.iter().any(|sample| sample.orders_per_second > Some(0.0))
+            };
+            cluster.json(Some(2), &["order", "place", "--series", "CPN"]);
+            nodes.iter().filter(|node| has_orders(node)).count() == 3
+                && nodes.iter().any(|it| it.backup.unwrap().verified_at_ms > 0)
+        },
+    );
     for node in details(&cluster) {
         let disk = node.disk.unwrap();
-        assert!(0 < disk.free_bytes && disk.free_bytes <= disk.size_bytes && node.certificates.is_empty(), "{node:?}");
+        assert!(
+            0 < disk.free_bytes
+                && disk.free_bytes <= disk.size_bytes
+                && node.certificates.is_empty(),
+            "{node:?}"
+        );
         let election = node.events.iter().find(|event| event.name == "leader_changed").unwrap();
         assert!(election.fields.iter().any(|field| field.starts_with("leader=")), "{election:?}");
     }
@@ -76,13 +112,18 @@ fn any_node_reports_all_members_and_the_calls_that_other_nodes_served() {
 fn hung_and_dead_members_are_unreachable_and_no_leader_is_needed() {
     let mut cluster = Cluster::running();
     cluster.signal(3, "-STOP");
-    until("the others commit an order", || cluster.stampede(&["order", "place", "--series", "CPN"]).status.success());
+    until("the others commit an order", || {
+        cluster.stampede(&["order", "place", "--series", "CPN"]).status.success()
+    });
     let seen = survey_when(&cluster, 1, "node 3 lags", |seen| {
         // If node 3 was the leader, its successor does not know its lag.
         let lags = seen.members[0].lag_entries.is_some() && seen.members[2].lag_entries != Some(0);
         contacts(seen) == [Responded, Responded, Unreachable] && lags
     });
-    assert!(seen.members[2].problem.contains("no response within") && seen.members[2].report.is_none(), "{seen:?}");
+    assert!(
+        seen.members[2].problem.contains("no response within") && seen.members[2].report.is_none(),
+        "{seen:?}"
+    );
 
     cluster.kill(2);
     let seen = survey_when(&cluster, 1, "there is no leader", |seen| seen.leader_id == 0);
@@ -92,7 +133,9 @@ fn hung_and_dead_members_are_unreachable_and_no_leader_is_needed() {
 
     cluster.signal(3, "-CONT");
     cluster.start(2);
-    survey_when(&cluster, 1, "all are back", |seen| seen.leader_id != 0 && contacts(seen) == [Responded; 3]);
+    survey_when(&cluster, 1, "all are back", |seen| {
+        seen.leader_id != 0 && contacts(seen) == [Responded; 3]
+    });
 }
 
 #[test]
@@ -104,7 +147,8 @@ fn many_consoles_share_one_survey() {
             scope.spawn(|| (0..10).for_each(|_| drop(survey(&cluster, 1))));
         }
     });
-    let labels = "grpc_type=\"unary\",grpc_service=\"stampede.raft.v1.PeerService\",grpc_method=\"Summary\"";
+    let labels =
+        "grpc_type=\"unary\",grpc_service=\"stampede.raft.v1.PeerService\",grpc_method=\"Summary\"";
     let asked = || cluster.metric(2, &format!("grpc_server_started_total{{{labels}}}")).unwrap();
     until("node 2 was asked", || asked() > 0);
     assert!(asked() <= 1 + begun.elapsed().as_secs(), "{} calls in {:?}", asked(), begun.elapsed());
@@ -117,7 +161,10 @@ fn node_reports_itself_before_init() {
     until("the admin port is open", || !cluster.statuses().is_empty());
     let seen = survey(&cluster, 1);
     let report = seen.members[0].report.as_ref().unwrap();
-    assert_eq!((seen.leader_id, seen.members.len(), report.role()), (0, 1, NodeRole::Uninitialized));
+    assert_eq!(
+        (seen.leader_id, seen.members.len(), report.role()),
+        (0, 1, NodeRole::Uninitialized)
+    );
     assert!(report.not_ready.iter().any(|reason| reason.contains("stampede init")), "{report:?}");
     run(&cluster, "init --name late");
     survey_when(&cluster, 1, "it leads", |seen| seen.leader_id == 1 && seen.cluster_name == "late");
@@ -131,6 +178,8 @@ fn member_without_the_call_is_older_and_not_unreachable() {
     cluster.start_in(2, &[("STAMPEDE_LEVEL_CAP", std::ffi::OsStr::new("0"))]);
     cluster.nodes().into_iter().for_each(|node| cluster.until_started(node));
     cluster.form();
-    survey_when(&cluster, 1, "node 2 is older", |seen| contacts(seen) == [Responded, MemberContact::OlderVersion]);
+    survey_when(&cluster, 1, "node 2 is older", |seen| {
+        contacts(seen) == [Responded, MemberContact::OlderVersion]
+    });
     assert_eq!(ids_with_details(&cluster), [1]);
 }

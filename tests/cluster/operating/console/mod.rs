@@ -16,10 +16,14 @@ use tonic::{Response, Status};
 use crate::harness::Cluster;
 
 /// Makes one call on a connection of its own.
-fn call<T>(address: &str, send: impl AsyncFnOnce(Channel) -> Result<Response<T>, Status>) -> Result<T, Status> {
+fn call<T>(
+    address: &str,
+    send: impl AsyncFnOnce(Channel) -> Result<Response<T>, Status>,
+) -> Result<T, Status> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
-        let channel = Channel::from_shared(format!("http://{address}")).unwrap().connect().await.unwrap();
+        let channel =
+            Channel::from_shared(format!("http://{address}")).unwrap().connect().await.unwrap();
         send(channel).await.map(Response::into_inner)
     })
 }
@@ -29,7 +33,9 @@ fn console<T>(
     node: u64,
     send: impl AsyncFnOnce(&mut ConsoleServiceClient<Channel>) -> Result<Response<T>, Status>,
 ) -> Result<T, Status> {
-    call(&cluster.admin_address(node), async |channel| send(&mut ConsoleServiceClient::new(channel)).await)
+    call(&cluster.admin_address(node), async |channel| {
+        send(&mut ConsoleServiceClient::new(channel)).await
+    })
 }
 
 fn one_node() -> Cluster {
@@ -42,13 +48,20 @@ fn one_node() -> Cluster {
 
 /// Executes commands, all of which must succeed.
 fn submit(cluster: &Cluster, commands: impl IntoIterator<Item = Command>) {
-    let commands: Vec<_> = commands.into_iter().map(|command| v1::Command { command: Some(command) }).collect();
+    let commands: Vec<_> =
+        commands.into_iter().map(|command| v1::Command { command: Some(command) }).collect();
     for commands in commands.chunks(1_000) {
-        let mut batch = tonic::Request::new(v1::SubmitBatchRequest { batch_id: 0, commands: commands.to_vec() });
+        let mut batch = tonic::Request::new(v1::SubmitBatchRequest {
+            batch_id: 0,
+            commands: commands.to_vec(),
+        });
         batch.set_timeout(crate::harness::WAIT_TIMEOUT);
         let send = async |channel| IssuanceServiceClient::new(channel).submit_batch(batch).await;
         for result in call(&cluster.client_address(1), send).unwrap().results {
-            assert!(!matches!(result.result, Some(v1::command_result::Result::Error(_))), "{result:?}");
+            assert!(
+                !matches!(result.result, Some(v1::command_result::Result::Error(_))),
+                "{result:?}"
+            );
         }
     }
 }
@@ -60,13 +73,25 @@ fn order_id(order: u32) -> String {
 fn place(order: u32, quantity: u32) -> Command {
     let account_id = "buyer".to_owned();
     let series_code = "CPN".to_owned();
-    Command::PlaceOrder(v1::PlaceOrderRequest { order_id: order_id(order), account_id, series_code, quantity })
+    Command::PlaceOrder(v1::PlaceOrderRequest {
+        order_id: order_id(order),
+        account_id,
+        series_code,
+        quantity,
+    })
 }
 
 /// `name` is `GATEWAY/ID`.
 fn payment(name: &str, order: u32, amount_idr: i64) -> v1::RecordPaymentRequest {
-    let (gateway, payment_id) = name.split_once('/').map(|(gateway, id)| (gateway.to_owned(), id.to_owned())).unwrap();
-    v1::RecordPaymentRequest { gateway, payment_id, order_id: order_id(order), amount_idr, ..Default::default() }
+    let (gateway, payment_id) =
+        name.split_once('/').map(|(gateway, id)| (gateway.to_owned(), id.to_owned())).unwrap();
+    v1::RecordPaymentRequest {
+        gateway,
+        payment_id,
+        order_id: order_id(order),
+        amount_idr,
+        ..Default::default()
+    }
 }
 
 fn pay(name: &str, order: u32, amount_idr: i64) -> Command {
@@ -84,6 +109,13 @@ fn correct(cluster: &Cluster, name: &str, reason: &str) {
     let request = v1::GetPaymentRequest { gateway, payment_id, ..Default::default() };
     let send = async |channel| IssuanceServiceClient::new(channel).get_payment(request).await;
     let found = call(&cluster.client_address(1), send).unwrap().payment.unwrap();
-    let entry = found.refund.and_then(|refund| refund.settled?.position).or(found.recorded).unwrap();
-    run(cluster, &format!("payment correct {name} --reason {reason} --entry {}.{} --yes", entry.log_index, entry.offset));
+    let entry =
+        found.refund.and_then(|refund| refund.settled?.position).or(found.recorded).unwrap();
+    run(
+        cluster,
+        &format!(
+            "payment correct {name} --reason {reason} --entry {}.{} --yes",
+            entry.log_index, entry.offset
+        ),
+    );
 }

@@ -16,14 +16,35 @@ fn pair(sum: Option<DueSum>) -> (u64, i64) {
 }
 
 fn by_reason(money: &GetMoneyResponse) -> Vec<(RefundReason, (u64, i64))> {
-    money.due_by_reason.iter().map(|it| (it.reason(), pair(it.due))).filter(|(_, (refunds, _))| *refunds > 0).collect()
+    money
+        .due_by_reason
+        .iter()
+        .map(|it| (it.reason(), pair(it.due)))
+        .filter(|(_, (refunds, _))| *refunds > 0)
+        .collect()
 }
 
 #[test]
 fn refunds_due_are_summed_by_reason_and_age_without_the_settled_ones() {
     let cluster = one_node();
-    submit(&cluster, [place(1, 2), place(2, 3), place(3, 1), pay("bank/short", 1, 2_000), pay("bank/stray", 9, 500)]);
-    submit(&cluster, [pay("bank/paid", 2, 30_000), pay("bank/twice", 2, 30_000), pay("bank/returned", 3, 10_000)]);
+    submit(
+        &cluster,
+        [
+            place(1, 2),
+            place(2, 3),
+            place(3, 1),
+            pay("bank/short", 1, 2_000),
+            pay("bank/stray", 9, 500),
+        ],
+    );
+    submit(
+        &cluster,
+        [
+            pay("bank/paid", 2, 30_000),
+            pay("bank/twice", 2, 30_000),
+            pay("bank/returned", 3, 10_000),
+        ],
+    );
     run(&cluster, &format!("order void {} --seller-fault --yes", order_id(3)));
     run(&cluster, "refund settle bank/twice --amount-idr 30000 --reference t-1");
     // This one is due again, and keeps its age.
@@ -36,14 +57,28 @@ fn refunds_due_are_summed_by_reason_and_age_without_the_settled_ones() {
     let returned = (1, 10_000);
     assert_eq!(
         by_reason(&money),
-        [(RefundReason::OrderUnknown, stray), (RefundReason::WrongAmount, short), (RefundReason::SellerFault, returned)]
+        [
+            (RefundReason::OrderUnknown, stray),
+            (RefundReason::WrongAmount, short),
+            (RefundReason::SellerFault, returned)
+        ]
     );
-    let by_age: Vec<_> = money.due_by_age.iter().map(|group| (group.age_min_ms / 3_600_000, pair(group.due))).collect();
+    let by_age: Vec<_> = money
+        .due_by_age
+        .iter()
+        .map(|group| (group.age_min_ms / 3_600_000, pair(group.due)))
+        .collect();
     assert_eq!(by_age, [(720, (0, 0)), (168, (0, 0)), (24, (0, 0)), (1, (0, 0)), (0, (3, 12_500))]);
-    assert_eq!((money.due_not_aged, money.paid_not_issued, money.totals.unwrap().received_idr), (None, 0, 72_500));
+    assert_eq!(
+        (money.due_not_aged, money.paid_not_issued, money.totals.unwrap().received_idr),
+        (None, 0, 72_500)
+    );
     assert_eq!(money.oldest_due.iter().map(|refund| refund.amount_idr).next_back(), Some(10_000));
     let series = money.stock[0].series.as_ref().unwrap();
-    assert_eq!((series.issued, series.voided, series.reserved, money.stock[0].free), (3, 1, 2, 999_994));
+    assert_eq!(
+        (series.issued, series.voided, series.reserved, money.stock[0].free),
+        (3, 1, 2, 999_994)
+    );
 }
 
 #[test]
@@ -52,11 +87,16 @@ fn refunds_beyond_the_limit_are_a_separate_exact_sum() {
     let refunds = CONSOLE_REFUNDS_AGED_MAX + 3;
     submit(
         &cluster,
-        (0..refunds).map(|nth| pay(&format!("bank/p-{nth}"), 9, if nth < CONSOLE_REFUNDS_AGED_MAX { 1 } else { 100 })),
+        (0..refunds).map(|nth| {
+            pay(&format!("bank/p-{nth}"), 9, if nth < CONSOLE_REFUNDS_AGED_MAX { 1 } else { 100 })
+        }),
     );
     let money = money(&cluster);
     assert_eq!(by_reason(&money), [(RefundReason::OrderUnknown, (10_003, 10_300))]);
-    assert_eq!((pair(money.due_by_age[4].due), pair(money.due_not_aged)), ((10_000, 10_000), (3, 300)));
+    assert_eq!(
+        (pair(money.due_by_age[4].due), pair(money.due_not_aged)),
+        ((10_000, 10_000), (3, 300))
+    );
     assert_eq!(money.oldest_due.len(), CONSOLE_REFUNDS_LISTED_MAX);
     assert_eq!(money.oldest_due[0].payment.as_ref().unwrap().payment_id, "p-0");
 }

@@ -1,7 +1,9 @@
 //! The progress of refunds, as the console and the metrics show it.
 
 use stampede::proto::admin::refund_service_client::RefundServiceClient;
-use stampede::proto::admin::{ClaimRefundRequest, GetMoneyRequest, RefundPolicy, SetRefundPolicyRequest, TransferRequest};
+use stampede::proto::admin::{
+    ClaimRefundRequest, GetMoneyRequest, RefundPolicy, SetRefundPolicyRequest, TransferRequest,
+};
 use stampede::proto::v1::command::Command;
 use stampede::proto::v1::{self, RefundPayer, RefundState};
 use tonic::transport::Channel;
@@ -11,8 +13,14 @@ use super::search::{search, story};
 use super::{call, console, one_node, order_id, pay, payment, place, run, submit};
 use crate::harness::{Cluster, until};
 
-fn step<T>(cluster: &Cluster, send: impl AsyncFnOnce(&mut RefundServiceClient<Channel>) -> Result<Response<T>, Status>) {
-    call(&cluster.admin_address(1), async |channel| send(&mut RefundServiceClient::new(channel)).await).unwrap();
+fn step<T>(
+    cluster: &Cluster,
+    send: impl AsyncFnOnce(&mut RefundServiceClient<Channel>) -> Result<Response<T>, Status>,
+) {
+    call(&cluster.admin_address(1), async |channel| {
+        send(&mut RefundServiceClient::new(channel)).await
+    })
+    .unwrap();
 }
 
 fn transfer(name: &str, reference: &str) -> TransferRequest {
@@ -28,17 +36,32 @@ fn ids(refunds: &[v1::Refund]) -> Vec<&str> {
 #[test]
 fn only_a_refund_that_waits_for_a_clerk_is_offered_to_one() {
     let cluster = one_node();
-    let policy = RefundPolicy { version: 1, xendit: true, daily_cap_idr: 9_000, ..RefundPolicy::default() };
-    step(&cluster, async |client| client.set_refund_policy(SetRefundPolicyRequest { policy: Some(policy) }).await);
-    let by_qris = v1::RecordPaymentRequest { method: "qris".to_owned(), ..payment("xendit/automatic", 1, 1) };
+    let policy =
+        RefundPolicy { version: 1, xendit: true, daily_cap_idr: 9_000, ..RefundPolicy::default() };
+    step(&cluster, async |client| {
+        client.set_refund_policy(SetRefundPolicyRequest { policy: Some(policy) }).await
+    });
+    let by_qris =
+        v1::RecordPaymentRequest { method: "qris".to_owned(), ..payment("xendit/automatic", 1, 1) };
     submit(&cluster, [place(1, 1), Command::RecordPayment(by_qris)]);
-    submit(&cluster, [pay("bank/claimed", 1, 20), pay("bank/disputed", 1, 300), pay("bank/open", 1, 4_000)]);
-    let claim = ClaimRefundRequest { gateway: "bank".to_owned(), payment_id: "claimed".to_owned(), batch: "b-1".to_owned() };
+    submit(
+        &cluster,
+        [pay("bank/claimed", 1, 20), pay("bank/disputed", 1, 300), pay("bank/open", 1, 4_000)],
+    );
+    let claim = ClaimRefundRequest {
+        gateway: "bank".to_owned(),
+        payment_id: "claimed".to_owned(),
+        batch: "b-1".to_owned(),
+    };
     step(&cluster, async |client| client.claim_refund(claim).await);
     step(&cluster, async |client| client.open_dispute(transfer("bank/disputed", "d-1")).await);
 
-    let money = console(&cluster, 1, async |client| client.get_money(GetMoneyRequest {}).await).unwrap();
-    assert_eq!((ids(&money.oldest_due), ids(&money.oldest_others)), (vec!["open"], vec!["automatic", "claimed", "disputed"]));
+    let money =
+        console(&cluster, 1, async |client| client.get_money(GetMoneyRequest {}).await).unwrap();
+    assert_eq!(
+        (ids(&money.oldest_due), ids(&money.oldest_others)),
+        (vec!["open"], vec!["automatic", "claimed", "disputed"])
+    );
     let groups: Vec<_> = money
         .due_by_status
         .iter()
@@ -53,7 +76,10 @@ fn only_a_refund_that_waits_for_a_clerk_is_offered_to_one() {
     assert_eq!((groups.as_slice(), money.refund_policy), (&expected[..], Some(policy)));
     let history = search(&cluster, &order_id(1)).history.unwrap();
     assert_eq!(history.refunds.len(), 4);
-    assert!(money.oldest_others.iter().all(|refund| history.refunds.contains(refund)), "{history:?}");
+    assert!(
+        money.oldest_others.iter().all(|refund| history.refunds.contains(refund)),
+        "{history:?}"
+    );
 
     for (name, value) in [
         (r#"stampede_refunds_blocked_amount_idr{obstacle="disputed"}"#, 300),
@@ -64,7 +90,8 @@ fn only_a_refund_that_waits_for_a_clerk_is_offered_to_one() {
     ] {
         until(name, || cluster.metric(1, name) == Some(value));
     }
-    let left: f64 = cluster.metric_as(1, r#"stampede_refund_window_left_seconds{method="qris"}"#).unwrap();
+    let left: f64 =
+        cluster.metric_as(1, r#"stampede_refund_window_left_seconds{method="qris"}"#).unwrap();
     assert!((6.0..=7.0).contains(&(left / 86_400.0)), "{left}");
 }
 
@@ -74,7 +101,10 @@ fn history_keeps_what_failed_transfers_undid() {
     submit(&cluster, [place(1, 2), pay("bank/paid", 1, 20_000)]);
     step(&cluster, async |client| client.open_dispute(transfer("bank/paid", "d-1")).await);
     step(&cluster, async |client| client.fail_transfer(transfer("bank/paid", "d-1")).await);
-    run(&cluster, "payment reverse bank/paid --kind chargeback --reference d-2 --amount-idr 20000 --yes");
+    run(
+        &cluster,
+        "payment reverse bank/paid --kind chargeback --reference d-2 --amount-idr 20000 --yes",
+    );
     step(&cluster, async |client| client.fail_transfer(transfer("bank/paid", "d-2")).await);
     run(&cluster, "refund settle bank/paid --amount-idr 20000 --reference t-1");
     step(&cluster, async |client| client.fail_transfer(transfer("bank/paid", "t-1")).await);
@@ -99,7 +129,10 @@ fn each_payout_is_timed_once_on_every_node_across_repeats_and_restarts() {
     submit(&cluster, [pay("bank/by-hand", 9, 100), pay("bank/at-gateway", 9, 100)]);
     for _ in 0..2 {
         run(&cluster, "refund settle bank/by-hand --amount-idr 100 --reference t-1");
-        run(&cluster, "payment reverse bank/at-gateway --kind refund --reference r-1 --amount-idr 100 --yes");
+        run(
+            &cluster,
+            "payment reverse bank/at-gateway --kind refund --reference r-1 --amount-idr 100 --yes",
+        );
     }
     step(&cluster, async |client| client.fail_transfer(transfer("bank/by-hand", "t-1")).await);
     run(&cluster, "refund settle bank/by-hand --amount-idr 100 --reference t-2");
@@ -114,6 +147,10 @@ fn each_payout_is_timed_once_on_every_node_across_repeats_and_restarts() {
     ];
     until("the nodes have the same ledger", || cluster.same_digest());
     for node in cluster.nodes() {
-        assert_eq!(names.map(|name| cluster.metric(node, name)), [3, 3, 1, 200].map(Some), "node {node}");
+        assert_eq!(
+            names.map(|name| cluster.metric(node, name)),
+            [3, 3, 1, 200].map(Some),
+            "node {node}"
+        );
     }
 }

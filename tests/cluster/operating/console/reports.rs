@@ -2,8 +2,8 @@
 
 use stampede::proto::admin::report_service_client::ReportServiceClient;
 use stampede::proto::admin::{
-    FindRequest, FindResponse, GetAccountRequest, GetSalesRequest, GetSalesResponse, ListNewestRequest, ListNewestResponse,
-    ListedRecord, MentionKind, Sales, SalesReport,
+    FindRequest, FindResponse, GetAccountRequest, GetSalesRequest, GetSalesResponse,
+    ListNewestRequest, ListNewestResponse, ListedRecord, MentionKind, Sales, SalesReport,
 };
 use stampede::proto::v1::{self, command::Command};
 use tonic::transport::Channel;
@@ -16,7 +16,9 @@ pub(super) fn reports<T>(
     cluster: &Cluster,
     send: impl AsyncFnOnce(&mut ReportServiceClient<Channel>) -> Result<Response<T>, Status>,
 ) -> Result<T, Status> {
-    call(&cluster.admin_address(1), async |channel| send(&mut ReportServiceClient::new(channel)).await)
+    call(&cluster.admin_address(1), async |channel| {
+        send(&mut ReportServiceClient::new(channel)).await
+    })
 }
 
 fn unhurried<T>(message: T) -> Request<T> {
@@ -28,17 +30,36 @@ fn unhurried<T>(message: T) -> Request<T> {
 fn place(order: u32, account: &str, series: &str, quantity: u32) -> Command {
     let account_id = account.to_owned();
     let series_code = series.to_owned();
-    Command::PlaceOrder(v1::PlaceOrderRequest { order_id: order_id(order), account_id, series_code, quantity })
+    Command::PlaceOrder(v1::PlaceOrderRequest {
+        order_id: order_id(order),
+        account_id,
+        series_code,
+        quantity,
+    })
 }
 
 fn stamp(order: u32, document: u8) -> Command {
     let request = v1::StampDocumentRequest { order_id: order_id(order), ..Default::default() };
-    Command::StampDocument(v1::StampDocumentRequest { document_sha256: vec![document; 32], ..request })
+    Command::StampDocument(v1::StampDocumentRequest {
+        document_sha256: vec![document; 32],
+        ..request
+    })
 }
 
 /// `query` is the list's name, and then its filters as `NAME=VALUE`.
-fn page(cluster: &Cluster, query: &str, page_size: u32, page_token: &str) -> Result<ListNewestResponse, Status> {
-    let of = |name: &str| query.split(' ').find_map(|it| it.strip_prefix(name)?.strip_prefix('=')).unwrap_or("").to_owned();
+fn page(
+    cluster: &Cluster,
+    query: &str,
+    page_size: u32,
+    page_token: &str,
+) -> Result<ListNewestResponse, Status> {
+    let of = |name: &str| {
+        query
+            .split(' ')
+            .find_map(|it| it.strip_prefix(name)?.strip_prefix('='))
+            .unwrap_or("")
+            .to_owned()
+    };
     let request = unhurried(ListNewestRequest {
         first_day: of("from"),
         last_day: of("to"),
@@ -57,7 +78,8 @@ fn page(cluster: &Cluster, query: &str, page_size: u32, page_token: &str) -> Res
     })
 }
 
-/// Reads all pages of two records, and returns the numbers of the orders or the ids of the payments.
+/// Reads all pages of two records, and returns the numbers of the orders or the ids of the
+/// payments.
 fn list(cluster: &Cluster, query: &str) -> String {
     let name = |record: ListedRecord| match query.starts_with("orders") {
         true => record.order.unwrap().order_id[24..].trim_start_matches('0').to_owned(),
@@ -77,12 +99,17 @@ fn list(cluster: &Cluster, query: &str) -> String {
 }
 
 fn find(cluster: &Cluster, query: &str, page_token: &str) -> FindResponse {
-    let request = unhurried(FindRequest { query: query.to_owned(), page_token: page_token.to_owned() });
+    let request =
+        unhurried(FindRequest { query: query.to_owned(), page_token: page_token.to_owned() });
     reports(cluster, async |client| client.find(request).await).unwrap()
 }
 
 fn sales(cluster: &Cluster, [first_day, last_day, portal]: [&str; 3]) -> GetSalesResponse {
-    let request = GetSalesRequest { first_day: first_day.into(), last_day: last_day.into(), portal: portal.into() };
+    let request = GetSalesRequest {
+        first_day: first_day.into(),
+        last_day: last_day.into(),
+        portal: portal.into(),
+    };
     reports(cluster, async |client| client.get_sales(unhurried(request)).await).unwrap()
 }
 
@@ -95,7 +122,12 @@ fn counted(cluster: &Cluster) -> SalesReport {
     let totals = report.totals.unwrap();
     assert_eq!(
         (all.orders, all.stamps, all.value_idr, all.void_stamps),
-        (totals.orders_issued + totals.orders_voided, totals.serials_issued, totals.issued_value_idr, totals.serials_voided)
+        (
+            totals.orders_issued + totals.orders_voided,
+            totals.serials_issued,
+            totals.issued_value_idr,
+            totals.serials_voided
+        )
     );
     let value = |sales: Option<Sales>| sales.unwrap().value_idr;
     assert_eq!(report.days.iter().map(|day| value(day.sales)).sum::<i64>(), all.value_idr);
@@ -106,18 +138,44 @@ fn counted(cluster: &Cluster) -> SalesReport {
 /// Has something of each kind happen, and compares the sales with the totals after each step.
 fn trade(cluster: &Cluster) {
     run(cluster, "series open MAX --capacity 100 --face-value 50000 --yes");
-    let first = [place(1, "shop.ani", "CPN", 3), place(2, "shop.ani-2", "MAX", 2), place(3, "kiosk.budi", "CPN", 1)];
-    submit(cluster, first.into_iter().chain([pay("bank/one", 1, 30_000), pay("card/two", 2, 100_000), stamp(1, 7)]));
+    let first = [
+        place(1, "shop.ani", "CPN", 3),
+        place(2, "shop.ani-2", "MAX", 2),
+        place(3, "kiosk.budi", "CPN", 1),
+    ];
+    submit(
+        cluster,
+        first.into_iter().chain([
+            pay("bank/one", 1, 30_000),
+            pay("card/two", 2, 100_000),
+            stamp(1, 7),
+        ]),
+    );
     counted(cluster);
     // The first two are replays.
-    submit(cluster, [place(1, "shop.ani", "CPN", 3), pay("bank/one", 1, 30_000), pay("bank/typo", 3, 10_000)]);
-    submit(cluster, [place(4, "shop.ani", "CPN", 2), place(5, "plain", "CPN", 4), place(6, "shop.ani", "CPN", 5)]);
-    submit(cluster, [pay("bank/short", 4, 7), pay("card/five", 5, 40_000), pay("bank/stray", 99, 9)]);
+    submit(
+        cluster,
+        [place(1, "shop.ani", "CPN", 3), pay("bank/one", 1, 30_000), pay("bank/typo", 3, 10_000)],
+    );
+    submit(
+        cluster,
+        [
+            place(4, "shop.ani", "CPN", 2),
+            place(5, "plain", "CPN", 4),
+            place(6, "shop.ani", "CPN", 5),
+        ],
+    );
+    submit(
+        cluster,
+        [pay("bank/short", 4, 7), pay("card/five", 5, 40_000), pay("bank/stray", 99, 9)],
+    );
     counted(cluster);
     correct(cluster, "bank/typo", "mistyped");
     for line in [
-        "payment reverse bank/one --kind chargeback --reference cb-1 --amount-idr 10000 --yes".to_owned(),
-        "payment reverse card/five --kind refund --reference rf-5 --amount-idr 10000 --yes".to_owned(),
+        "payment reverse bank/one --kind chargeback --reference cb-1 --amount-idr 10000 --yes"
+            .to_owned(),
+        "payment reverse card/five --kind refund --reference rf-5 --amount-idr 10000 --yes"
+            .to_owned(),
         format!("order void {} --seller-fault --yes", order_id(5)),
         "payment reinstate bank/one --reference cb-1 --yes".to_owned(),
         "refund settle bank/short --amount-idr 7 --reference trf-4".to_owned(),
@@ -153,13 +211,19 @@ fn assert_search_and_account(cluster: &Cluster) {
         assert_eq!(found.next_page_token, "");
         found.mentions.iter().map(|it| (it.kind(), it.order_id.clone())).collect::<Vec<_>>()
     };
-    assert_eq!(mentions("\"cb-1\""), [(MentionKind::Transfer, order_id(1)), (MentionKind::Reversal, order_id(1))]);
+    assert_eq!(
+        mentions("\"cb-1\""),
+        [(MentionKind::Transfer, order_id(1)), (MentionKind::Reversal, order_id(1))]
+    );
     assert_eq!(mentions("trf-9"), [(MentionKind::Settlement, order_id(99))]);
     assert_eq!(mentions(&"07".repeat(32)), [(MentionKind::Document, order_id(1))]);
     assert_eq!(mentions("cb"), []);
     assert_eq!(find(cluster, "shop.a", "").account_ids, ["shop.ani", "shop.ani-2"]);
     let orders = |query: &str| find(cluster, query, "").orders.len();
-    assert_eq!(["0192F0C1", "0192f0c1-234", "0192f0c", "0192f0c0", &order_id(6)].map(orders), [6, 6, 0, 0, 1]);
+    assert_eq!(
+        ["0192F0C1", "0192f0c1-234", "0192f0c", "0192f0c0", &order_id(6)].map(orders),
+        [6, 6, 0, 0, 1]
+    );
 
     run(cluster, "portal quota set --account-limit 50");
     let account = |id: &str| {
@@ -175,18 +239,40 @@ fn assert_search_and_account(cluster: &Cluster) {
 fn lists_search_and_sales_are_the_same_on_a_small_and_a_large_ledger() {
     let mut cluster = one_node();
     trade(&cluster);
-    assert_eq!([list(&cluster, "orders"), list(&cluster, "refunds")], ["6 5 4 3 2 1", "one five stray short"]);
-    LISTS.iter().for_each(|(query, expected)| assert_eq!(list(&cluster, query), *expected, "{query}"));
+    assert_eq!(
+        [list(&cluster, "orders"), list(&cluster, "refunds")],
+        ["6 5 4 3 2 1", "one five stray short"]
+    );
+    LISTS
+        .iter()
+        .for_each(|(query, expected)| assert_eq!(list(&cluster, query), *expected, "{query}"));
     assert_search_and_account(&cluster);
-    for query in
-        ["orders states=paid", "refunds from=2024-02-30", "payments portal=a.b", "orders from=2025-01-02 to=2025-01-01"]
-    {
-        assert_eq!(page(&cluster, query, 0, "").unwrap_err().code(), Code::InvalidArgument, "{query}");
+    for query in [
+        "orders states=paid",
+        "refunds from=2024-02-30",
+        "payments portal=a.b",
+        "orders from=2025-01-02 to=2025-01-01",
+    ] {
+        assert_eq!(
+            page(&cluster, query, 0, "").unwrap_err().code(),
+            Code::InvalidArgument,
+            "{query}"
+        );
     }
     let small = counted(&cluster);
-    let portals: Vec<_> = small.portals.iter().map(|it| (it.portal.as_str(), it.sales.unwrap().value_idr)).collect();
+    let portals: Vec<_> =
+        small.portals.iter().map(|it| (it.portal.as_str(), it.sales.unwrap().value_idr)).collect();
     assert_eq!(portals, [("_none", 0), ("kiosk", 0), ("shop", 120_000)]);
-    assert_eq!(small.all, Some(Sales { orders: 4, stamps: 4, value_idr: 120_000, void_stamps: 6, void_value_idr: 60_000 }));
+    assert_eq!(
+        small.all,
+        Some(Sales {
+            orders: 4,
+            stamps: 4,
+            value_idr: 120_000,
+            void_stamps: 6,
+            void_value_idr: 60_000
+        })
+    );
 
     // More orders and refunds than one call examines or sorts. A restart forgets the count.
     submit(&cluster, (100..10_200).map(|order| place(order, &format!("bulk.{order}"), "CPN", 1)));
@@ -196,21 +282,35 @@ fn lists_search_and_sales_are_the_same_on_a_small_and_a_large_ledger() {
     cluster.until_started(1);
     until("the node serves reads", || page(&cluster, "orders", 1, "").is_ok());
     let first = sales(&cluster, [""; 3]);
-    assert_eq!((first.counting, first.orders_read, first.orders, first.report), (true, 10_000, 10_106, None));
+    assert_eq!(
+        (first.counting, first.orders_read, first.orders, first.report),
+        (true, 10_000, 10_106, None)
+    );
     let large = counted(&cluster);
     assert_eq!((large.days, large.portals), (small.days, small.portals));
 
     let searched = page(&cluster, "orders portal=shop", 0, "").unwrap();
-    assert!(searched.records.is_empty() && !searched.next_page_token.is_empty() && searched.next_at_ms > 0, "{searched:?}");
+    assert!(
+        searched.records.is_empty()
+            && !searched.next_page_token.is_empty()
+            && searched.next_at_ms > 0,
+        "{searched:?}"
+    );
     for (query, expected) in [LISTS[0], LISTS[7]].iter().chain(&LISTS[9..]) {
         assert_eq!(list(&cluster, query), *expected, "{query}");
     }
     let unfinished = find(&cluster, "rf-5", "");
     assert_eq!(unfinished.mentions, []);
-    assert_eq!(find(&cluster, "rf-5", &unfinished.next_page_token).mentions[0].order_id, order_id(5));
+    assert_eq!(
+        find(&cluster, "rf-5", &unfinished.next_page_token).mentions[0].order_id,
+        order_id(5)
+    );
     let many = find(&cluster, "bulk.", "");
     let whole = find(&cluster, "bulk.100", "");
-    assert_eq!((many.account_ids.len(), many.has_more_ids, whole.account_ids[0].as_str()), (20, true, "bulk.100"));
+    assert_eq!(
+        (many.account_ids.len(), many.has_more_ids, whole.account_ids[0].as_str()),
+        (20, true, "bulk.100")
+    );
 }
 
 #[cfg(feature = "drill-controls")]
@@ -221,29 +321,56 @@ fn period_has_whole_jakarta_days_and_a_void_lowers_the_day_of_the_sale() {
 
     let cluster = one_node();
     let set_clock = |ahead_ms| {
-        let send = async |channel| DrillServiceClient::new(channel).set_clock(SetClockRequest { ahead_ms, gain_ppm: 0 }).await;
+        let send = async |channel| {
+            DrillServiceClient::new(channel)
+                .set_clock(SetClockRequest { ahead_ms, gain_ppm: 0 })
+                .await
+        };
         call(&cluster.admin_address(1), send).unwrap().clock_ms.cast_signed()
     };
-    // 00:30 and 23:30 on 2 January in Jakarta, which are different days in UTC, and then later days.
-    let times = ["2035-01-01T17:30:00Z", "2035-01-02T16:30:00Z", "2035-01-02T17:30:00Z", "2035-01-05T03:00:00Z"];
+    // 00:30 and 23:30 on 2 January in Jakarta, which are different days in UTC, and then later
+    // days.
+    let times = [
+        "2035-01-01T17:30:00Z",
+        "2035-01-02T16:30:00Z",
+        "2035-01-02T17:30:00Z",
+        "2035-01-05T03:00:00Z",
+    ];
     let now_ms = set_clock(0);
     for (order, time) in (1..).zip(times) {
-        let since_epoch = humantime::parse_rfc3339(time).unwrap().duration_since(std::time::UNIX_EPOCH).unwrap();
+        let since_epoch =
+            humantime::parse_rfc3339(time).unwrap().duration_since(std::time::UNIX_EPOCH).unwrap();
         set_clock(i64::try_from(since_epoch.as_millis()).unwrap() - now_ms);
         submit(
             &cluster,
-            [place(order, "shop.ani", "CPN", order), pay(&format!("bank/{order}"), order, i64::from(order) * 10_000)],
+            [
+                place(order, "shop.ani", "CPN", order),
+                pay(&format!("bank/{order}"), order, i64::from(order) * 10_000),
+            ],
         );
     }
     run(&cluster, &format!("order void {} --seller-fault --yes", order_id(1)));
     for kind in ["orders", "orders account=shop.ani", "payments"] {
-        let periods = ["to=2035-01-01", "from=2035-01-02 to=2035-01-02", "from=2035-01-03 to=2035-01-04", "from=2035-01-03"];
-        assert_eq!(periods.map(|period| list(&cluster, &format!("{kind} {period}"))), ["", "2 1", "3", "4 3"], "{kind}");
+        let periods = [
+            "to=2035-01-01",
+            "from=2035-01-02 to=2035-01-02",
+            "from=2035-01-03 to=2035-01-04",
+            "from=2035-01-03",
+        ];
+        assert_eq!(
+            periods.map(|period| list(&cluster, &format!("{kind} {period}"))),
+            ["", "2 1", "3", "4 3"],
+            "{kind}"
+        );
     }
-    assert_eq!(["refunds to=2035-01-04", "refunds from=2035-01-05"].map(|query| list(&cluster, query)), ["", "1"]);
+    assert_eq!(
+        ["refunds to=2035-01-04", "refunds from=2035-01-05"].map(|query| list(&cluster, query)),
+        ["", "1"]
+    );
 
     let report = counted(&cluster);
-    let days: Vec<_> = report.days.iter().map(|it| (it.day.as_str(), it.sales.unwrap().value_idr)).collect();
+    let days: Vec<_> =
+        report.days.iter().map(|it| (it.day.as_str(), it.sales.unwrap().value_idr)).collect();
     assert_eq!(days, [("2035-01-02", 20_000), ("2035-01-03", 30_000), ("2035-01-05", 40_000)]);
     assert_eq!(report.today.as_ref(), report.days.last());
     let value = |filters| sales(&cluster, filters).report.unwrap().period.unwrap().value_idr;

@@ -85,7 +85,11 @@ fn serve(stream: TcpStream, books: &Mutex<Books>) -> io::Result<()> {
     let mut stream = BufReader::new(stream);
     let mut head = String::new();
     while stream.read_line(&mut head)? > "\r\n".len() {}
-    let header = |name: &str| head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": ")).unwrap_or_default();
+    let header = |name: &str| {
+        head.lines()
+            .find_map(|line| line.strip_prefix(name)?.strip_prefix(": "))
+            .unwrap_or_default()
+    };
     let mut body = vec![0; header("content-length").parse().unwrap_or(0)];
     stream.read_exact(&mut body)?;
     let call = head.split(" HTTP/").next().unwrap_or_default();
@@ -95,18 +99,26 @@ fn serve(stream: TcpStream, books: &Mutex<Books>) -> io::Result<()> {
     let response = match (is_midtrans, header("authorization")) {
         (true, MIDTRANS_LOGIN) => books.lock().midtrans(call, &body),
         (true, _) => Some((401, json!({"status_code": "401"}))),
-        (false, XENDIT_LOGIN) if call.contains(" /v3/") && header("api-version") != "2024-11-11" => {
+        (false, XENDIT_LOGIN)
+            if call.contains(" /v3/") && header("api-version") != "2024-11-11" =>
+        {
             Some((400, json!({"error_code": "API_VALIDATION_ERROR"})))
         }
         (false, XENDIT_LOGIN) => books.lock().xendit(call, &body),
         (false, _) => Some((401, json!({"error_code": "INVALID_API_KEY"}))),
     };
-    let Some((status, body)) = response else { return stream.read_to_end(&mut Vec::new()).map(drop) };
+    let Some((status, body)) = response else {
+        return stream.read_to_end(&mut Vec::new()).map(drop);
+    };
     while call.starts_with("POST") && books.lock().holds_responses {
         std::thread::sleep(std::time::Duration::from_millis(5));
     }
     let body = body.to_string();
-    write!(stream.get_mut(), "HTTP/1.1 {status} -\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}", body.len())
+    write!(
+        stream.get_mut(),
+        "HTTP/1.1 {status} -\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}",
+        body.len()
+    )
 }
 
 type Response = Option<(u16, Value)>;
@@ -118,9 +130,14 @@ fn not_found() -> Response {
 impl Books {
     /// The amounts that went to the buyer or may still go, by refund and then by link.
     pub(super) fn paid(&self, id: &str) -> Vec<u64> {
-        let links = self.links.iter().filter(|link| link["external_id"].as_str().unwrap().ends_with(&format!("_{id}")));
-        let transfers = self.charges.get(id).into_iter().flat_map(|charge| &charge.refunds).chain(links);
-        let has_failed = |it: &&Value| ["FAILED", "VOIDED"].contains(&it["status"].as_str().unwrap());
+        let links = self
+            .links
+            .iter()
+            .filter(|link| link["external_id"].as_str().unwrap().ends_with(&format!("_{id}")));
+        let transfers =
+            self.charges.get(id).into_iter().flat_map(|charge| &charge.refunds).chain(links);
+        let has_failed =
+            |it: &&Value| ["FAILED", "VOIDED"].contains(&it["status"].as_str().unwrap());
         transfers.filter(|it| !has_failed(it)).map(|it| it["amount"].as_u64().unwrap()).collect()
     }
 
@@ -134,16 +151,24 @@ impl Books {
     }
 
     /// Decides a request to pay. `book` enters it with a status, and returns the response.
-    fn pay(&mut self, (id, key): (&str, &Value), usual: &'static str, book: impl FnOnce(&mut Self, &str) -> Value) -> Response {
+    fn pay(
+        &mut self,
+        (id, key): (&str, &Value),
+        usual: &'static str,
+        book: impl FnOnce(&mut Self, &str) -> Value,
+    ) -> Response {
         self.requests.push((id.to_owned(), key.as_str().unwrap().to_owned()));
-        match self.fates.get_mut(id).and_then(VecDeque::pop_front).unwrap_or(Fate::Answered(usual)) {
+        match self.fates.get_mut(id).and_then(VecDeque::pop_front).unwrap_or(Fate::Answered(usual))
+        {
             Fate::Answered(status) => Some((200, book(self, status))),
             Fate::Unanswered(status) => {
                 book(self, status);
                 None
             }
             Fate::Lost => None,
-            Fate::Error(http, code) => Some((http, json!({"error_code": code, "status_code": code}))),
+            Fate::Error(http, code) => {
+                Some((http, json!({"error_code": code, "status_code": code})))
+            }
         }
     }
 
@@ -160,8 +185,11 @@ impl Books {
         }
         let asked = call.split('/').nth(2).unwrap();
         // An order id names its latest transaction.
-        let found = self.charges.iter().rev().find(|(id, charge)| *id == asked || charge.order == asked);
-        let Some(id) = found.map(|(id, _)| id.clone()) else { return Some((200, json!({"status_code": "404"}))) };
+        let found =
+            self.charges.iter().rev().find(|(id, charge)| *id == asked || charge.order == asked);
+        let Some(id) = found.map(|(id, _)| id.clone()) else {
+            return Some((200, json!({"status_code": "404"})));
+        };
         if call.starts_with("GET") {
             return Some((200, self.midtrans_status(&id)));
         }
@@ -178,7 +206,8 @@ impl Books {
             let amount = format!("{}.00", refund["amount"]);
             json!({"refund_key": refund["reference_id"], "refund_amount": amount, "bank_confirmed_at": confirmed})
         };
-        let total: u64 = charge.refunds.iter().map(|refund| refund["amount"].as_u64().unwrap()).sum();
+        let total: u64 =
+            charge.refunds.iter().map(|refund| refund["amount"].as_u64().unwrap()).sum();
         let status = match total {
             0 => "settlement",
             _ if total < charge.amount => "partial_refund",
@@ -193,7 +222,9 @@ impl Books {
 
     fn xendit(&mut self, call: &str, body: &Value) -> Response {
         if let Some(id) = call.strip_prefix("GET /v3/payments/") {
-            let Some(Charge { order, amount, method, status, .. }) = self.charges.get(id) else { return not_found() };
+            let Some(Charge { order, amount, method, status, .. }) = self.charges.get(id) else {
+                return not_found();
+            };
             let payment = json!({
                 "payment_id": id, "reference_id": order, "status": status.unwrap_or("SUCCEEDED"), "currency": "IDR",
                 "request_amount": amount, "channel_code": method,
@@ -204,19 +235,29 @@ impl Books {
             // A page has one refund, so that a client which reads only the first misses the rest.
             let (id, after) = query.split_once("&after_id=").unwrap_or((query, ""));
             let all = &self.charges[id].refunds;
-            let rest = &all[all.iter().position(|refund| refund["refund_id"] == after).map_or(0, |at| at + 1)..];
-            return Some((200, json!({"data": rest[..rest.len().min(1)], "has_more": rest.len() > 1})));
+            let rest = &all[all
+                .iter()
+                .position(|refund| refund["refund_id"] == after)
+                .map_or(0, |at| at + 1)..];
+            return Some((
+                200,
+                json!({"data": rest[..rest.len().min(1)], "has_more": rest.len() > 1}),
+            ));
         }
         if call == "POST /v3/refunds" {
             let id = body["payment_id"].as_str().unwrap();
             let key = &body["reference_id"];
-            return self.pay((id, key), "SUCCEEDED", |books, status| books.add_refund(id, key, &body["amount"], status));
+            return self.pay((id, key), "SUCCEEDED", |books, status| {
+                books.add_refund(id, key, &body["amount"], status)
+            });
         }
         if call == "POST /payouts" {
             return self.create_link(body);
         }
         let id = call.split('/').nth(2).filter(|_| call.contains(" /payouts/"));
-        let Some(link) = self.links.iter_mut().find(|link| link["id"].as_str() == id) else { return not_found() };
+        let Some(link) = self.links.iter_mut().find(|link| link["id"].as_str() == id) else {
+            return not_found();
+        };
         if call.ends_with("/void") && link["status"] == "PENDING" {
             link["status"] = "VOIDED".into();
         }
@@ -226,7 +267,10 @@ impl Books {
     fn create_link(&mut self, body: &Value) -> Response {
         let key = &body["external_id"];
         if self.links.iter().any(|link| link["external_id"] == *key) {
-            return Some((400, json!({"error_code": "DUPLICATE_PAYOUT_ERROR", "message": body["email"]})));
+            return Some((
+                400,
+                json!({"error_code": "DUPLICATE_PAYOUT_ERROR", "message": body["email"]}),
+            ));
         }
         self.pay((key.as_str().unwrap().split_once('_').unwrap().1, key), "PENDING", |books, status| {
             let id = format!("link-{}", books.links.len() + 1);

@@ -18,10 +18,16 @@ fn nothing_is_paid_by_default_in_a_dry_run_or_above_the_cap() {
     shop.assert_unsent("t-account", "method_not_refundable", "clerk");
 
     shop.set(&["--refund-dry-run", "false"]);
-    let states = || ids.map(|id| shop.payment(id)["refund"].clone()).map(|refund| json!([refund["state"], refund["obstacle"]]));
+    let states = || {
+        ids.map(|id| shop.payment(id)["refund"].clone())
+            .map(|refund| json!([refund["state"], refund["obstacle"]]))
+    };
     let count = |state: &serde_json::Value| states().iter().filter(|it| *it == state).count();
     crate::harness::until("two are paid", || count(&json!(["paid", ""])) >= 2);
-    assert_eq!((count(&json!(["due", "daily_cap_reached"])), shop.gateways.books().requests.len()), (1, 2));
+    assert_eq!(
+        (count(&json!(["due", "daily_cap_reached"])), shop.gateways.books().requests.len()),
+        (1, 2)
+    );
 
     shop.set(&["--daily-refund-cap-idr", "45000"]);
     ids.iter().for_each(|id| shop.assert_paid_once(id, AMOUNT));
@@ -72,8 +78,7 @@ fn refund_goes_to_its_own_transaction_of_an_order_id() {
     let order = shop.place();
     shop.charge("t-1", &order, AMOUNT, "qris", &[]);
     shop.charge("t-2", &order, AMOUNT, "qris", &[]);
-    let payment =
-        json!({"gateway": "midtrans", "payment_id": order, "order_id": order, "amount_idr": AMOUNT, "other_ids": ["t-1"]});
+    let payment = json!({"gateway": "midtrans", "payment_id": order, "order_id": order, "amount_idr": AMOUNT, "other_ids": ["t-1"]});
     shop.rest("/v1/payments", Some(&payment));
     shop.assert_paid_once("t-1", AMOUNT);
     assert_eq!(shop.gateways.books().keys("t-2"), [""; 0]);

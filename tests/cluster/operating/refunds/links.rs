@@ -21,7 +21,10 @@ impl Shop {
 
     /// Returns the link's URL, or the reason of the error.
     fn ask(&self, id: &str, email: &str) -> String {
-        let (_, body) = self.call(&format!("/v1/payments/{}/payout-link", name_of(id)), Some(&json!({"email": email})));
+        let (_, body) = self.call(
+            &format!("/v1/payments/{}/payout-link", name_of(id)),
+            Some(&json!({"email": email})),
+        );
         assert!(!body.to_string().contains(EMAIL), "{body}");
         body["url"].as_str().or(body["reason"].as_str()).unwrap().to_owned()
     }
@@ -47,7 +50,11 @@ impl Shop {
 fn contains(path: &Path, text: &str) -> bool {
     match fs::read_dir(path) {
         Ok(entries) => entries.flatten().any(|entry| contains(&entry.path(), text)),
-        Err(_) => path.is_file() && fs::read(path).is_ok_and(|bytes| bytes.windows(text.len()).any(|it| it == text.as_bytes())),
+        Err(_) => {
+            path.is_file()
+                && fs::read(path)
+                    .is_ok_and(|bytes| bytes.windows(text.len()).any(|it| it == text.as_bytes()))
+        }
     }
 }
 
@@ -58,7 +65,10 @@ fn link_pays_once_and_its_address_is_not_kept() {
     assert_eq!(shop.ask("t-1", "sri.wulandari"), "INVALID_FIELD");
     assert_eq!(shop.ask("t-none", EMAIL), "PAYMENT_UNKNOWN");
     assert_eq!(shop.link("t-1"), "https://payout.example/link-1");
-    let repeat = shop.rest("/v1/payments/midtrans/t-1/payout-link", Some(&json!({"email": "other@buyer.example"})));
+    let repeat = shop.rest(
+        "/v1/payments/midtrans/t-1/payout-link",
+        Some(&json!({"email": "other@buyer.example"})),
+    );
     let shown = json!([repeat["url"], repeat["expires_at_ms"], repeat["refund"]["state"]]);
     assert_eq!(shown, json!(["https://payout.example/link-1", 1_893_456_000_500_u64, "in_flight"]));
     assert_eq!(shop.gateways.books().links[0]["email"], EMAIL);
@@ -89,7 +99,9 @@ fn link_pays_once_and_its_address_is_not_kept() {
     for node in shop.cluster.nodes() {
         let data = shop.cluster.data_dir(node);
         assert!(contains(&data, "link-3"), "the search sees the entries");
-        assert!(!contains(&data, "buyer.example") && !shop.cluster.log(node).contains("buyer.example"));
+        assert!(
+            !contains(&data, "buyer.example") && !shop.cluster.log(node).contains("buyer.example")
+        );
     }
 }
 
@@ -100,13 +112,17 @@ fn link_that_fails_before_its_creation_is_recorded_needs_no_clerk() {
     shop.gateways.books().holds_responses = true;
     let address = shop.cluster.client_address(shop.node);
     let path = format!("/v1/payments/{}/payout-link", name_of("t-1"));
-    let asking = std::thread::spawn(move || super::http(&address, &path, Some(&json!({"email": EMAIL}))));
+    let asking =
+        std::thread::spawn(move || super::http(&address, &path, Some(&json!({"email": EMAIL}))));
     until("Xendit has made the link", || !shop.gateways.books().links.is_empty());
     shop.notify("xendit", &shop.end_link(0, "VOIDED"));
     shop.gateways.books().holds_responses = false;
     asking.join().unwrap();
     let refund = &shop.payment("t-1")["refund"];
-    assert_eq!(json!([refund["state"], refund["obstacle"]]), json!(["needs_destination", "link_failed"]));
+    assert_eq!(
+        json!([refund["state"], refund["obstacle"]]),
+        json!(["needs_destination", "link_failed"])
+    );
     assert_eq!(shop.link("t-1"), "https://payout.example/link-2");
 }
 
@@ -115,7 +131,10 @@ fn unknown_outcome_never_leads_to_a_second_link() {
     let shop = Shop::paying(1);
     shop.owe_by_link("py-1", &[Unanswered("PENDING")]);
     assert_eq!(shop.link("py-1"), "ATTEMPT_OPEN");
-    assert_eq!((shop.gateways.books().links.len(), &shop.payment("py-1")["refund"]["state"]), (1, &json!("in_flight")));
+    assert_eq!(
+        (shop.gateways.books().links.len(), &shop.payment("py-1")["refund"]["state"]),
+        (1, &json!("in_flight"))
+    );
     shop.notify("xendit", &shop.end_link(0, "COMPLETED"));
     shop.assert_paid_once("py-1", AMOUNT);
 
@@ -139,7 +158,8 @@ fn link_needs_a_payment_that_the_gateway_still_holds() {
     shop.assert_unsent("t-denied", "not_confirmed", "clerk");
 
     shop.link("t-disputed");
-    shop.cluster.json(None, &["payment", "dispute", "midtrans/t-disputed", "--reference", "case-1"]);
+    shop.cluster
+        .json(None, &["payment", "dispute", "midtrans/t-disputed", "--reference", "case-1"]);
     assert_eq!(shop.until("t-disputed", "/obstacle", "disputed")["attempt"]["state"], "failed");
     assert_eq!(shop.gateways.books().links[0]["status"], "VOIDED");
     assert_eq!(shop.link("t-disputed"), "PAYMENT_DISPUTED");
@@ -147,7 +167,8 @@ fn link_needs_a_payment_that_the_gateway_still_holds() {
     // A clerk's word that a link has bounced does not pay it again.
     shop.link("t-undone");
     shop.notify("xendit", &shop.end_link(1, "COMPLETED"));
-    shop.cluster.json(None, &["refund", "bounce", "midtrans/t-undone", "--reference", "link-2", "--yes"]);
+    shop.cluster
+        .json(None, &["refund", "bounce", "midtrans/t-undone", "--reference", "link-2", "--yes"]);
     shop.cluster.json(None, &["refund", "retry", "midtrans/t-undone"]);
     shop.until("t-undone", "/state", "needs_destination");
     assert_eq!(shop.link("t-undone"), "REFUND_NOT_AUTOMATIC");
@@ -167,10 +188,21 @@ fn portal_gets_links_only_for_its_own_orders() {
     start_all(&mut cluster);
     let shop = Shop { cluster, gateways, node: 1 };
     shop.turn_on(&[]);
-    let placed = shop.cluster.json(None, &["order", "place", "--series", "CPN", "--account", "shop.buyer"]);
+    let placed =
+        shop.cluster.json(None, &["order", "place", "--series", "CPN", "--account", "shop.buyer"]);
     let order = placed["order_id"].as_str().unwrap();
     shop.charge("py-1", order, AMOUNT, "ALFAMART", &[]);
-    shop.cluster.stampede(&["order", "pay", order, "--gateway", "xendit", "--payment-id", "py-1", "--amount-idr", "15000"]);
+    shop.cluster.stampede(&[
+        "order",
+        "pay",
+        order,
+        "--gateway",
+        "xendit",
+        "--payment-id",
+        "py-1",
+        "--amount-idr",
+        "15000",
+    ]);
     until("it needs a destination", || {
         shop.cluster.json(None, &["refund", "list", "--all"])[0]["state"] == "needs_destination"
     });
@@ -179,10 +211,22 @@ fn portal_gets_links_only_for_its_own_orders() {
         let file = shop.cluster.path(&format!("{name}.key"));
         shop.cluster.json(None, &["key", "create", role, name, "--file", file.to_str().unwrap()]);
         let mut curl = Command::new("curl");
-        curl.args(["--silent", "--noproxy", "*", "--max-time", "60", "--cacert"]).arg(shop.cluster.path("certs/ca.crt"));
-        curl.args(["--header", &format!("Authorization: Bearer {}", fs::read_to_string(file).unwrap().trim())]);
-        curl.args(["--header", "Content-Type: application/json", "--data", &json!({"email": EMAIL}).to_string()]);
-        curl.arg(format!("https://{}/v1/payments/xendit/py-1/payout-link", shop.cluster.client_address(1)));
+        curl.args(["--silent", "--noproxy", "*", "--max-time", "60", "--cacert"])
+            .arg(shop.cluster.path("certs/ca.crt"));
+        curl.args([
+            "--header",
+            &format!("Authorization: Bearer {}", fs::read_to_string(file).unwrap().trim()),
+        ]);
+        curl.args([
+            "--header",
+            "Content-Type: application/json",
+            "--data",
+            &json!({"email": EMAIL}).to_string(),
+        ]);
+        curl.arg(format!(
+            "https://{}/v1/payments/xendit/py-1/payout-link",
+            shop.cluster.client_address(1)
+        ));
         let body: Value = serde_json::from_slice(&curl.output().unwrap().stdout).unwrap();
         body["url"].as_str().or(body["reason"].as_str()).unwrap().to_owned()
     };

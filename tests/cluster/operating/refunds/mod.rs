@@ -50,13 +50,18 @@ fn http(address: &str, path: &str, body: Option<&Value>) -> (u16, Value) {
     let (method, body) = body.map_or(("GET", String::new()), |body| ("POST", body.to_string()));
     let mut stream = TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(WAIT_TIMEOUT)).unwrap();
-    let headers = "host: node\r\nconnection: close\r\ncontent-type: application/json\r\nstampede-timeout-ms: 30000";
+    let headers = "host: node\r\nconnection: close\r\ncontent-type: \
+                   application/json\r\nstampede-timeout-ms: 30000";
     let head = format!("{method} {path} HTTP/1.1\r\n{headers}\r\nx-callback-token: {XENDIT_TOKEN}");
     write!(stream, "{head}\r\ncontent-length: {}\r\n\r\n{body}", body.len()).unwrap();
     let mut response = String::new();
     stream.read_to_string(&mut response).unwrap();
-    let json = response.find('{').zip(response.rfind('}')).map(|(first, last)| &response[first..=last]);
-    (response.split(' ').nth(1).unwrap().parse().unwrap(), json.map_or(Value::Null, |json| serde_json::from_str(json).unwrap()))
+    let json =
+        response.find('{').zip(response.rfind('}')).map(|(first, last)| &response[first..=last]);
+    (
+        response.split(' ').nth(1).unwrap().parse().unwrap(),
+        json.map_or(Value::Null, |json| serde_json::from_str(json).unwrap()),
+    )
 }
 
 /// Xendit's ids begin with `py-`.
@@ -88,8 +93,15 @@ impl Shop {
     }
 
     fn turn_on(&self, more: &[&str]) {
-        let cap = if more.contains(&"--daily-refund-cap-idr") { &[][..] } else { &["--daily-refund-cap-idr", "100000000"] };
-        self.set(&[&["--automatic-refunds", "midtrans,xendit", "--payout-links", "true"], cap, more].concat());
+        let cap = if more.contains(&"--daily-refund-cap-idr") {
+            &[][..]
+        } else {
+            &["--daily-refund-cap-idr", "100000000"]
+        };
+        self.set(
+            &[&["--automatic-refunds", "midtrans,xendit", "--payout-links", "true"], cap, more]
+                .concat(),
+        );
     }
 
     fn set(&self, flags: &[&str]) {
@@ -124,9 +136,10 @@ impl Shop {
     /// Enters a payment in the gateway's books.
     fn charge(&self, id: &str, order: &str, amount: u64, method: &'static str, fates: &[Fate]) {
         let mut books = self.gateways.books();
-        books
-            .charges
-            .insert(id.to_owned(), Charge { order: order.to_owned(), amount, method, status: None, refunds: Vec::new() });
+        books.charges.insert(
+            id.to_owned(),
+            Charge { order: order.to_owned(), amount, method, status: None, refunds: Vec::new() },
+        );
         books.fates.insert(id.to_owned(), fates.iter().copied().collect());
     }
 
@@ -149,7 +162,9 @@ impl Shop {
         let order = self.place();
         self.charge(id, &order, 10_000, method, fates);
         self.record(id, &order, 10_000);
-        let part = self.rest(&format!("/v1/orders/{order}/void"), Some(&json!({})))["refund_idr"].as_u64().unwrap();
+        let part = self.rest(&format!("/v1/orders/{order}/void"), Some(&json!({})))["refund_idr"]
+            .as_u64()
+            .unwrap();
         assert!((1..10_000).contains(&part));
         part
     }
@@ -176,7 +191,10 @@ impl Shop {
         let payment = self.payment(id);
         assert_eq!(self.gateways.books().paid(id), [amount], "{id}");
         let recorded = json!([payment["refund"]["amount_idr"], payment["lost_idr"]]);
-        assert!(recorded == json!([amount, 0]) && payment["reversals"].as_array().unwrap().len() <= 1, "{payment}");
+        assert!(
+            recorded == json!([amount, 0]) && payment["reversals"].as_array().unwrap().len() <= 1,
+            "{payment}"
+        );
     }
 
     /// Asserts that nothing was sent for a refund, which has this obstacle and payer.
@@ -190,7 +208,11 @@ impl Shop {
     fn notify(&self, gateway: &str, body: &Value) -> Value {
         let mut last = (0, Value::Null);
         until("the notification is taken", || {
-            last = http(&self.cluster.webhook_address(self.node), &format!("/v1/webhooks/{gateway}"), Some(body));
+            last = http(
+                &self.cluster.webhook_address(self.node),
+                &format!("/v1/webhooks/{gateway}"),
+                Some(body),
+            );
             last.0 != 503
         });
         assert_eq!(last.0, 200, "{}", last.1);

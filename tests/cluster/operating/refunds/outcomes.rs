@@ -19,7 +19,11 @@ fn xendit_event(shop: &Shop, event: &str, id: &str, nth: usize) -> Value {
 
 fn midtrans_notification(shop: &Shop, id: &str) -> Value {
     let mut status = shop.gateways.books().midtrans_status(id);
-    let signed = format!("{}200{}{SERVER_KEY}", status["order_id"].as_str().unwrap(), status["gross_amount"].as_str().unwrap());
+    let signed = format!(
+        "{}200{}{SERVER_KEY}",
+        status["order_id"].as_str().unwrap(),
+        status["gross_amount"].as_str().unwrap()
+    );
     status["signature_key"] = hex::encode(Sha512::digest(signed)).into();
     status
 }
@@ -37,14 +41,25 @@ fn refund_is_paid_once_whatever_becomes_of_its_requests() {
         ("throttled", vec![Error(429, "429")]),
     ];
     let ids = |case: &str| [format!("t-{case}"), format!("py-{case}")];
-    cases.iter().for_each(|(case, fates)| ids(case).iter().for_each(|id| shop.owe(id, "qris", fates)));
+    cases
+        .iter()
+        .for_each(|(case, fates)| ids(case).iter().for_each(|id| shop.owe(id, "qris", fates)));
     shop.owe("t-poor", "gopay", &[Error(200, "414"); 2]);
     shop.owe("py-poor", "DANA", &[Error(400, "INSUFFICIENT_BALANCE"); 2]);
     // The refund that succeeds is on the last page of the list.
-    shop.owe("py-failing", "DANA", &[Answered("FAILED"), Unanswered("FAILED"), Unanswered("SUCCEEDED")]);
-    let parts = ["t-part", "py-part"].map(|id| (id, shop.owe_part(id, "qris", &[Unanswered("SUCCEEDED")])));
+    shop.owe(
+        "py-failing",
+        "DANA",
+        &[Answered("FAILED"), Unanswered("FAILED"), Unanswered("SUCCEEDED")],
+    );
+    let parts =
+        ["t-part", "py-part"].map(|id| (id, shop.owe_part(id, "qris", &[Unanswered("SUCCEEDED")])));
 
-    for id in cases.iter().flat_map(|(case, _)| ids(case)).chain(["t-poor", "py-poor", "py-failing"].map(String::from)) {
+    for id in cases
+        .iter()
+        .flat_map(|(case, _)| ids(case))
+        .chain(["t-poor", "py-poor", "py-failing"].map(String::from))
+    {
         shop.assert_paid_once(&id, AMOUNT);
         shop.until(&id, "/attempt/state", "paid");
     }
@@ -56,8 +71,16 @@ fn refund_is_paid_once_whatever_becomes_of_its_requests() {
         [1, 1],
         "a request that arrived is not repeated"
     );
-    assert_eq!([distinct("t-request-lost"), distinct("py-request-lost")], [1, 1], "a lost request keeps its key");
-    assert_eq!([distinct("t-poor"), distinct("py-poor"), distinct("py-failing")], [3; 3], "an attempt that ended does not");
+    assert_eq!(
+        [distinct("t-request-lost"), distinct("py-request-lost")],
+        [1, 1],
+        "a lost request keeps its key"
+    );
+    assert_eq!(
+        [distinct("t-poor"), distinct("py-poor"), distinct("py-failing")],
+        [3; 3],
+        "an attempt that ended does not"
+    );
     shop.assert_sound();
 }
 
@@ -92,10 +115,23 @@ fn open_attempt_blocks_a_clerk_and_is_followed_with_the_policy_off() {
     let ids = ["t-1", "py-1"];
     ids.iter().for_each(|id| shop.owe(id, "qris", &[Answered("PENDING")]));
     for id in ids {
-        until("the gateway has accepted it", || shop.payment(id)["refund"]["attempt"]["reference"].as_str() > Some(""));
-        let settle =
-            shop.cluster.stampede(&["refund", "settle", &name_of(id), "--amount-idr", "15000", "--reference", "TRF-1"]);
-        assert!(!settle.status.success() && stderr(&settle).contains("may be paying"), "{}", stderr(&settle));
+        until("the gateway has accepted it", || {
+            shop.payment(id)["refund"]["attempt"]["reference"].as_str() > Some("")
+        });
+        let settle = shop.cluster.stampede(&[
+            "refund",
+            "settle",
+            &name_of(id),
+            "--amount-idr",
+            "15000",
+            "--reference",
+            "TRF-1",
+        ]);
+        assert!(
+            !settle.status.success() && stderr(&settle).contains("may be paying"),
+            "{}",
+            stderr(&settle)
+        );
         assert_eq!(shop.payment(id)["refund"]["state"], "in_flight");
     }
     shop.set(&["--automatic-refunds", "off", "--payout-links", "false"]);
@@ -154,7 +190,12 @@ fn late_bounce_is_paid_again_only_if_the_gateway_confirms_it() {
 #[test]
 fn new_leader_looks_up_the_attempts_of_a_killed_one() {
     let mut shop = Shop::open(3);
-    let cases = [("t-1", Lost), ("py-1", Lost), ("t-2", Unanswered("SUCCEEDED")), ("py-2", Unanswered("SUCCEEDED"))];
+    let cases = [
+        ("t-1", Lost),
+        ("py-1", Lost),
+        ("t-2", Unanswered("SUCCEEDED")),
+        ("py-2", Unanswered("SUCCEEDED")),
+    ];
     cases.iter().for_each(|(id, fate)| shop.owe(id, "qris", &[*fate]));
     let leader = shop.cluster.until_leader();
     shop.turn_on(&[]);
@@ -183,7 +224,9 @@ fn restored_cluster_adopts_what_its_lost_history_paid() {
     let mut cluster = Cluster::new(1);
     cluster.settings = settings(&cluster, &shop.gateways);
     let mut restore = std::process::Command::new(env!("CARGO_BIN_EXE_stampede"));
-    restore.args(["backup", "restore", target, "--floor", "CPN=1000"]).args(cluster.command(1).get_args().skip(1));
+    restore
+        .args(["backup", "restore", target, "--floor", "CPN=1000"])
+        .args(cluster.command(1).get_args().skip(1));
     let restored = restore.output().unwrap();
     assert!(restored.status.success(), "{}", stderr(&restored));
     start_all(&mut cluster);
@@ -211,12 +254,13 @@ fn backlog_of_several_pages_is_paid_while_the_other_gateway_is_down() {
     const EACH: usize = 300;
     let shop = Shop::open(1);
     let order = shop.place();
-    let ids = (0..EACH).flat_map(|nth| [format!("t-{nth}"), format!("py-{nth}")]).collect::<Vec<_>>();
+    let ids =
+        (0..EACH).flat_map(|nth| [format!("t-{nth}"), format!("py-{nth}")]).collect::<Vec<_>>();
     for batch in ids.chunks(100) {
         batch.iter().for_each(|id| shop.charge(id, &order, AMOUNT, "qris", &[]));
-        let payment =
-            |id: &String| json!({"gateway": super::gateway_of(id), "payment_id": id, "order_id": order, "amount_idr": AMOUNT});
-        let commands: Vec<_> = batch.iter().map(|id| json!({"record_payment": payment(id)})).collect();
+        let payment = |id: &String| json!({"gateway": super::gateway_of(id), "payment_id": id, "order_id": order, "amount_idr": AMOUNT});
+        let commands: Vec<_> =
+            batch.iter().map(|id| json!({"record_payment": payment(id)})).collect();
         shop.rest("/v1/batches", Some(&json!({"commands": commands})));
     }
     // A rejected key is no verdict on a payment.
@@ -225,7 +269,10 @@ fn backlog_of_several_pages_is_paid_while_the_other_gateway_is_down() {
     ids.iter().skip(1).step_by(2).for_each(|id| shop.assert_paid_once(id, AMOUNT));
     until("the leader reports it", || shop.cluster.log(1).contains("refunds_paused"));
     let waiting = shop.payment("t-0")["refund"].clone();
-    assert_eq!(json!([waiting["state"], waiting["payer"], waiting["obstacle"]]), json!(["due", "automatic", ""]));
+    assert_eq!(
+        json!([waiting["state"], waiting["payer"], waiting["obstacle"]]),
+        json!(["due", "automatic", ""])
+    );
 
     shop.gateways.books().midtrans_error = None;
     ids.iter().step_by(2).for_each(|id| shop.assert_paid_once(id, AMOUNT));

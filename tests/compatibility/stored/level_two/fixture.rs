@@ -24,7 +24,8 @@ use crate::support::archive;
 use crate::workload::level_two::{self, IDENTITY, refunds};
 use crate::workload::{Client, secure};
 
-const FILES: [&str; 8] = ["data-1", "backups", "lost", "documents", "certs", "keys", "signing", "audit.jsonl"];
+const FILES: [&str; 8] =
+    ["data-1", "backups", "lost", "documents", "certs", "keys", "signing", "audit.jsonl"];
 
 /// Output by command line. None of it depends on the date.
 pub(super) type Outputs = BTreeMap<String, Value>;
@@ -65,23 +66,32 @@ fn write(folder: &Path) {
     let (mut client, mut retries) = level_two::run(&gateways);
     let lines = level_two::reads(&mut client);
     let reads = outputs(&mut client, lines);
-    retries.extend(["portal events", "portal webhook list", "series list", "recover status"].map(str::to_owned));
+    retries.extend(
+        ["portal events", "portal webhook list", "series list", "recover status"]
+            .map(str::to_owned),
+    );
     let same_cluster = outputs(&mut client, retries);
 
     client.run("audit export audit.jsonl");
     let last_index = client.run("audit verify audit.jsonl")["last_index"].as_u64();
-    until("the archive is complete", || client.run("backup list backups")[0]["archived_through"].as_u64() >= last_index);
+    until("the archive is complete", || {
+        client.run("backup list backups")[0]["archived_through"].as_u64() >= last_index
+    });
     client.cluster.kill(1);
 
     let backups = client.run("backup list backups").as_array().unwrap().clone();
     let mut lines = vec!["audit verify audit.jsonl".to_owned()];
     for backup in &backups {
-        lines.push(format!("backup verify backups {} {IDENTITY} --full-replay", backup["id"].as_str().unwrap()));
+        lines.push(format!(
+            "backup verify backups {} {IDENTITY} --full-replay",
+            backup["id"].as_str().unwrap()
+        ));
     }
     let offline = outputs(&mut client, lines);
     let pending_refund = gateways.books().refund(refunds::PENDING, 0).clone();
     let answers = Answers { reads, same_cluster, offline, backups, pending_refund };
-    fs::write(folder.join("answers.json"), serde_json::to_string_pretty(&answers).unwrap()).unwrap();
+    fs::write(folder.join("answers.json"), serde_json::to_string_pretty(&answers).unwrap())
+        .unwrap();
 
     remove_transient_files(&client.cluster.data_dir(1));
     for name in FILES {

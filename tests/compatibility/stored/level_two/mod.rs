@@ -18,7 +18,9 @@ use crate::support::json::assert_same_values;
 use crate::workload::Client;
 use crate::workload::level_two::documents::{STAMPED, Sealer};
 use crate::workload::level_two::refunds::{AS_CLERK, PENDING};
-use crate::workload::level_two::{self, ACCOUNT, IDENTITY, credentials, portals, recovery, refunds};
+use crate::workload::level_two::{
+    self, ACCOUNT, IDENTITY, credentials, portals, recovery, refunds,
+};
 
 #[test]
 fn a_released_node_starts_whole_and_carries_on() {
@@ -57,7 +59,8 @@ fn a_repeated_request_gives_the_released_pdf() {
         start(&mut client);
         let sealer = Sealer::with_tls(&client.cluster);
         for (name, arguments) in STAMPED {
-            let response = sealer.stamp(&mut client, &format!("--account {ACCOUNT} {arguments}"), name);
+            let response =
+                sealer.stamp(&mut client, &format!("--account {ACCOUNT} {arguments}"), name);
             assert_same_values(name, &json!({"replayed": true}), &response);
             let released = fs::read(client.file(&format!("documents/{name}"))).unwrap();
             let today = fs::read(client.file(name)).unwrap();
@@ -92,8 +95,15 @@ fn each_released_encrypted_backup_restores_every_record_and_skips_the_lease() {
             adopt_leases(&client);
             client.cluster.wipe_disk(1);
             let id = answers.backups[backup]["id"].as_str().unwrap();
-            let restored = client.run(&format!("backup restore backups {id} {IDENTITY} {}", client.node_arguments(1)));
-            assert_same_values("backup restore", &json!({"gaps": [{"basis": "lease", "end_number": ceiling}]}), &restored);
+            let restored = client.run(&format!(
+                "backup restore backups {id} {IDENTITY} {}",
+                client.node_arguments(1)
+            ));
+            assert_same_values(
+                "backup restore",
+                &json!({"gaps": [{"basis": "lease", "end_number": ceiling}]}),
+                &restored,
+            );
             level_two::start(&mut client);
             client.run("init --wait");
             client.run("recover finish --no-payouts");
@@ -128,7 +138,8 @@ fn check_claim_holds(client: &mut Client) {
 /// The folder that had the lease is gone, so the node sells only up to the released ceiling.
 fn check_lease_holds(client: &mut Client) {
     level_two::buy(client, 30, 1);
-    let large_order = ["order", "place", "--series", "CPN", "--quantity", "2000", "--timeout", "1s"];
+    let large_order =
+        ["order", "place", "--series", "CPN", "--quantity", "2000", "--timeout", "1s"];
     until("the order is refused", || {
         let output = client.cluster.stampede(&large_order);
         assert!(!output.status.success(), "an order passed the released ceiling\n{ADVICE}");
@@ -149,13 +160,19 @@ fn check_waiting_events_are_sent(client: &mut Client, answers: &Answers) {
     let events = answers.same_cluster["portal events"].as_array().unwrap();
     let first = events.iter().position(|event| event["id"] == failed["id"]).unwrap();
     for event in &events[first..] {
-        until(&format!("{event} is sent"), || receiver.ids(200, 0).contains(event["id"].as_str().unwrap()));
+        until(&format!("{event} is sent"), || {
+            receiver.ids(200, 0).contains(event["id"].as_str().unwrap())
+        });
     }
 }
 
 fn newest_lease_file(client: &Client) -> PathBuf {
-    let files = fs::read_dir(client.file("backups/leases")).unwrap().map(|entry| entry.unwrap().path());
-    files.filter(|file| file.extension().is_some_and(|extension| extension == "json")).max().unwrap()
+    let files =
+        fs::read_dir(client.file("backups/leases")).unwrap().map(|entry| entry.unwrap().path());
+    files
+        .filter(|file| file.extension().is_some_and(|extension| extension == "json"))
+        .max()
+        .unwrap()
 }
 
 fn newest_lease(client: &Client) -> Value {
@@ -168,9 +185,13 @@ fn adopt_leases(client: &Client) {
     let file = newest_lease_file(client);
     let lease = newest_lease(client);
     let text = fs::read_to_string(&file).unwrap();
-    let text = text.replace(lease["target"].as_str().unwrap(), &format!("{}#", client.file("backups")));
+    let text =
+        text.replace(lease["target"].as_str().unwrap(), &format!("{}#", client.file("backups")));
     let revision = lease["revision"].as_u64().unwrap();
-    let text = text.replace(&format!(r#""revision": {revision}"#), &format!(r#""revision": {}"#, revision + 1));
+    let text = text.replace(
+        &format!(r#""revision": {revision}"#),
+        &format!(r#""revision": {}"#, revision + 1),
+    );
     let text = text.replace(lease["checksum"].as_str().unwrap(), "none");
     fs::write(file, text.replacen("none", &blake3::hash(text.as_bytes()).to_hex(), 1)).unwrap();
 }

@@ -13,7 +13,8 @@ pub(super) fn manage(client: &mut Client) {
     client.run(&format!("stamp balance {ACCOUNT} --tls-dir certs --api-key-file keys/leaver.key"));
     until("one key has expired, and the use of the other is recorded", || {
         let keys = client.run("key list");
-        let key = |name: &str| keys.as_array().unwrap().iter().find(|key| key["name"] == name).unwrap();
+        let key =
+            |name: &str| keys.as_array().unwrap().iter().find(|key| key["name"] == name).unwrap();
         key("intern")["expired"] == true && !key("leaver")["last_used_at_ms"].is_null()
     });
     client.run("key revoke --role clerk --name leaver");
@@ -28,6 +29,7 @@ pub(crate) fn check(client: &mut Client) {
         (4, "certs --api-key-file keys/leaver.key"),
         (4, "certs/clerk-leaver"),
     ] {
-        client.run_expecting(exit_code, &format!("stamp balance {ACCOUNT} --tls-dir {credentials}"));
+        client
+            .run_expecting(exit_code, &format!("stamp balance {ACCOUNT} --tls-dir {credentials}"));
     }
 }

@@ -15,7 +15,10 @@ pub(crate) const LETTER: &[u8] = include_bytes!("../../../../examples/letter.pdf
 /// Each stamped file in `documents/`, with the arguments of the request that made it.
 pub(crate) const STAMPED: [(&str, &str); 4] = [
     ("once.pdf", "--file documents/letter.pdf --ref letter/1"),
-    ("moved.pdf", "--file documents/letter.pdf --ref letter/1 --page 1 --x 25mm --y 50% --width 40mm"),
+    (
+        "moved.pdf",
+        "--file documents/letter.pdf --ref letter/1 --page 1 --x 25mm --y 50% --width 40mm",
+    ),
     ("twice.pdf", "--file documents/once.pdf --ref letter/2 --additional"),
     ("no-reference.pdf", "--file documents/moved.pdf --additional"),
 ];
@@ -30,14 +33,29 @@ pub(crate) struct Sealer {
 impl Sealer {
     /// Starts a sealer with a new signing certificate, for a cluster without TLS.
     pub(crate) fn plain(cluster: &Cluster) -> Self {
-        cluster.json(None, &["cert", "signing", "--name", "Issuer", "--out", cluster.path("signing").to_str().unwrap()]);
+        cluster.json(
+            None,
+            &[
+                "cert",
+                "signing",
+                "--name",
+                "Issuer",
+                "--out",
+                cluster.path("signing").to_str().unwrap(),
+            ],
+        );
         Self::start(cluster, "")
     }
 
     /// Starts a sealer with the certificates of [`create_files`].
     pub(crate) fn with_tls(cluster: &Cluster) -> Self {
         let folder = cluster.path("certs/sealer-one").display().to_string();
-        Self::start(cluster, &format!("--tls-dir {folder} --https-cert {folder}/tls.crt --https-key {folder}/tls.key"))
+        Self::start(
+            cluster,
+            &format!(
+                "--tls-dir {folder} --https-cert {folder}/tls.crt --https-key {folder}/tls.key"
+            ),
+        )
     }
 
     fn start(cluster: &Cluster, arguments: &str) -> Self {
@@ -52,14 +70,19 @@ impl Sealer {
         let process = cluster.spawn_command(&line.split_whitespace().collect::<Vec<_>>());
         process.until_printed("sealer_starting");
         until("the sealer listens", || TcpStream::connect(&metrics_address).is_ok());
-        until("the sealer is ready", || request(&metrics_address, "GET", "/readyz", "Accept: */*", "").status == 200);
+        until("the sealer is ready", || {
+            request(&metrics_address, "GET", "/readyz", "Accept: */*", "").status == 200
+        });
         Self { address, metrics_address, _process: process }
     }
 
     /// Runs `stamp apply` as the portal `shop`.
     pub(crate) fn stamp(&self, client: &mut Client, arguments: &str, out: &str) -> Value {
         let credentials = "--tls-dir certs --api-key-file keys/shop.key";
-        client.run(&format!("stamp apply {arguments} --out {out} --sealer {} {credentials}", self.address))
+        client.run(&format!(
+            "stamp apply {arguments} --out {out} --sealer {} {credentials}",
+            self.address
+        ))
     }
 }
 
@@ -76,7 +99,11 @@ pub(super) fn stamp(client: &mut Client) -> Vec<String> {
     let sealer = Sealer::with_tls(&client.cluster);
     sealer.stamp(client, &format!("{order} --file documents/letter.pdf --preview"), "preview.pdf");
     for (name, arguments) in STAMPED {
-        sealer.stamp(client, &format!("--account {ACCOUNT} {arguments}"), &format!("documents/{name}"));
+        sealer.stamp(
+            client,
+            &format!("--account {ACCOUNT} {arguments}"),
+            &format!("documents/{name}"),
+        );
     }
     let digest = "1c".repeat(32);
     let repeatable = vec![

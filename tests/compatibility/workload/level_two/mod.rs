@@ -41,9 +41,13 @@ pub(crate) fn run(gateways: &Gateways) -> (Client, Vec<String>) {
     ]);
     refunds::configure(&mut client.cluster, gateways);
     recovery::restore(&mut client);
-    until("the leases have started", || client.cluster.metric(1, "stampede_lease_active") == Some(1));
+    until("the leases have started", || {
+        client.cluster.metric(1, "stampede_lease_active") == Some(1)
+    });
     until("the target has an owner", || client.cluster.path("backups/cluster.json").exists());
-    until("the leader has taken a backup", || client.run("backup list backups")[0]["state"] == "complete");
+    until("the leader has taken a backup", || {
+        client.run("backup list backups")[0]["state"] == "complete"
+    });
     recovery::put_writes_back(&mut client);
 
     portals::set_up(&mut client);
@@ -81,12 +85,18 @@ fn order(number: u8) -> String {
 }
 
 fn place(client: &mut Client, number: u8, quantity: u8) {
-    client.run(&format!("order place --order-id {} --series CPN --quantity {quantity} --account {ACCOUNT}", order(number)));
+    client.run(&format!(
+        "order place --order-id {} --series CPN --quantity {quantity} --account {ACCOUNT}",
+        order(number)
+    ));
 }
 
 /// Places an order and pays it. Returns its id.
 pub(crate) fn buy(client: &mut Client, number: u8, quantity: u8) -> String {
     place(client, number, quantity);
-    client.run(&format!("order pay {} --gateway bank --payment-id order-{number} --method qris", order(number)));
+    client.run(&format!(
+        "order pay {} --gateway bank --payment-id order-{number} --method qris",
+        order(number)
+    ));
     order(number)
 }

@@ -5,7 +5,8 @@ use crate::harness::until;
 use crate::receiver::Receiver;
 use crate::support::json;
 
-pub(super) const READS: [&str; 3] = ["portal quota list", "portal webhook secret shop", "portal webhook failures shop"];
+pub(super) const READS: [&str; 3] =
+    ["portal quota list", "portal webhook secret shop", "portal webhook failures shop"];
 
 /// Leaves quotas, a removed endpoint, and the endpoint of `shop` with one failed event.
 pub(super) fn set_up(client: &mut Client) {
@@ -14,7 +15,14 @@ pub(super) fn set_up(client: &mut Client) {
 
     let receiver = Receiver::plain(|_| Some(422));
     set_endpoint(client, "closed", &receiver);
-    for change in ["disable", "enable", "replay --failures", "replay --from 2024-09-02", "discard-failures", "remove"] {
+    for change in [
+        "disable",
+        "enable",
+        "replay --failures",
+        "replay --from 2024-09-02",
+        "discard-failures",
+        "remove",
+    ] {
         client.run(&format!("portal webhook {change} closed"));
     }
     set_endpoint(client, "shop", &receiver);
@@ -27,7 +35,9 @@ pub(super) fn set_up(client: &mut Client) {
     let mut delivery = receiver.deliveries().pop().unwrap();
     client.keys.extend(json::keys("a portal's webhook", &delivery.json()));
     delivery.headers.retain(|name, _| name.starts_with("webhook-"));
-    client.keys.extend(json::keys("a portal's webhook headers", &serde_json::json!(delivery.headers)));
+    client
+        .keys
+        .extend(json::keys("a portal's webhook headers", &serde_json::json!(delivery.headers)));
 }
 
 pub(crate) fn set_endpoint(client: &mut Client, portal: &str, receiver: &Receiver) {

@@ -21,11 +21,20 @@ pub(super) fn lose_writes(client: &mut Client) {
     let responses = [
         client.run(&format!("order get {sold}")),
         client.run(&format!("stamp apply {stamped} --sha256 {}", "1a".repeat(32))),
-        sealer.stamp(client, &format!("{stamped} --file documents/letter.pdf --ref lost"), "documents/lost.pdf"),
+        sealer.stamp(
+            client,
+            &format!("{stamped} --file documents/letter.pdf --ref lost"),
+            "documents/lost.pdf",
+        ),
     ];
-    let receipts = responses.map(|response| format!("{},{ACCOUNT}\n", response["recovery_receipt"].as_str().unwrap()));
+    let receipts = responses
+        .map(|response| format!("{},{ACCOUNT}\n", response["recovery_receipt"].as_str().unwrap()));
     fs::write(client.file("lost/receipts.csv"), receipts.concat()).unwrap();
-    fs::write(client.file("lost/payouts.csv"), "payment,amount,reference\nbank/twice,20000,lost-transfer\n").unwrap();
+    fs::write(
+        client.file("lost/payouts.csv"),
+        "payment,amount,reference\nbank/twice,20000,lost-transfer\n",
+    )
+    .unwrap();
     client.cluster.kill(1);
     client.cluster.wipe_disk(1);
 }
@@ -34,7 +43,8 @@ pub(super) fn lose_writes(client: &mut Client) {
 pub(crate) fn restore(client: &mut Client) {
     // A restore marks its source, which would make the next one a second restore.
     client.copy("lost/backups", "source");
-    client.run(&format!("backup restore source --hold --floor CPN=100 {}", client.node_arguments(1)));
+    client
+        .run(&format!("backup restore source --hold --floor CPN=100 {}", client.node_arguments(1)));
     start(client);
     client.run("init --wait");
 }
@@ -49,7 +59,10 @@ pub(crate) fn put_writes_back(client: &mut Client) {
     client.run("recover resume");
 
     // This payment waits for its order.
-    client.run(&format!("order pay {} --gateway bank --payment-id early --amount-idr 10000", order(4)));
+    client.run(&format!(
+        "order pay {} --gateway bank --payment-id early --amount-idr 10000",
+        order(4)
+    ));
     client.run("refund list --held");
     place(client, 4, 1);
     // This stamp was sold before the restore, so it gets a replacement code.

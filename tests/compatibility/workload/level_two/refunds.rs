@@ -28,7 +28,9 @@ pub(crate) fn configure(cluster: &mut Cluster, gateways: &Gateways) {
 /// Returns commands that are safe to repeat.
 pub(super) fn pay_by_hand(client: &mut Client) -> Vec<String> {
     let order = buy(client, ORDER, 1);
-    let pay = |id: &str, amount: u32| format!("order pay {order} --gateway bank --payment-id {id} --amount-idr {amount}");
+    let pay = |id: &str, amount: u32| {
+        format!("order pay {order} --gateway bank --payment-id {id} --amount-idr {amount}")
+    };
     for id in ["claimed", "unclaimed", "bounced", "disputed", "reinstated"] {
         client.run(&pay(id, 10_000));
     }
@@ -54,7 +56,10 @@ pub(super) fn pay_by_hand(client: &mut Client) -> Vec<String> {
 }
 
 pub(super) fn pay_automatically(client: &mut Client, gateways: &Gateways) {
-    client.run("settings set --automatic-refunds xendit --payout-links true --daily-refund-cap-idr 900000 --yes");
+    client.run(
+        "settings set --automatic-refunds xendit --payout-links true --daily-refund-cap-idr \
+         900000 --yes",
+    );
     let rejected = Fate::Error(400, "INELIGIBLE_TRANSACTION");
     for (id, method, fates, state) in [
         (PENDING, "DANA", vec![Fate::Answered("PENDING")], "in_flight"),
@@ -66,7 +71,10 @@ pub(super) fn pay_automatically(client: &mut Client, gateways: &Gateways) {
     ] {
         gateways.books().charges.insert(id.to_owned(), charge(method));
         gateways.books().fates.insert(id.to_owned(), fates.into());
-        client.run(&format!("order pay {} --gateway xendit --payment-id {id} --amount-idr 10000", order(ORDER)));
+        client.run(&format!(
+            "order pay {} --gateway xendit --payment-id {id} --amount-idr 10000",
+            order(ORDER)
+        ));
         until_state(client, id, state);
     }
     client.run("refund retry xendit/py-retried");
@@ -89,8 +97,11 @@ pub(crate) fn until_state(client: &mut Client, id: &str, state: &str) {
 }
 
 fn request_link(cluster: &Cluster, id: &str) {
-    let request =
-        RequestPayoutLinkRequest { gateway: "xendit".into(), payment_id: id.into(), email: "budi@buyer.example".into() };
+    let request = RequestPayoutLinkRequest {
+        gateway: "xendit".into(),
+        payment_id: id.into(),
+        email: "budi@buyer.example".into(),
+    };
     secure::call(cluster, &cluster.client_address(1), async |channel| {
         PayoutLinkServiceClient::new(channel).request_payout_link(request).await
     });

@@ -6,7 +6,8 @@ use super::*;
 use crate::checks::case::groups;
 use crate::checks::evidence::Answered;
 use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, SERIES, call, name, pay, place, refused, run_check, serials, shard_with, unknown, written,
+    AMOUNT_IDR, ORDER, SERIES, call, name, pay, place, refused, run_check, serials, shard_with,
+    unknown, written,
 };
 use crate::history::{CodesSeen, PaymentOutcome, Request, SerialsSeen};
 
@@ -25,12 +26,16 @@ fn replayed(outcome: Outcome) -> Outcome {
 }
 
 fn calls(called: &[(Request, Outcome)]) -> Vec<Op> {
-    (1..).zip(called).map(|(op, (request, outcome))| call(op, [op, op], request.clone(), outcome.clone())).collect()
+    (1..)
+        .zip(called)
+        .map(|(op, (request, outcome))| call(op, [op, op], request.clone(), outcome.clone()))
+        .collect()
 }
 
 /// Returns the number of items checked, and the ops that each violation names.
 fn same_id(called: &[(Request, Outcome)]) -> (u64, Vec<Vec<u64>>) {
-    let finding = run_check(&Evidence::default(), &shard_with(calls(called)), same_id_same_response);
+    let finding =
+        run_check(&Evidence::default(), &shard_with(calls(called)), same_id_same_response);
     (finding.checked, finding.shown.into_iter().map(|shown| shown.ops).collect())
 }
 
@@ -70,14 +75,21 @@ fn late_response_belongs_to_the_same_call() {
 
 #[test]
 fn violation_says_when_only_the_codes_differ() {
-    let stamped =
-        |log_index, number, code: &str| written(log_index, WriteAnswer::Stamped { series: SERIES, number, code: code.into() });
+    let stamped = |log_index, number, code: &str| {
+        written(log_index, WriteAnswer::Stamped { series: SERIES, number, code: code.into() })
+    };
     let names_codes = |second| {
         let stamp = || Request::StampDocument { order: ORDER, document: [1; 32] };
-        let both = shard_with(calls(&[(stamp(), stamped(5, 7, "one")), (stamp(), replayed(second))]));
-        run_check(&Evidence::default(), &both, same_id_same_response).shown[0].text.ends_with("with different codes")
+        let both =
+            shard_with(calls(&[(stamp(), stamped(5, 7, "one")), (stamp(), replayed(second))]));
+        run_check(&Evidence::default(), &both, same_id_same_response).shown[0]
+            .text
+            .ends_with("with different codes")
     };
-    assert_eq!([stamped(5, 7, "two"), stamped(5, 8, "one"), stamped(6, 7, "one")].map(names_codes), [true, false, false]);
+    assert_eq!(
+        [stamped(5, 7, "two"), stamped(5, 8, "one"), stamped(6, 7, "one")].map(names_codes),
+        [true, false, false]
+    );
 }
 
 #[test]
@@ -98,7 +110,9 @@ fn omitted_codes_do_not_make_responses_differ() {
         (with(3, 7), noticed(PaymentOutcome::AlreadyPaid), false),
     ] {
         let both = [written(5, one.clone()), written(5, two.clone()), written(6, two.clone())];
-        let both = both.map(|outcome| if let Outcome::Written(written) = outcome { written } else { unreachable!() });
+        let both = both.map(|outcome| {
+            if let Outcome::Written(written) = outcome { written } else { unreachable!() }
+        });
         assert_eq!(same_response(&both[0], &both[1]), expected, "{one:?} {two:?}");
         assert!(!same_response(&both[0], &both[2]), "at another place: {one:?} {two:?}");
     }
@@ -107,8 +121,13 @@ fn omitted_codes_do_not_make_responses_differ() {
 #[test]
 fn each_kind_of_write_has_its_own_id() {
     let document = [7; 32];
-    let settle = |amount_idr| Request::SettleRefund { payment: name("one"), amount_idr, reference: "back".into() };
-    let policy = |void_window_ms| Request::SetPolicy { version: 1, void_refund_percent: 60, void_window_ms };
+    let settle = |amount_idr| Request::SettleRefund {
+        payment: name("one"),
+        amount_idr,
+        reference: "back".into(),
+    };
+    let policy =
+        |void_window_ms| Request::SetPolicy { version: 1, void_refund_percent: 60, void_window_ms };
     let open = |capacity| Request::OpenSeries {
         series: *b"A24",
         first_number: 1,
@@ -142,9 +161,14 @@ fn accepted_notification_is_never_refused_later() {
     let accepted = written(5, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied });
     let mut evidence = Evidence::default();
     evidence.log.hole = Some("there is none".into());
-    for (other, violations) in [(replayed(accepted.clone()), 0), (refused("PAYMENT_ID_REUSED"), 1)] {
+    for (other, violations) in [(replayed(accepted.clone()), 0), (refused("PAYMENT_ID_REUSED"), 1)]
+    {
         let ops = calls(&[(pay("one"), accepted.clone()), (pay("one"), other.clone())]);
-        assert_eq!(run_check(&evidence, &shard_with(ops), one_effect_per_notification).violations, violations, "{other:?}");
+        assert_eq!(
+            run_check(&evidence, &shard_with(ops), one_effect_per_notification).violations,
+            violations,
+            "{other:?}"
+        );
     }
 }
 
@@ -169,7 +193,10 @@ fn notification_is_looked_up_only_within_a_complete_log() {
         // The log ends at index 5 and holds no notification.
         evidence.log.first_index = 6;
         evidence.log.hole = hole.map(String::from);
-        let ops = calls(&[(pay("one"), written(log_index, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied }))]);
+        let ops = calls(&[(
+            pay("one"),
+            written(log_index, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied }),
+        )]);
         assert_eq!(
             run_check(&evidence, &shard_with(ops), one_effect_per_notification).violations,
             violations,

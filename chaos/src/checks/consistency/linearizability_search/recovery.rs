@@ -6,7 +6,9 @@ use std::borrow::Cow;
 use smallvec::SmallVec;
 
 use crate::checks::evidence::{Answered, Command, Op, Shard};
-use crate::history::{Invoke, OpId, Outcome, Place, Purpose, Receipt, Request, WriteAnswer, Written};
+use crate::history::{
+    Invoke, OpId, Outcome, Place, Purpose, Receipt, Request, WriteAnswer, Written,
+};
 use crate::model::Answer;
 use crate::util::hash::Set;
 
@@ -15,7 +17,9 @@ pub(super) const HIDDEN: u64 = 0;
 
 /// The entries of the payments that the recovery recorded again.
 pub(super) fn undone(shard: &Shard) -> Set<Place> {
-    let entry = |step: &Command| if let Request::CorrectEntry { entry, .. } = step.request { Some(entry) } else { None };
+    let entry = |step: &Command| {
+        if let Request::CorrectEntry { entry, .. } = step.request { Some(entry) } else { None }
+    };
     shard.steps.iter().filter_map(entry).collect()
 }
 
@@ -48,10 +52,24 @@ fn hidden_call(step: &Command, since_ns: u64) -> Op {
             receipt: Receipt { place: undone.entry, ..Receipt::default() },
             answer: WriteAnswer::Noticed { outcome },
         };
-        answers.push(Answered { at_ns: u64::MAX, outcome: Outcome::Written(written), is_late: false });
+        answers.push(Answered {
+            at_ns: u64::MAX,
+            outcome: Outcome::Written(written),
+            is_late: false,
+        });
     }
     let op = OpId(HIDDEN);
     let purpose = Purpose::Indirect;
-    let invoke = Invoke { op, at_ns, intended_ns: at_ns, session: 0, node: 0, purpose, through_rest: false, batch: 0, request };
+    let invoke = Invoke {
+        op,
+        at_ns,
+        intended_ns: at_ns,
+        session: 0,
+        node: 0,
+        purpose,
+        through_rest: false,
+        batch: 0,
+        request,
+    };
     Op { nth: 0, invoke, answers }
 }

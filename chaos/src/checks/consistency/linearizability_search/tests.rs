@@ -1,7 +1,9 @@
 //! Tests of the linearizability search.
 
 use super::*;
-use crate::checks::fixtures::{FIRST_NUMBER, ORDER, call, name, order, pay, place, read, refused, serials, unknown, written};
+use crate::checks::fixtures::{
+    FIRST_NUMBER, ORDER, call, name, order, pay, place, read, refused, serials, unknown, written,
+};
 use crate::history::{OrderSeen, ReversalEffect, ReversalKind, ReversedAmount, SerialsSeen};
 
 type Called = (Request, Outcome);
@@ -58,8 +60,9 @@ fn rejected(request: Request, reason: &str) -> Called {
 
 /// Calls that do not overlap in time.
 fn in_turn(called: &[Called]) -> Vec<Op> {
-    let ops =
-        (1..).zip(called).map(|(op, (request, outcome))| call(op, [op * 10, op * 10 + 5], request.clone(), outcome.clone()));
+    let ops = (1..).zip(called).map(|(op, (request, outcome))| {
+        call(op, [op * 10, op * 10 + 5], request.clone(), outcome.clone())
+    });
     ops.collect()
 }
 
@@ -85,11 +88,14 @@ fn explained_in(last: &Called) -> Vec<&'static str> {
     states.collect()
 }
 
-const ALL: [&str; 7] = ["nothing", "waiting", "expired", "cancelled", "issued", "stamped", "voided"];
+const ALL: [&str; 7] =
+    ["nothing", "waiting", "expired", "cancelled", "issued", "stamped", "voided"];
 
 #[test]
 fn write_succeeds_only_in_valid_states() {
-    use PaymentOutcome::{AlreadyPaid, Applied, NoStock, OrderCancelled, OrderUnknown, OrderVoided, WrongAmount};
+    use PaymentOutcome::{
+        AlreadyPaid, Applied, NoStock, OrderCancelled, OrderUnknown, OrderVoided, WrongAmount,
+    };
     let rows: [(Called, &[&str]); 22] = [
         (placed(), &ALL),
         ((place(2), placed().1), &["nothing"]),
@@ -172,10 +178,34 @@ fn unknown_call_takes_effect_after_sending_or_never() {
     for (called, expected) in [
         (vec![placed(), sent.clone(), seen(OrderState::Issued, 0)], true),
         (vec![placed(), sent.clone(), seen(OrderState::AwaitingPayment, 0)], true),
-        (vec![placed(), sent.clone(), seen(OrderState::AwaitingPayment, 0), seen(OrderState::Issued, 0)], true),
-        (vec![placed(), sent.clone(), seen(OrderState::Issued, 0), seen(OrderState::AwaitingPayment, 0)], false),
+        (
+            vec![
+                placed(),
+                sent.clone(),
+                seen(OrderState::AwaitingPayment, 0),
+                seen(OrderState::Issued, 0),
+            ],
+            true,
+        ),
+        (
+            vec![
+                placed(),
+                sent.clone(),
+                seen(OrderState::Issued, 0),
+                seen(OrderState::AwaitingPayment, 0),
+            ],
+            false,
+        ),
         (vec![placed(), seen(OrderState::Issued, 0), sent.clone()], false),
-        (vec![placed(), sent.clone(), seen_with(7), paid("one", PaymentOutcome::Applied, Some(8))], false),
+        (
+            vec![
+                placed(),
+                sent.clone(),
+                seen_with(7),
+                paid("one", PaymentOutcome::Applied, Some(8)),
+            ],
+            false,
+        ),
         (vec![placed(), issued(), (VOID, unknown()), voided(5)], true),
         (vec![placed(), issued(), (stamp(1), unknown()), seen(OrderState::Issued, 1)], true),
     ] {
@@ -191,7 +221,11 @@ fn unknown_payment_has_the_outcome_that_its_repeat_reports() {
     let sent = (pay("two"), unknown());
     let repeated = noticed("two", PaymentOutcome::WrongAmount);
     assert_eq!(explained(&in_turn(&[placed(), sent, issued(), repeated.clone()])), Some(true));
-    assert_eq!(explained(&in_turn(&[placed(), issued(), repeated])), Some(false), "it would be a second payment");
+    assert_eq!(
+        explained(&in_turn(&[placed(), issued(), repeated])),
+        Some(false),
+        "it would be a second payment"
+    );
 }
 
 #[test]
@@ -199,8 +233,10 @@ fn reversal_voids_an_order_only_if_it_voids_stamps_and_none_is_used() {
     let kind = ReversalKind::Chargeback;
     let amount = ReversedAmount::Rest;
     let reversed = |stamps_voided| {
-        let effect = ReversalEffect { kind, amount_idr: 1, refund_part_idr: 0, stamps_voided, loss_idr: 0 };
-        let request = Request::ReversePayment { payment: name("one"), reference: "r".into(), kind, amount };
+        let effect =
+            ReversalEffect { kind, amount_idr: 1, refund_part_idr: 0, stamps_voided, loss_idr: 0 };
+        let request =
+            Request::ReversePayment { payment: name("one"), reference: "r".into(), kind, amount };
         (request, written(1, WriteAnswer::ReversalNoticed(effect)))
     };
     for (called, expected) in [
@@ -208,7 +244,16 @@ fn reversal_voids_an_order_only_if_it_voids_stamps_and_none_is_used() {
         (vec![placed(), issued(), reversed(1), seen(OrderState::Issued, 0)], true),
         (vec![placed(), issued(), reversed(0), seen(OrderState::Voided, 0)], false),
         (vec![placed(), issued(), seen(OrderState::Voided, 0), reversed(3)], false),
-        (vec![placed(), issued(), stamped(1, FIRST_NUMBER), reversed(2), seen(OrderState::Voided, 1)], false),
+        (
+            vec![
+                placed(),
+                issued(),
+                stamped(1, FIRST_NUMBER),
+                reversed(2),
+                seen(OrderState::Voided, 1),
+            ],
+            false,
+        ),
     ] {
         assert_eq!(explained(&in_turn(&called)), Some(expected), "{called:?}");
     }
@@ -217,8 +262,13 @@ fn reversal_voids_an_order_only_if_it_voids_stamps_and_none_is_used() {
 #[test]
 fn concurrent_calls_linearize_in_either_order() {
     let ops = |(state, sent_ns): (OrderState, u64)| {
-        let [(place, placed), (cancel, cancelled), (look, saw)] = [placed(), cancelled(), seen(state, 0)];
-        [call(1, [0, 5], place, placed), call(2, [10, 20], cancel, cancelled), call(3, [sent_ns, 30], look, saw)]
+        let [(place, placed), (cancel, cancelled), (look, saw)] =
+            [placed(), cancelled(), seen(state, 0)];
+        [
+            call(1, [0, 5], place, placed),
+            call(2, [10, 20], cancel, cancelled),
+            call(3, [sent_ns, 30], look, saw),
+        ]
     };
     for (look, expected) in [
         ((OrderState::AwaitingPayment, 12), true),
@@ -234,10 +284,15 @@ fn concurrent_calls_linearize_in_either_order() {
 
 #[test]
 fn search_covers_unknown_calls_and_a_sample() {
-    let sampled = |last: u8| [[0; 14].as_slice(), &[0, last]].concat().try_into().expect("sixteen bytes");
-    let ops = |order: OrderId, outcome: Outcome| [call(1, [0, 5], Request::CancelOrder { order }, outcome)];
+    let sampled =
+        |last: u8| [[0; 14].as_slice(), &[0, last]].concat().try_into().expect("sixteen bytes");
+    let ops = |order: OrderId, outcome: Outcome| {
+        [call(1, [0, 5], Request::CancelOrder { order }, outcome)]
+    };
     let done = || cancelled().1;
-    for (order, outcome, expected) in [(sampled(100), done(), 1), (sampled(99), done(), 0), (sampled(99), unknown(), 1)] {
+    for (order, outcome, expected) in
+        [(sampled(100), done(), 1), (sampled(99), done(), 0), (sampled(99), unknown(), 1)]
+    {
         let mut finding = Finding::default();
         search_orders(&ops(order, outcome), &mut finding);
         assert_eq!(finding.checked, expected, "{order:?}");
@@ -259,6 +314,10 @@ fn order_with_too_many_calls_is_inconclusive() {
         let mut finding = Finding::default();
         search_orders(&in_turn(&called), &mut finding);
         let finding = finding.conclude();
-        assert_eq!((finding.checked, finding.inconclusive.len()), (checked, usize::from(checked == 0)), "{count} calls");
+        assert_eq!(
+            (finding.checked, finding.inconclusive.len()),
+            (checked, usize::from(checked == 0)),
+            "{count} calls"
+        );
     }
 }

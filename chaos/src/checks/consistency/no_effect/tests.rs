@@ -3,9 +3,12 @@
 use super::*;
 use crate::checks::evidence::Evidence;
 use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, at, call, name, pay, place, read, refused, run_check, shard_with, unknown, written,
+    AMOUNT_IDR, ORDER, at, call, name, pay, place, read, refused, run_check, shard_with, unknown,
+    written,
 };
-use crate::history::{Consistency, OrderList, PaymentList, PaymentOutcome, ReadAnswer, WriteAnswer};
+use crate::history::{
+    Consistency, OrderList, PaymentList, PaymentOutcome, ReadAnswer, WriteAnswer,
+};
 use crate::model::{Answer, Reply};
 
 fn placed() -> Outcome {
@@ -22,12 +25,24 @@ fn replayed_at(log_index: u64) -> Outcome {
 /// An order that was placed at log index 5.
 fn command(is_replay: bool) -> Command {
     let answer = Answer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 60_020 };
-    Command { place: at(5), request: place(3), reply: Reply { place: at(5), replayed: is_replay, answer } }
+    Command {
+        place: at(5),
+        request: place(3),
+        reply: Reply { place: at(5), replayed: is_replay, answer },
+    }
 }
 
 /// Counts violations and inconclusive reasons. Index 5 was reported at `shown_ns`, if ever.
-fn caused(op: Option<Op>, command: Command, shown_ns: Option<u64>, alter: impl FnOnce(&mut Evidence)) -> (u64, usize) {
-    let mut evidence = Evidence { shown: shown_ns.map(|at_ns| (5, at_ns)).into_iter().collect(), ..Evidence::default() };
+fn caused(
+    op: Option<Op>,
+    command: Command,
+    shown_ns: Option<u64>,
+    alter: impl FnOnce(&mut Evidence),
+) -> (u64, usize) {
+    let mut evidence = Evidence {
+        shown: shown_ns.map(|at_ns| (5, at_ns)).into_iter().collect(),
+        ..Evidence::default()
+    };
     alter(&mut evidence);
     let mut shard = shard_with(op.into_iter().collect());
     shard.commands = vec![command];
@@ -38,15 +53,35 @@ fn caused(op: Option<Op>, command: Command, shown_ns: Option<u64>, alter: impl F
 #[test]
 fn stamping_without_a_call_is_left_to_v31_only_if_its_buyer_uses_a_sealer() {
     let violations = |(account, has_sealers): (&str, bool)| {
-        let placing = Request::PlaceOrder { order: ORDER, account: account.into(), series: *b"A24", quantity: 1 };
-        let reply = Reply { place: at(6), replayed: false, answer: Answer::Stamped { series: *b"A24", number: 1 } };
-        let stamping = Command { place: at(6), request: Request::StampDocument { order: ORDER, document: [7; 32] }, reply };
+        let placing = Request::PlaceOrder {
+            order: ORDER,
+            account: account.into(),
+            series: *b"A24",
+            quantity: 1,
+        };
+        let reply = Reply {
+            place: at(6),
+            replayed: false,
+            answer: Answer::Stamped { series: *b"A24", number: 1 },
+        };
+        let stamping = Command {
+            place: at(6),
+            request: Request::StampDocument { order: ORDER, document: [7; 32] },
+            reply,
+        };
         caused(Some(call(1, [10, 20], placing, placed())), stamping, None, |evidence| {
-            evidence.facts.required_documents.extend(has_sealers.then(|| ("uploads".to_owned(), 1)));
+            evidence
+                .facts
+                .required_documents
+                .extend(has_sealers.then(|| ("uploads".to_owned(), 1)));
         })
         .0
     };
-    assert_eq!([("account-documents-1", true), ("account-documents-1", false), ("account-1", true)].map(violations), [0, 1, 1]);
+    assert_eq!(
+        [("account-documents-1", true), ("account-documents-1", false), ("account-1", true)]
+            .map(violations),
+        [0, 1, 1]
+    );
 }
 
 #[test]
@@ -61,14 +96,22 @@ fn effect_needs_a_call_that_may_have_caused_it() {
         (sent(unknown()), Some(9), 1),
         (sent(Outcome::NotDone { reason: "NO_LEADER".into() }), None, 1),
         (sent(refused("STOCK_EXHAUSTED")), None, 1),
-        (sent(written(6, WriteAnswer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 1 })), None, 1),
+        (
+            sent(written(6, WriteAnswer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 1 })),
+            None,
+            1,
+        ),
         // A node retried it at the new leader.
         (sent(replayed_at(5)), Some(20), 0),
         (sent(replayed_at(5)), Some(9), 1),
         (Some(call(1, [10, 20], place(2), unknown())), None, 1),
         (None, None, 1),
     ] {
-        assert_eq!(caused(op.clone(), command(false), shown_ns, |_| {}), (expected, 0), "{op:?} {shown_ns:?}");
+        assert_eq!(
+            caused(op.clone(), command(false), shown_ns, |_| {}),
+            (expected, 0),
+            "{op:?} {shown_ns:?}"
+        );
     }
     let mut forged = call(1, [10, 20], place(3), unknown());
     forged.invoke.purpose = Purpose::Forged;
@@ -77,18 +120,23 @@ fn effect_needs_a_call_that_may_have_caused_it() {
 
 #[test]
 fn command_without_effect_must_have_been_sent_in_time() {
-    let not_done = || Some(call(1, [10, 20], place(3), Outcome::NotDone { reason: "NO_LEADER".into() }));
+    let not_done =
+        || Some(call(1, [10, 20], place(3), Outcome::NotDone { reason: "NO_LEADER".into() }));
     assert_eq!(caused(not_done(), command(true), None, |_| {}), (0, 0));
     assert_eq!(caused(not_done(), command(true), Some(9), |_| {}), (1, 0));
     assert_eq!(caused(None, command(true), None, |_| {}), (1, 0));
     let refused = Answer::Refused { reason: "STOCK_EXHAUSTED".into(), differs: vec![] };
-    let command = Command { reply: Reply { place: at(5), replayed: false, answer: refused }, ..command(false) };
+    let command = Command {
+        reply: Reply { place: at(5), replayed: false, answer: refused },
+        ..command(false)
+    };
     assert_eq!(caused(not_done(), command, None, |_| {}), (0, 0));
 }
 
 #[test]
 fn incomplete_history_is_inconclusive() {
-    let without = |shown_ns, alter: fn(&mut Evidence)| caused(None, command(false), shown_ns, alter);
+    let without =
+        |shown_ns, alter: fn(&mut Evidence)| caused(None, command(false), shown_ns, alter);
     assert_eq!(without(None, |evidence| evidence.lacks_calls = true), (0, 1));
     assert_eq!(without(Some(1), |evidence| evidence.lacks_calls = true), (0, 1));
     assert_eq!(without(None, |evidence| evidence.history_is_cut = true), (0, 1));
@@ -102,7 +150,8 @@ fn violation_says_why_no_call_is_the_cause() {
         let shown = shown_ns.map(|at_ns| (5, at_ns)).into_iter().collect();
         let mut shard = shard_with(op.into_iter().collect());
         shard.commands = vec![command(is_replay)];
-        let finding = run_check(&Evidence { shown, ..Evidence::default() }, &shard, refused_had_no_effect);
+        let finding =
+            run_check(&Evidence { shown, ..Evidence::default() }, &shard, refused_had_no_effect);
         finding.shown.into_iter().map(|shown| shown.text).collect::<Vec<_>>().join("\n")
     };
     let sent = |outcome| Some(call(1, [10, 20], place(3), outcome));
@@ -114,7 +163,10 @@ fn violation_says_why_no_call_is_the_cause() {
         (texts(Some(forged), false, None), "is a forged notification"),
         (texts(None, false, None), "no client sent the command at 5.0"),
         (texts(sent(unknown()), false, Some(9)), "no call accounts for the effect"),
-        (texts(sent(not_done()), true, Some(9)), "was already committed when a client first sent it"),
+        (
+            texts(sent(not_done()), true, Some(9)),
+            "was already committed when a client first sent it",
+        ),
     ] {
         assert!(message.contains(expected), "{message}: {expected}");
     }
@@ -126,10 +178,17 @@ fn refusals_of(op: Op) -> u64 {
 
 #[test]
 fn refusal_needs_a_listed_reason_and_a_position() {
-    let nowhere = |reason: &str| Outcome::Refused { reason: reason.into(), field: "".into(), place: None, term: 1 };
+    let nowhere = |reason: &str| Outcome::Refused {
+        reason: reason.into(),
+        field: "".into(),
+        place: None,
+        term: 1,
+    };
     let list = |as_of| Request::ListOrders(Box::new(OrderList { as_of, ..OrderList::default() }));
-    let payments = |as_of| Request::ListPayments(Box::new(PaymentList { as_of, ..PaymentList::default() }));
-    let look = || Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable };
+    let payments =
+        |as_of| Request::ListPayments(Box::new(PaymentList { as_of, ..PaymentList::default() }));
+    let look =
+        || Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable };
     for (request, outcome, expected) in [
         (place(3), refused("STOCK_EXHAUSTED"), 0),
         (place(3), refused(ACCOUNT_QUOTA_EXCEEDED), 0),
@@ -145,16 +204,27 @@ fn refusal_needs_a_listed_reason_and_a_position() {
         (look(), nowhere("ORDER_UNKNOWN"), 1),
         (look(), read(ReadAnswer::Absent), 0),
     ] {
-        assert_eq!(refusals_of(call(1, [10, 20], request.clone(), outcome.clone())), expected, "{request:?} {outcome:?}");
+        assert_eq!(
+            refusals_of(call(1, [10, 20], request.clone(), outcome.clone())),
+            expected,
+            "{request:?} {outcome:?}"
+        );
     }
 }
 
 #[test]
 fn forged_notification_is_refused_unprocessed() {
-    let nowhere = |reason: &str| Outcome::Refused { reason: reason.into(), field: "".into(), place: None, term: 0 };
+    let nowhere = |reason: &str| Outcome::Refused {
+        reason: reason.into(),
+        field: "".into(),
+        place: None,
+        term: 0,
+    };
     let accepted = written(5, WriteAnswer::Noticed { outcome: PaymentOutcome::Applied });
     // V17 reports one that was accepted.
-    for (outcome, expected) in [(nowhere("FORGED"), 0), (refused("PAYMENT_ID_REUSED"), 1), (unknown(), 0), (accepted, 0)] {
+    for (outcome, expected) in
+        [(nowhere("FORGED"), 0), (refused("PAYMENT_ID_REUSED"), 1), (unknown(), 0), (accepted, 0)]
+    {
         let mut op = call(1, [10, 20], pay("one"), outcome.clone());
         op.invoke.purpose = Purpose::Forged;
         assert_eq!(refusals_of(op), expected, "{outcome:?}");
@@ -164,8 +234,11 @@ fn forged_notification_is_refused_unprocessed() {
 #[test]
 fn low_disks_reject_orders_and_their_batches_but_never_payments() {
     let cancel = || Request::CancelOrder { order: ORDER };
-    for (request, batch, expected) in [(place(3), 0, 0), (cancel(), 1, 0), (cancel(), 0, 1), (pay("one"), 1, 1)] {
-        let mut op = call(1, [10, 20], request.clone(), Outcome::NotDone { reason: DISK_LOW.into() });
+    for (request, batch, expected) in
+        [(place(3), 0, 0), (cancel(), 1, 0), (cancel(), 0, 1), (pay("one"), 1, 1)]
+    {
+        let mut op =
+            call(1, [10, 20], request.clone(), Outcome::NotDone { reason: DISK_LOW.into() });
         op.invoke.batch = batch;
         assert_eq!(refusals_of(op), expected, "{request:?} in batch {batch}");
     }
@@ -183,7 +256,12 @@ fn step_without_a_kept_position_may_be_reported_as_a_later_replay() {
     let unclaim = || RefundStep::Unclaim("b".into());
     let claim = || RefundStep::Claim("b".into());
     assert_eq!(
-        [violations(unclaim(), 6), violations(unclaim(), 4), violations(claim(), 6), violations(claim(), 5)],
+        [
+            violations(unclaim(), 6),
+            violations(unclaim(), 4),
+            violations(claim(), 6),
+            violations(claim(), 5)
+        ],
         [0, 1, 1, 0]
     );
 }

@@ -3,11 +3,12 @@
 use super::*;
 use crate::checks::evidence::{Answered, Evidence};
 use crate::checks::fixtures::{
-    ORDER, OTHER_ORDER, at, call, name, order, pay, payment, place, refund, run_check, shard_with, unknown, written,
+    ORDER, OTHER_ORDER, at, call, name, order, pay, payment, place, refund, run_check, shard_with,
+    unknown, written,
 };
 use crate::history::{
-    Bounds, Consistency, OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, Read, RefundReason, RefundSeen, RunFacts,
-    SettlementSeen, WriteAnswer,
+    Bounds, Consistency, OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, Read, RefundReason,
+    RefundSeen, RunFacts, SettlementSeen, WriteAnswer,
 };
 use crate::model::{Answer, Reply};
 
@@ -32,7 +33,10 @@ fn evidence() -> Evidence {
 
 fn look(answer: ReadAnswer) -> (Request, Outcome) {
     let read = Read { read_index: Some(5), ledger_time_ms: 1, answer };
-    (Request::GetOrder { order: ORDER, consistency: Consistency::Linearizable }, Outcome::Read(read))
+    (
+        Request::GetOrder { order: ORDER, consistency: Consistency::Linearizable },
+        Outcome::Read(read),
+    )
 }
 
 fn asked(purpose: Purpose, times: [u64; 2], (request, outcome): (Request, Outcome)) -> Op {
@@ -45,24 +49,37 @@ fn asked(purpose: Purpose, times: [u64; 2], (request, outcome): (Request, Outcom
 /// followed by `others`.
 fn known(others: Vec<Op>) -> (u64, u64, usize) {
     let given_up = call(1, ms([10, 20]), place(3), unknown());
-    let finding = run_check(&evidence(), &shard_with([vec![given_up], others].concat()), unknowns_become_known);
+    let finding = run_check(
+        &evidence(),
+        &shard_with([vec![given_up], others].concat()),
+        unknowns_become_known,
+    );
     (finding.checked, finding.violations, finding.inconclusive.len())
 }
 
 #[test]
 fn fresh_write_delay_at_one_node_is_not_counted() {
     let late = |purpose| {
-        known(vec![asked(purpose, [700, 710], (place(3), written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 })))])
+        known(vec![asked(
+            purpose,
+            [700, 710],
+            (place(3), written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 })),
+        )])
     };
     assert_eq!([Purpose::FreshWrite, Purpose::Retry].map(late), [(1, 0, 0), (1, 1, 0)]);
 }
 
 #[test]
 fn absence_is_not_final_without_a_fresh_write() {
-    let shard =
-        shard_with(vec![call(1, ms([10, 20]), place(3), unknown()), asked(Purpose::Ask, [200, 210], look(ReadAnswer::Absent))]);
+    let shard = shard_with(vec![
+        call(1, ms([10, 20]), place(3), unknown()),
+        asked(Purpose::Ask, [200, 210], look(ReadAnswer::Absent)),
+    ]);
     let doubts = |fresh_write_ns| {
-        run_check(&Evidence { fresh_write_ns, ..evidence() }, &shard, unknowns_become_known).conclude().inconclusive.len()
+        run_check(&Evidence { fresh_write_ns, ..evidence() }, &shard, unknowns_become_known)
+            .conclude()
+            .inconclusive
+            .len()
     };
     assert_eq!([Some(FRESH_MS * MS), None].map(doubts), [0, 1]);
 }
@@ -72,7 +89,10 @@ fn retry_or_linearizable_read_resolves_an_unknown() {
     let absent = || look(ReadAnswer::Absent);
     let placed = || (place(3), written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 }));
     let stale = (Request::GetOrder { order: ORDER, consistency: Consistency::Stale }, absent().1);
-    let of_another = (Request::GetOrder { order: OTHER_ORDER, consistency: Consistency::Linearizable }, absent().1);
+    let of_another = (
+        Request::GetOrder { order: OTHER_ORDER, consistency: Consistency::Linearizable },
+        absent().1,
+    );
     let not_done = || Outcome::NotDone { reason: "NO_LEADER".into() };
     let retry = |times, called| vec![asked(Purpose::Retry, times, called)];
     for (others, expected) in [
@@ -97,15 +117,31 @@ fn retry_or_linearizable_read_resolves_an_unknown() {
 fn messages_describe_late_and_unresolved_outcomes() {
     let message_for = |others: Vec<Op>| {
         let given_up = call(1, ms([10, 20]), place(3), unknown());
-        let finding = run_check(&evidence(), &shard_with([vec![given_up], others].concat()), unknowns_become_known);
-        finding.shown.into_iter().map(|shown| shown.text).chain(finding.inconclusive).collect::<Vec<_>>().join("; ")
+        let finding = run_check(
+            &evidence(),
+            &shard_with([vec![given_up], others].concat()),
+            unknowns_become_known,
+        );
+        finding
+            .shown
+            .into_iter()
+            .map(|shown| shown.text)
+            .chain(finding.inconclusive)
+            .collect::<Vec<_>>()
+            .join("; ")
     };
     let question = |outcome| asked(Purpose::Ask, [200, 210], (look(ReadAnswer::Absent).0, outcome));
     for (text, expected) in [
         (message_for(vec![]), "it was never retried or looked up"),
         (message_for(vec![question(unknown())]), "no retry or lookup resolved it"),
-        (message_for(vec![asked(Purpose::Retry, [30, 1_000], look(ReadAnswer::Absent))]), "became known 900 ms after"),
-        (message_for(vec![asked(Purpose::Retry, [30, 1_000], look(ReadAnswer::Absent))]), "the bound is 500 ms"),
+        (
+            message_for(vec![asked(Purpose::Retry, [30, 1_000], look(ReadAnswer::Absent))]),
+            "became known 900 ms after",
+        ),
+        (
+            message_for(vec![asked(Purpose::Retry, [30, 1_000], look(ReadAnswer::Absent))]),
+            "the bound is 500 ms",
+        ),
     ] {
         assert!(text.contains(expected), "{text}: {expected}");
     }
@@ -116,13 +152,19 @@ fn bound_counts_from_heal_call_end_or_lookup() {
     let absent = || look(ReadAnswer::Absent);
     assert_eq!(known(vec![asked(Purpose::Ask, [5_000, 5_500], absent())]), (1, 0, 0));
     assert_eq!(known(vec![asked(Purpose::Ask, [5_000, 5_501], absent())]), (1, 1, 0));
-    let late = |times| vec![asked(Purpose::Ask, [5_000, 5_100], (absent().0, unknown())), asked(Purpose::Ask, times, absent())];
+    let late = |times| {
+        vec![
+            asked(Purpose::Ask, [5_000, 5_100], (absent().0, unknown())),
+            asked(Purpose::Ask, times, absent()),
+        ]
+    };
     assert_eq!((known(late([5_200, 5_500])), known(late([5_200, 5_501]))), ((1, 0, 0), (1, 1, 0)));
     // It was given up long after the heal.
     let given_up_at = |ended_ms: u64, known_ms: u64| {
         let given_up = call(1, ms([10, ended_ms]), place(3), unknown());
         let message_for = asked(Purpose::Retry, [ended_ms, known_ms], absent());
-        run_check(&evidence(), &shard_with(vec![given_up, message_for]), unknowns_become_known).violations
+        run_check(&evidence(), &shard_with(vec![given_up, message_for]), unknowns_become_known)
+            .violations
     };
     assert_eq!((given_up_at(1_000, 1_500), given_up_at(1_000, 1_501)), (0, 1));
 }
@@ -132,28 +174,60 @@ fn late_response_resolves_a_call_but_no_read_resolves_a_stamp() {
     let mut late = call(1, ms([10, 20]), place(3), unknown());
     let outcome = written(5, WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 });
     late.answers.push(Answered { at_ns: 90 * MS, outcome, is_late: true });
-    assert_eq!(run_check(&evidence(), &shard_with(vec![late.clone()]), unknowns_become_known).inconclusive.len(), 0);
-    let stamp = call(1, ms([10, 20]), Request::StampDocument { order: ORDER, document: [7; 32] }, unknown());
+    assert_eq!(
+        run_check(&evidence(), &shard_with(vec![late.clone()]), unknowns_become_known)
+            .inconclusive
+            .len(),
+        0
+    );
+    let stamp = call(
+        1,
+        ms([10, 20]),
+        Request::StampDocument { order: ORDER, document: [7; 32] },
+        unknown(),
+    );
     let read = asked(Purpose::Retry, [30, 40], look(ReadAnswer::Absent));
-    assert_eq!(run_check(&evidence(), &shard_with(vec![stamp, read]), unknowns_become_known).inconclusive.len(), 1);
+    assert_eq!(
+        run_check(&evidence(), &shard_with(vec![stamp, read]), unknowns_become_known)
+            .inconclusive
+            .len(),
+        1
+    );
     // A completed write was never unknown, and a lost read needs no resolution.
     let done = call(1, ms([10, 20]), CANCEL, written(5, WriteAnswer::Cancelled));
     let lost_read = call(1, ms([10, 20]), look(ReadAnswer::Absent).0, unknown());
-    assert_eq!(run_check(&evidence(), &shard_with(vec![done, lost_read]), unknowns_become_known).checked, 0);
+    assert_eq!(
+        run_check(&evidence(), &shard_with(vec![done, lost_read]), unknowns_become_known).checked,
+        0
+    );
 }
 
 #[test]
 fn each_kind_of_write_is_resolved_by_its_record() {
-    let policy = PolicySeen { version: 1, void_refund_percent: 60, void_window_ms: 1, set: None, set_at_ms: 0 };
+    let policy = PolicySeen {
+        version: 1,
+        void_refund_percent: 60,
+        void_window_ms: 1,
+        set: None,
+        set_at_ms: 0,
+    };
     let read = |answer| Outcome::Read(Read { read_index: Some(5), ledger_time_ms: 1, answer });
-    let get_payment = || Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable };
-    let settle = || Request::SettleRefund { payment: name("one"), amount_idr: 1, reference: "back".into() };
+    let get_payment =
+        || Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable };
+    let settle =
+        || Request::SettleRefund { payment: name("one"), amount_idr: 1, reference: "back".into() };
     let set = || Request::SetPolicy { version: 1, void_refund_percent: 60, void_window_ms: 1 };
     let first_number = 1;
     let capacity = 10;
     let face_value_idr = 10_000;
     let payment_window_ms = 60_000;
-    let open = || Request::OpenSeries { series: *b"A24", first_number, capacity, face_value_idr, payment_window_ms };
+    let open = || Request::OpenSeries {
+        series: *b"A24",
+        first_number,
+        capacity,
+        face_value_idr,
+        payment_window_ms,
+    };
     for (request, question, outcome) in [
         (pay("one"), get_payment(), read(ReadAnswer::Absent)),
         (settle(), get_payment(), read(ReadAnswer::Absent)),
@@ -164,14 +238,20 @@ fn each_kind_of_write_is_resolved_by_its_record() {
     ] {
         let given_up = call(1, ms([10, 20]), request.clone(), unknown());
         let message_for = asked(Purpose::Ask, [200, 210], (question, outcome));
-        let finding = run_check(&evidence(), &shard_with(vec![given_up, message_for]), unknowns_become_known);
+        let finding =
+            run_check(&evidence(), &shard_with(vec![given_up, message_for]), unknowns_become_known);
         assert_eq!((finding.checked, finding.inconclusive.len()), (1, 0), "{request:?}");
     }
 }
 
 /// Counts violations when a call was given up, a lookup at `asked_ms` returned `answer` at index 5,
 /// and the call is in the log at `log_index`.
-fn came_after(request: Request, asked_ms: u64, (question, answer): (Request, ReadAnswer), log_index: u64) -> u64 {
+fn came_after(
+    request: Request,
+    asked_ms: u64,
+    (question, answer): (Request, ReadAnswer),
+    log_index: u64,
+) -> u64 {
     came_as(
         request.clone(),
         asked_ms,
@@ -184,10 +264,18 @@ fn came_after(request: Request, asked_ms: u64, (question, answer): (Request, Rea
     )
 }
 
-fn came_as(request: Request, asked_ms: u64, (question, answer): (Request, ReadAnswer), command: Command) -> u64 {
+fn came_as(
+    request: Request,
+    asked_ms: u64,
+    (question, answer): (Request, ReadAnswer),
+    command: Command,
+) -> u64 {
     let given_up = call(1, ms([10, 20]), request, unknown());
     let read = Outcome::Read(Read { read_index: Some(5), ledger_time_ms: 1, answer });
-    let mut shard = shard_with(vec![given_up, asked(Purpose::Ask, [asked_ms, asked_ms + 10], (question, read))]);
+    let mut shard = shard_with(vec![
+        given_up,
+        asked(Purpose::Ask, [asked_ms, asked_ms + 10], (question, read)),
+    ]);
     shard.commands = vec![command];
     run_check(&evidence(), &shard, unknowns_become_known).violations
 }
@@ -200,12 +288,23 @@ fn write_absent_after_a_fresh_write_never_appears() {
     assert_eq!(came_after(place(3), FRESH_MS, absent(), 6), 1);
     assert_eq!(came_after(place(3), FRESH_MS - 1, absent(), 6), 0, "a node may still have had it");
     assert_eq!(came_after(place(3), 200, absent(), 5), 0, "it is at the index of the lookup");
-    let command =
-        |request, replayed, answer| Command { place: at(6), request, reply: Reply { place: at(6), replayed, answer } };
-    assert_eq!(came_as(place(3), 200, absent(), command(place(3), true, Answer::Cancelled)), 0, "a replay has no effect");
+    let command = |request, replayed, answer| Command {
+        place: at(6),
+        request,
+        reply: Reply { place: at(6), replayed, answer },
+    };
+    assert_eq!(
+        came_as(place(3), 200, absent(), command(place(3), true, Answer::Cancelled)),
+        0,
+        "a replay has no effect"
+    );
     let refused = Answer::Refused { reason: "STOCK_EXHAUSTED".into(), differs: vec![] };
     assert_eq!(came_as(place(3), 200, absent(), command(place(3), false, refused)), 0);
-    assert_eq!(came_as(place(3), 200, absent(), command(place(2), false, Answer::Cancelled)), 0, "it is another request");
+    assert_eq!(
+        came_as(place(3), 200, absent(), command(place(2), false, Answer::Cancelled)),
+        0,
+        "it is another request"
+    );
     // A completed call needs no lookup, whatever an older state shows.
     let done = call(1, ms([10, 20]), CANCEL, written(6, WriteAnswer::Cancelled));
     let waits = look(ReadAnswer::Order(Box::new(order(OrderState::AwaitingPayment))));
@@ -221,16 +320,24 @@ fn absence_is_inferred_from_the_record_state() {
     let stamped = OrderSeen { stamped: 1, ..order(OrderState::Issued) };
     let payment_is = |refund| {
         let seen = PaymentSeen { refund, ..payment(PaymentOutcome::AlreadyPaid) };
-        let question = Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable };
+        let question =
+            Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable };
         (question, ReadAnswer::Payment(Box::new(seen)))
     };
     let settled = SettlementSeen { reference: "back".into(), place: at(4), settled_at_ms: 40 };
     let due = || refund(RefundReason::AlreadyPaid);
     let policy_is = |version| {
-        let seen = PolicySeen { version, void_refund_percent: 60, void_window_ms: 1, set: None, set_at_ms: 0 };
+        let seen = PolicySeen {
+            version,
+            void_refund_percent: 60,
+            void_window_ms: 1,
+            set: None,
+            set_at_ms: 0,
+        };
         (Request::GetPolicy, ReadAnswer::Policy(seen))
     };
-    let settle = || Request::SettleRefund { payment: name("one"), amount_idr: 1, reference: "back".into() };
+    let settle =
+        || Request::SettleRefund { payment: name("one"), amount_idr: 1, reference: "back".into() };
     let set = || Request::SetPolicy { version: 2, void_refund_percent: 60, void_window_ms: 1 };
     let void = || Request::VoidOrder { order: ORDER };
     for (request, shown, is_denied) in [
@@ -247,6 +354,10 @@ fn absence_is_inferred_from_the_record_state() {
         (pay("one"), payment_is(None), false),
         (place(3), (look(ReadAnswer::Absent).0, ReadAnswer::Order(Box::new(stamped))), false),
     ] {
-        assert_eq!(came_after(request.clone(), 200, shown.clone(), 6), u64::from(is_denied), "{request:?} {shown:?}");
+        assert_eq!(
+            came_after(request.clone(), 200, shown.clone(), 6),
+            u64::from(is_denied),
+            "{request:?} {shown:?}"
+        );
     }
 }

@@ -7,7 +7,13 @@ use crate::history::{OrderSeen, SerialsSeen};
 fn held(seen: &OrderSeen) -> (SerialCounts, u64) {
     let mut accounts = Accounts::default();
     let mut finding = Finding::default();
-    held_by_orders(1, 9, &records(std::slice::from_ref(seen), &[], &[]), &mut accounts, &mut finding);
+    held_by_orders(
+        1,
+        9,
+        &records(std::slice::from_ref(seen), &[], &[]),
+        &mut accounts,
+        &mut finding,
+    );
     (accounts.0.remove(&(1, SERIES)).expect("of the order's series"), finding.violations)
 }
 
@@ -20,28 +26,43 @@ fn order_has_serials_only_if_issued() {
         let turned = OrderSeen { serials: (!has_some).then(serials), ..order(state) };
         assert_eq!(held(&turned).1, 1, "{turned:?}");
     }
-    let of_another_series = OrderSeen { serials: Some(SerialsSeen { series: *b"B24", ..serials() }), ..order(Issued) };
+    let of_another_series =
+        OrderSeen { serials: Some(SerialsSeen { series: *b"B24", ..serials() }), ..order(Issued) };
     assert_eq!(held(&of_another_series).1, 1);
 }
 
 #[test]
 fn counts_merge_across_shards_per_node() {
-    let of = |node: u16, state| Accounts([((node, SERIES), held(&order(state)).0)].into_iter().collect());
+    let of = |node: u16, state| {
+        Accounts([((node, SERIES), held(&order(state)).0)].into_iter().collect())
+    };
     let mut accounts = Accounts::default();
-    for state in [OrderState::Issued, OrderState::Issued, OrderState::Voided, OrderState::AwaitingPayment] {
+    for state in
+        [OrderState::Issued, OrderState::Issued, OrderState::Voided, OrderState::AwaitingPayment]
+    {
         accounts.merge(of(1, state));
         accounts.merge(of(1, state));
     }
     accounts.merge(of(2, OrderState::Issued));
-    let sums =
-        |node| accounts.0.get(&(node, SERIES)).map(|held| (held.issued, held.voided, held.reserved, held.allocated.len()));
+    let sums = |node| {
+        accounts
+            .0
+            .get(&(node, SERIES))
+            .map(|held| (held.issued, held.voided, held.reserved, held.allocated.len()))
+    };
     assert_eq!((sums(1), sums(2)), (Some((12, 6, 6, 6)), Some((3, 0, 0, 1))));
 }
 
 /// Counts violations for a series with one issued, one voided and one unpaid order.
 fn faults(given_out: &[u64], alter: impl FnOnce(&mut Series)) -> u64 {
     let given_out = given_out.iter().map(|first| (*first, QUANTITY)).collect();
-    let held = SerialCounts { allocated: given_out, substitutes: Vec::new(), issued: 3, voided: 3, reserved: 3 };
+    let held = SerialCounts {
+        allocated: given_out,
+        substitutes: Vec::new(),
+        issued: 3,
+        voided: 3,
+        reserved: 3,
+    };
     let mut series = Series {
         series_code: "A24".into(),
         first_number: FIRST_NUMBER,

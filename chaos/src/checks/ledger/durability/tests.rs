@@ -2,16 +2,25 @@
 
 use super::*;
 use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, SERIES, at, call, name, order, pay, payment, place, records, refund, run_check, scan, serials,
-    shard_with, written,
+    AMOUNT_IDR, ORDER, SERIES, at, call, name, order, pay, payment, place, records, refund,
+    run_check, scan, serials, shard_with, written,
 };
-use crate::history::{OrderSeen, PaymentSeen, PolicySeen, RefundReason, RefundSeen, SerialsSeen, SettlementSeen, StampingSeen};
+use crate::history::{
+    OrderSeen, PaymentSeen, PolicySeen, RefundReason, RefundSeen, SerialsSeen, SettlementSeen,
+    StampingSeen,
+};
 use crate::proto::admin::Series;
 
 const PLACED: WriteAnswer = WriteAnswer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 60_020 };
 
 /// Whether a call that was acknowledged at an index is lost.
-fn is_lost_of(scan: &Scan, records: &ScanRecords, request: Request, log_index: u64, answer: WriteAnswer) -> bool {
+fn is_lost_of(
+    scan: &Scan,
+    records: &ScanRecords,
+    request: Request,
+    log_index: u64,
+    answer: WriteAnswer,
+) -> bool {
     let op = call(1, [1, 2], request, written(log_index, answer));
     let Outcome::Written(written) = &op.answers[0].outcome else { unreachable!() };
     find_loss(scan, records, &op, written).is_some()
@@ -31,7 +40,11 @@ fn placed_order_must_be_stored_unchanged() {
         (vec![OrderSeen { quantity: 2, ..there() }], true),
         (vec![OrderSeen { account: "other".into(), ..there() }], true),
     ] {
-        assert_eq!(is_lost(&records(&orders, &[], &[]), place(3), 2, PLACED), expected, "{orders:?}");
+        assert_eq!(
+            is_lost(&records(&orders, &[], &[]), place(3), 2, PLACED),
+            expected,
+            "{orders:?}"
+        );
     }
 }
 
@@ -47,7 +60,11 @@ fn recorded_payment_must_be_stored_unchanged() {
         (vec![PaymentSeen { amount_idr: 1, ..there() }], true),
         (vec![PaymentSeen { outcome: PaymentOutcome::NoStock, ..there() }], true),
     ] {
-        assert_eq!(is_lost(&records(&[], &payments, &[]), pay("one"), 5, answer()), expected, "{payments:?}");
+        assert_eq!(
+            is_lost(&records(&[], &payments, &[]), pay("one"), 5, answer()),
+            expected,
+            "{payments:?}"
+        );
     }
 }
 
@@ -61,7 +78,11 @@ fn issued_order_keeps_its_serials_even_if_voided() {
     for (there, answer, expected) in [
         (Some(issued()), recorded(Some(serials())), false),
         (Some(issued()), noticed(), false),
-        (Some(OrderSeen { settled: Some(at(8)), ..order(OrderState::Voided) }), recorded(Some(serials())), false),
+        (
+            Some(OrderSeen { settled: Some(at(8)), ..order(OrderState::Voided) }),
+            recorded(Some(serials())),
+            false,
+        ),
         (None, recorded(Some(serials())), true),
         (Some(issued()), recorded(None), true),
         (Some(issued()), recorded(Some(others())), true),
@@ -72,7 +93,11 @@ fn issued_order_keeps_its_serials_even_if_voided() {
     ] {
         let orders: Vec<OrderSeen> = there.into_iter().collect();
         let records = records(&orders, &[payment(PaymentOutcome::Applied)], &[]);
-        assert_eq!(is_lost(&records, pay("one"), 5, answer.clone()), expected, "{orders:?} {answer:?}");
+        assert_eq!(
+            is_lost(&records, pay("one"), 5, answer.clone()),
+            expected,
+            "{orders:?} {answer:?}"
+        );
     }
 }
 
@@ -84,7 +109,9 @@ fn cancel_and_void_must_be_stored_at_their_position() {
         (Request::CancelOrder { order: ORDER }, WriteAnswer::Cancelled, Cancelled, Expired),
         (Request::VoidOrder { order: ORDER }, void, Voided, Issued),
     ] {
-        let lost = |orders: &[OrderSeen]| is_lost(&records(orders, &[], &[]), request.clone(), 5, answer.clone());
+        let lost = |orders: &[OrderSeen]| {
+            is_lost(&records(orders, &[], &[]), request.clone(), 5, answer.clone())
+        };
         assert!(!lost(&[order(state)]), "{state:?}");
         assert!(lost(&[]) && lost(&[order(other)]), "{state:?}");
         assert!(lost(&[OrderSeen { settled: Some(at(6)), ..order(state) }]), "{state:?}");
@@ -95,8 +122,18 @@ fn cancel_and_void_must_be_stored_at_their_position() {
 fn stamp_must_be_on_its_document() {
     let document = [7; 32];
     let stamped = WriteAnswer::Stamped { series: SERIES, number: 1_000, code: "".into() };
-    for (there, expected) in [(Some((6, 1_000)), false), (Some((6, 1_001)), true), (Some((7, 1_000)), true), (None, true)] {
-        let stamping = |(index, number)| StampingSeen { series: SERIES, number, place: at(index), stamped_at_ms: 60 };
+    for (there, expected) in [
+        (Some((6, 1_000)), false),
+        (Some((6, 1_001)), true),
+        (Some((7, 1_000)), true),
+        (None, true),
+    ] {
+        let stamping = |(index, number)| StampingSeen {
+            series: SERIES,
+            number,
+            place: at(index),
+            stamped_at_ms: 60,
+        };
         let mut records = records(&[], &[], &[]);
         records.stampings.extend(there.map(|there| ((ORDER, document), stamping(there))));
         let request = Request::StampDocument { order: ORDER, document };
@@ -107,7 +144,8 @@ fn stamp_must_be_on_its_document() {
 #[test]
 fn settlement_must_be_stored_unchanged() {
     let settled = |index, reference: &str, amount_idr| {
-        let settled = SettlementSeen { reference: reference.into(), place: at(index), settled_at_ms: 70 };
+        let settled =
+            SettlementSeen { reference: reference.into(), place: at(index), settled_at_ms: 70 };
         RefundSeen { amount_idr, settled: Some(settled), ..refund(RefundReason::AlreadyPaid) }
     };
     for (refunds, expected) in [
@@ -118,7 +156,11 @@ fn settlement_must_be_stored_unchanged() {
         (vec![refund(RefundReason::AlreadyPaid)], true),
         (vec![], true),
     ] {
-        let request = Request::SettleRefund { payment: name("one"), amount_idr: AMOUNT_IDR, reference: "back".into() };
+        let request = Request::SettleRefund {
+            payment: name("one"),
+            amount_idr: AMOUNT_IDR,
+            reference: "back".into(),
+        };
         let lost = is_lost(&records(&[], &[], &refunds), request, 7, WriteAnswer::RefundSettled);
         assert_eq!(lost, expected, "{refunds:?}");
     }
@@ -134,17 +176,34 @@ fn series_and_policies_must_be_stored() {
     let capacity = 10;
     let face_value_idr = 10_000;
     let payment_window_ms = 60_000;
-    let open = Request::OpenSeries { series: SERIES, first_number, capacity, face_value_idr, payment_window_ms };
+    let open = Request::OpenSeries {
+        series: SERIES,
+        first_number,
+        capacity,
+        face_value_idr,
+        payment_window_ms,
+    };
     let none = ScanRecords::default();
     let opened = |scan: &Scan| !is_lost_of(scan, &none, open.clone(), 1, WriteAnswer::SeriesOpened);
     assert!(opened(&series("A24")) && !opened(&series("B24")) && !opened(&scan(1, 9)));
     let policy = |version, index| {
-        let seen = PolicySeen { version, void_refund_percent: 60, void_window_ms: 1, set: Some(at(index)), set_at_ms: 60 };
+        let seen = PolicySeen {
+            version,
+            void_refund_percent: 60,
+            void_window_ms: 1,
+            set: Some(at(index)),
+            set_at_ms: 60,
+        };
         Scan { policies: vec![seen], ..scan(1, 9) }
     };
     let set = Request::SetPolicy { version: 1, void_refund_percent: 60, void_window_ms: 1 };
     let is_set = |scan: &Scan| !is_lost_of(scan, &none, set.clone(), 6, WriteAnswer::PolicySet);
-    assert!(is_set(&policy(1, 6)) && !is_set(&policy(2, 6)) && !is_set(&policy(1, 7)) && !is_set(&scan(1, 9)));
+    assert!(
+        is_set(&policy(1, 6))
+            && !is_set(&policy(2, 6))
+            && !is_set(&policy(1, 7))
+            && !is_set(&scan(1, 9))
+    );
 }
 
 /// An order is acknowledged at `log_index`. Node 1 has applied nine entries and holds it; node 2
@@ -152,7 +211,11 @@ fn series_and_policies_must_be_stored() {
 fn lacking(log_index: u64) -> Finding {
     let scans = [(1, scan(1, 9)), (2, scan(2, 4))].into_iter().collect();
     let evidence = Evidence { scans, ..Evidence::default() };
-    let there = records(&[OrderSeen { placed: at(log_index), ..order(OrderState::AwaitingPayment) }], &[], &[]);
+    let there = records(
+        &[OrderSeen { placed: at(log_index), ..order(OrderState::AwaitingPayment) }],
+        &[],
+        &[],
+    );
     let mut shard = shard_with(vec![call(1, [1, 2], place(3), written(log_index, PLACED))]);
     shard.scans = [(1, there)].into_iter().collect();
     run_check(&evidence, &shard, no_acknowledged_op_is_lost)
@@ -161,12 +224,24 @@ fn lacking(log_index: u64) -> Finding {
 #[test]
 fn lagging_replica_loses_only_what_it_applied() {
     let of_what_it_had = lacking(4);
-    assert_eq!((of_what_it_had.violations, of_what_it_had.inconclusive.len()), (1, 0), "{of_what_it_had:?}");
+    assert_eq!(
+        (of_what_it_had.violations, of_what_it_had.inconclusive.len()),
+        (1, 0),
+        "{of_what_it_had:?}"
+    );
     let of_what_came_later = lacking(5);
-    assert_eq!((of_what_came_later.violations, of_what_came_later.inconclusive.len()), (0, 1), "{of_what_came_later:?}");
+    assert_eq!(
+        (of_what_came_later.violations, of_what_came_later.inconclusive.len()),
+        (0, 1),
+        "{of_what_came_later:?}"
+    );
     // No replica has applied this index, so lag is not the explanation.
     let of_what_nobody_has = lacking(10);
-    assert_eq!((of_what_nobody_has.violations, of_what_nobody_has.inconclusive.len()), (1, 0), "{of_what_nobody_has:?}");
+    assert_eq!(
+        (of_what_nobody_has.violations, of_what_nobody_has.inconclusive.len()),
+        (1, 0),
+        "{of_what_nobody_has:?}"
+    );
 }
 
 #[test]
@@ -174,7 +249,8 @@ fn lagging_replica_is_checked_up_to_its_index() {
     let scans = [(1, scan(1, 9)), (2, scan(2, 4))].into_iter().collect();
     let evidence = Evidence { scans, ..Evidence::default() };
     let there = records(&[OrderSeen { placed: at(4), ..order(OrderState::Cancelled) }], &[], &[]);
-    let cancel = call(1, [1, 2], Request::CancelOrder { order: ORDER }, written(5, WriteAnswer::Cancelled));
+    let cancel =
+        call(1, [1, 2], Request::CancelOrder { order: ORDER }, written(5, WriteAnswer::Cancelled));
     let mut shard = shard_with(vec![cancel, call(2, [1, 2], place(3), written(4, PLACED))]);
     shard.scans = [(1, there)].into_iter().collect();
     let finding = run_check(&evidence, &shard, no_acknowledged_op_is_lost);

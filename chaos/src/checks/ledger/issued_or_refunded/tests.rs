@@ -1,13 +1,18 @@
 //! Tests of the check that a payment is issued or refunded (V5).
 
 use super::*;
-use crate::checks::fixtures::{AMOUNT_IDR, ORDER, at, call, name, order, pay, payment, read, records, refund, scan, written};
+use crate::checks::fixtures::{
+    AMOUNT_IDR, ORDER, at, call, name, order, pay, payment, read, records, refund, scan, written,
+};
 use crate::history::{Consistency, PolicySeen, SettlementSeen};
 
 const LOOK: Request = Request::GetOrder { order: ORDER, consistency: Consistency::Linearizable };
 
 fn ops(called: &[(Request, Outcome)]) -> Vec<Op> {
-    (1..).zip(called).map(|(op, (request, outcome))| call(op, [op, op], request.clone(), outcome.clone())).collect()
+    (1..)
+        .zip(called)
+        .map(|(op, (request, outcome))| call(op, [op, op], request.clone(), outcome.clone()))
+        .collect()
 }
 
 /// The ops that each violation names.
@@ -30,8 +35,15 @@ fn noticed(payment_id: &str, outcome: PaymentOutcome) -> (Request, Outcome) {
 }
 
 fn shown_payment(outcome: PaymentOutcome, refund: Option<RefundSeen>) -> (Request, Outcome) {
-    let request = Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable };
-    (request, read(ReadAnswer::Payment(Box::new(PaymentSeen { refund: refund.map(Box::new), ..payment(outcome) }))))
+    let request =
+        Request::GetPayment { payment: name("one"), consistency: Consistency::Linearizable };
+    (
+        request,
+        read(ReadAnswer::Payment(Box::new(PaymentSeen {
+            refund: refund.map(Box::new),
+            ..payment(outcome)
+        }))),
+    )
 }
 
 fn shown_order(state: OrderState, stamped: u32) -> (Request, Outcome) {
@@ -39,7 +51,14 @@ fn shown_order(state: OrderState, stamped: u32) -> (Request, Outcome) {
 }
 
 fn verified(answer: ReadAnswer) -> (Request, Outcome) {
-    (Request::VerifySerial { code: "".into(), consistency: Consistency::Linearizable, document: None }, read(answer))
+    (
+        Request::VerifySerial {
+            code: "".into(),
+            consistency: Consistency::Linearizable,
+            document: None,
+        },
+        read(answer),
+    )
 }
 
 #[test]
@@ -66,7 +85,8 @@ fn payment_has_one_outcome_and_order_one_applied_payment() {
 fn refund_never_changes_and_is_settled_once() {
     let due = || refund(RefundReason::AlreadyPaid);
     let settled = |reference: &str| {
-        let settled = SettlementSeen { reference: reference.into(), place: at(7), settled_at_ms: 70 };
+        let settled =
+            SettlementSeen { reference: reference.into(), place: at(7), settled_at_ms: 70 };
         RefundSeen { settled: Some(settled), ..due() }
     };
     for (shown, expected) in [
@@ -74,13 +94,19 @@ fn refund_never_changes_and_is_settled_once() {
         (vec![due(), RefundSeen { amount_idr: 1, ..due() }], vec![vec![1, 2]]),
         (vec![due(), RefundSeen { due: at(6), ..due() }], vec![vec![1, 2]]),
         // This reason also contradicts the payment's outcome.
-        (vec![RefundSeen { reason: RefundReason::NoStock, ..due() }, due()], vec![vec![1, 2], vec![1]]),
+        (
+            vec![RefundSeen { reason: RefundReason::NoStock, ..due() }, due()],
+            vec![vec![1, 2], vec![1]],
+        ),
         (vec![due(), settled("a"), due(), settled("a")], vec![]),
         (vec![settled("a"), settled("b")], vec![vec![1, 2]]),
         (vec![due(), settled("a"), settled("b")], vec![vec![2, 3]]),
         (vec![settled("a"), due(), settled("b")], vec![vec![1, 3]]),
     ] {
-        let called: Vec<_> = shown.into_iter().map(|refund| shown_payment(PaymentOutcome::AlreadyPaid, Some(refund))).collect();
+        let called: Vec<_> = shown
+            .into_iter()
+            .map(|refund| shown_payment(PaymentOutcome::AlreadyPaid, Some(refund)))
+            .collect();
         let mut broken = broken_by(&called);
         broken.iter_mut().for_each(|ops| ops.dedup());
         assert_eq!(broken, expected, "{called:?}");
@@ -117,7 +143,12 @@ fn observed_void_contradicts_observed_stamp() {
             Request::StampDocument { order: ORDER, document },
             written(6, WriteAnswer::Stamped { series: *b"A24", number: 1_000, code: "".into() }),
         ),
-        verified(ReadAnswer::SerialStamped { order: ORDER, issued_at_ms: 50, stamped_at_ms: 60, document_matches: true }),
+        verified(ReadAnswer::SerialStamped {
+            order: ORDER,
+            issued_at_ms: 50,
+            stamped_at_ms: 60,
+            document_matches: true,
+        }),
     ];
     for void in &voids {
         for stamp in &stamps {
@@ -126,8 +157,12 @@ fn observed_void_contradicts_observed_stamp() {
         let shows_no_stamp = [shown_order(OrderState::Issued, 0), void.clone()];
         assert!(broken_by(&shows_no_stamp).is_empty(), "{void:?}");
     }
-    let paid_back = shown_payment(PaymentOutcome::AlreadyPaid, Some(refund(RefundReason::AlreadyPaid)));
-    assert!(broken_by(&[paid_back, stamps[1].clone()]).is_empty(), "a refund of another payment voids nothing");
+    let paid_back =
+        shown_payment(PaymentOutcome::AlreadyPaid, Some(refund(RefundReason::AlreadyPaid)));
+    assert!(
+        broken_by(&[paid_back, stamps[1].clone()]).is_empty(),
+        "a refund of another payment voids nothing"
+    );
 }
 
 fn second(outcome: PaymentOutcome) -> PaymentSeen {
@@ -182,8 +217,16 @@ fn scanned_payment_has_a_refund_only_without_stamps() {
     ] {
         let refunds: Vec<RefundSeen> = refund.into_iter().collect();
         let mut finding = Finding::default();
-        refunds_match_payments(&mut finding, 1, &records(&[order(state)], &[payment(outcome)], &refunds));
-        assert_eq!((finding.checked, finding.violations), (1, expected), "{state:?} {outcome:?} {refunds:?}");
+        refunds_match_payments(
+            &mut finding,
+            1,
+            &records(&[order(state)], &[payment(outcome)], &refunds),
+        );
+        assert_eq!(
+            (finding.checked, finding.violations),
+            (1, expected),
+            "{state:?} {outcome:?} {refunds:?}"
+        );
     }
     let mut finding = Finding::default();
     refunds_match_payments(&mut finding, 1, &records(&[], &[], &[whole()]));
@@ -192,10 +235,18 @@ fn scanned_payment_has_a_refund_only_without_stamps() {
 
 #[test]
 fn voided_order_stays_voided_on_caught_up_replicas() {
-    let void = call(1, [1, 1], Request::VoidOrder { order: ORDER }, written(6, WriteAnswer::Voided { refund_idr: 1 }));
-    for (state, applied, expected) in
-        [(OrderState::Voided, 9, 0), (OrderState::Issued, 9, 1), (OrderState::Issued, 6, 1), (OrderState::Issued, 5, 0)]
-    {
+    let void = call(
+        1,
+        [1, 1],
+        Request::VoidOrder { order: ORDER },
+        written(6, WriteAnswer::Voided { refund_idr: 1 }),
+    );
+    for (state, applied, expected) in [
+        (OrderState::Voided, 9, 0),
+        (OrderState::Issued, 9, 1),
+        (OrderState::Issued, 6, 1),
+        (OrderState::Issued, 5, 0),
+    ] {
         let (mistakes, transfers, revocable) = Default::default();
         let mut seen = Observations::new(&mistakes, &transfers, &revocable);
         let mut finding = Finding::default();
@@ -207,10 +258,17 @@ fn voided_order_stays_voided_on_caught_up_replicas() {
 
 #[test]
 fn policy_version_is_stored_once() {
-    let policy = |version| PolicySeen { version, void_refund_percent: 75, void_window_ms: 1, set: Some(at(1)), set_at_ms: 10 };
+    let policy = |version| PolicySeen {
+        version,
+        void_refund_percent: 75,
+        void_window_ms: 1,
+        set: Some(at(1)),
+        set_at_ms: 10,
+    };
     for (versions, violations) in [([1, 2, 3], 0), ([1, 2, 1], 1)] {
         let replica = Scan { policies: versions.map(policy).to_vec(), ..scan(1, 9) };
-        let evidence = Evidence { scans: [(1, replica)].into_iter().collect(), ..Evidence::default() };
+        let evidence =
+            Evidence { scans: [(1, replica)].into_iter().collect(), ..Evidence::default() };
         assert_eq!(no_policy_twice(&evidence).violations, violations, "{versions:?}");
     }
 }

@@ -2,7 +2,9 @@
 
 use super::*;
 use crate::checks::fixtures::{AMOUNT_IDR, at, name, order, payment, records, refund};
-use crate::history::{OrderSeen, PaymentSeen, RefundReason, RefundSeen, SettlementSeen, StampingSeen, StatusSample};
+use crate::history::{
+    OrderSeen, PaymentSeen, RefundReason, RefundSeen, SettlementSeen, StampingSeen, StatusSample,
+};
 
 /// Each field is a different multiple of `n`.
 fn totals(n: u32) -> LedgerTotals {
@@ -45,7 +47,8 @@ fn shard_sums_add_field_by_field() {
 
 #[test]
 fn received_equals_issued_held_due_and_refunded() {
-    let sums = |[received_idr, issued_value_idr, held_idr, refund_due_idr, refunded_idr]: [i64; 5]| LedgerTotals {
+    let sums = |[received_idr, issued_value_idr, held_idr, refund_due_idr, refunded_idr]: [i64;
+                    5]| LedgerTotals {
         received_idr,
         issued_value_idr,
         held_idr,
@@ -54,17 +57,32 @@ fn received_equals_issued_held_due_and_refunded() {
         ..LedgerTotals::default()
     };
     assert!(balances(&sums([1_111, 1_000, 100, 10, 1])));
-    assert!(!balances(&sums([1_111, 1_000, 100, 10, 2])) && !balances(&sums([1_110, 1_000, 100, 10, 1])));
-    assert!(!balances(&sums([i64::MIN, i64::MAX, 1, 0, 0])), "a sum that overflows does not balance");
+    assert!(
+        !balances(&sums([1_111, 1_000, 100, 10, 2]))
+            && !balances(&sums([1_110, 1_000, 100, 10, 1]))
+    );
+    assert!(
+        !balances(&sums([i64::MIN, i64::MAX, 1, 0, 0])),
+        "a sum that overflows does not balance"
+    );
 }
 
 #[test]
 fn shard_totals_match_its_records() {
     use OrderState::{AwaitingPayment, Cancelled, Expired, Issued, Voided};
     use PaymentOutcome::{AlreadyPaid, Applied};
-    let named = |id: u8, state| OrderSeen { order: [id; 16], paid_by: Some(name(&id.to_string())), ..order(state) };
-    let orders = [AwaitingPayment, Cancelled, Expired, Issued, Voided].map(|state| named(state as u8, state));
-    let paid = |id: u8, outcome| PaymentSeen { payment: name(&id.to_string()), order: [id; 16], ..payment(outcome) };
+    let named = |id: u8, state| OrderSeen {
+        order: [id; 16],
+        paid_by: Some(name(&id.to_string())),
+        ..order(state)
+    };
+    let orders = [AwaitingPayment, Cancelled, Expired, Issued, Voided]
+        .map(|state| named(state as u8, state));
+    let paid = |id: u8, outcome| PaymentSeen {
+        payment: name(&id.to_string()),
+        order: [id; 16],
+        ..payment(outcome)
+    };
     let payments = [paid(Issued as u8, Applied), paid(Voided as u8, Applied), paid(7, AlreadyPaid)];
     let settled = SettlementSeen { reference: "back".into(), place: at(7), settled_at_ms: 70 };
     let void = RefundSeen {
@@ -103,11 +121,17 @@ fn shard_totals_match_its_records() {
 #[test]
 fn totals_are_checked_only_where_the_log_is_known() {
     let off_balance = LedgerTotals { received_idr: 1, ..LedgerTotals::default() };
-    for (applied_index, hole, checked) in [(0, false, 1), (0, true, 0), (5, false, 0), (5, true, 0)] {
-        let sample = StatusSample { applied_index, totals: Some(off_balance), ..StatusSample::default() };
+    for (applied_index, hole, checked) in [(0, false, 1), (0, true, 0), (5, false, 0), (5, true, 0)]
+    {
+        let sample =
+            StatusSample { applied_index, totals: Some(off_balance), ..StatusSample::default() };
         let mut evidence = Evidence { statuses: vec![sample], ..Evidence::default() };
         evidence.log.hole = hole.then(|| "a hole".into());
         let finding = money_adds_up(&evidence, &Replay::default(), &Sums::default());
-        assert_eq!((finding.checked, finding.violations), (checked, checked), "{applied_index} {hole}");
+        assert_eq!(
+            (finding.checked, finding.violations),
+            (checked, checked),
+            "{applied_index} {hole}"
+        );
     }
 }

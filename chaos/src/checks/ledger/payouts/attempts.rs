@@ -24,7 +24,10 @@ impl AttemptId {
     /// Any other key than a link's ends with the number of its attempt.
     pub(super) fn of_key(payment: &PaymentName, key: &str) -> Option<Self> {
         let link = key.strip_prefix(LINK_KEY_PREFIX);
-        let number = link.map_or_else(|| key.rsplit('-').next(), |rest| rest.split('-').next())?.parse().ok()?;
+        let number = link
+            .map_or_else(|| key.rsplit('-').next(), |rest| rest.split('-').next())?
+            .parse()
+            .ok()?;
         Some(Self { payment: payment.clone(), is_link: link.is_some(), number })
     }
 }
@@ -70,11 +73,16 @@ impl Attempts {
     pub(super) fn of(old: &[LedgerEntry], kept_through: u64, new: &[LedgerEntry]) -> Self {
         let mut attempts = Self::default();
         let mut terms = Terms::default();
-        let (kept, lost) = old.split_at(old.partition_point(|entry| entry.log_index <= kept_through));
+        let (kept, lost) =
+            old.split_at(old.partition_point(|entry| entry.log_index <= kept_through));
         attempts.follow(kept, &mut terms, false);
         attempts.kept = attempts.permits.iter().map(|permit| permit.attempt.clone()).collect();
         attempts.follow(lost, &mut terms.clone(), true);
-        attempts.follow(&new[new.partition_point(|entry| entry.log_index <= kept_through)..], &mut terms, false);
+        attempts.follow(
+            &new[new.partition_point(|entry| entry.log_index <= kept_through)..],
+            &mut terms,
+            false,
+        );
         attempts.last_index = new.last().map_or(kept_through, |entry| entry.log_index);
         attempts
     }
@@ -88,7 +96,15 @@ impl Attempts {
                     let log_index = entry.log_index;
                     let time_ms = entry.ledger_time_ms;
                     let cap_idr = terms.cap_idr;
-                    self.permits.push(Permit { attempt, amount_idr, is_start, is_lost, log_index, time_ms, cap_idr });
+                    self.permits.push(Permit {
+                        attempt,
+                        amount_idr,
+                        is_start,
+                        is_lost,
+                        log_index,
+                        time_ms,
+                        cap_idr,
+                    });
                 }
             }
         }
@@ -105,8 +121,10 @@ impl Terms {
         let payment = wire::payment_name(step.payment.as_ref()?);
         match step.command.as_ref()? {
             Command::Start(start) => {
-                let (is_link, number) = if start.link > 0 { (true, start.link) } else { (false, start.number) };
-                let started = (AttemptId { payment: payment.clone(), is_link, number }, start.amount_idr);
+                let (is_link, number) =
+                    if start.link > 0 { (true, start.link) } else { (false, start.number) };
+                let started =
+                    (AttemptId { payment: payment.clone(), is_link, number }, start.amount_idr);
                 self.latest.insert(payment, started.clone());
                 Some((started, true))
             }

@@ -40,7 +40,9 @@ impl Transfer {
 
     /// Whether the buyer had its money at that time.
     pub(super) fn is_paid_at(&self, at_ns: Option<u64>) -> bool {
-        self.paid_ns.zip(at_ns).is_some_and(|(paid_ns, at_ns)| (paid_ns..self.failed_ns.unwrap_or(u64::MAX)).contains(&at_ns))
+        self.paid_ns.zip(at_ns).is_some_and(|(paid_ns, at_ns)| {
+            (paid_ns..self.failed_ns.unwrap_or(u64::MAX)).contains(&at_ns)
+        })
     }
 }
 
@@ -77,14 +79,24 @@ impl Books {
     fn enter(&mut self, ProviderEvent { at_ns, payment, amount_idr, step, .. }: ProviderEvent) {
         let mut note = |reference: Text, time: fn(&mut Transfer) -> &mut Option<u64>| {
             let transfers = self.transfers.get_mut(&payment).into_iter().flatten();
-            transfers.filter(|transfer| transfer.reference == reference).for_each(|transfer| *time(transfer) = Some(at_ns));
+            transfers
+                .filter(|transfer| transfer.reference == reference)
+                .for_each(|transfer| *time(transfer) = Some(at_ns));
         };
         match step {
-            ProviderStep::TransferPaid { reference } => note(reference, |transfer| &mut transfer.paid_ns),
-            ProviderStep::TransferFailed { reference } => note(reference, |transfer| &mut transfer.failed_ns),
-            ProviderStep::TransferNotified { reference } => note(reference, |transfer| &mut transfer.notified_ns),
+            ProviderStep::TransferPaid { reference } => {
+                note(reference, |transfer| &mut transfer.paid_ns)
+            }
+            ProviderStep::TransferFailed { reference } => {
+                note(reference, |transfer| &mut transfer.failed_ns)
+            }
+            ProviderStep::TransferNotified { reference } => {
+                note(reference, |transfer| &mut transfer.notified_ns)
+            }
             ProviderStep::ChargeAccepted => *self.charged.entry(payment).or_default() += amount_idr,
-            ProviderStep::TransferAsked { key } => self.requests.push(Asked { payment, key, amount_idr, at_ns }),
+            ProviderStep::TransferAsked { key } => {
+                self.requests.push(Asked { payment, key, amount_idr, at_ns })
+            }
             ProviderStep::TransferAccepted { key, reference, is_link } => {
                 let transfers = self.transfers.entry(payment.clone()).or_default();
                 let accepted_ns = at_ns;

@@ -34,11 +34,19 @@ struct Observed {
 }
 
 /// Returns `None` unless the scenario has the nodes pay refunds.
-pub(crate) fn refunds_are_paid_once(folder: &RunFolder, evidence: &Evidence) -> Option<(Finding, Option<RefundResults>)> {
-    let required = Some(&evidence.facts.required_refunds).filter(|required| !required.is_empty())?;
+pub(crate) fn refunds_are_paid_once(
+    folder: &RunFolder,
+    evidence: &Evidence,
+) -> Option<(Finding, Option<RefundResults>)> {
+    let required =
+        Some(&evidence.facts.required_refunds).filter(|required| !required.is_empty())?;
     Some(match Observed::read(folder, evidence) {
         Ok(seen) => {
-            let results = RefundResults::of(&seen, evidence.phase_start(Phase::WarmUp), evidence.facts.started_at_ms);
+            let results = RefundResults::of(
+                &seen,
+                evidence.phase_start(Phase::WarmUp),
+                evidence.facts.started_at_ms,
+            );
             (check(&seen, &results.counts, required), Some(results))
         }
         Err(cause) => {
@@ -57,33 +65,50 @@ impl Observed {
         let furthest = evidence.scans.iter().max_by_key(|(_, scan)| scan.header.applied_index);
         let (node, scan) = furthest.ok_or_else(|| io::Error::other("no replica was scanned"))?;
         let restore = evidence.loss.as_ref().map(|loss| &loss.restore);
-        let attempts = Attempts::read(folder, restore.map(|restore| restore.announced.kept_through))?;
+        let attempts =
+            Attempts::read(folder, restore.map(|restore| restore.announced.kept_through))?;
         let ledger = refunds::read(&folder.scan(*node))?;
         // Otherwise the attempts that the watcher missed would look uncommitted.
-        if let Some(index) = ledger.values().map(|it| it.paid_index).max().filter(|index| *index > attempts.last_index) {
+        if let Some(index) = ledger
+            .values()
+            .map(|it| it.paid_index)
+            .max()
+            .filter(|index| *index > attempts.last_index)
+        {
             let scanned = scan.header.applied_index;
-            return Err(io::Error::other(format!("the events end before index {index} of {scanned}")));
+            return Err(io::Error::other(format!(
+                "the events end before index {index} of {scanned}"
+            )));
         }
-        let books = Books::of(HistoryReader::open(&folder.history()).into_iter().flatten().flatten());
-        let unexported_ns = restore.map_or(0..0, |restore| restore.exported_ns..restore.restored_ns);
+        let books =
+            Books::of(HistoryReader::open(&folder.history()).into_iter().flatten().flatten());
+        let unexported_ns =
+            restore.map_or(0..0, |restore| restore.exported_ns..restore.restored_ns);
         Ok(Self { books, attempts, ledger, unexported_ns })
     }
 
     /// Whether a lost history paid less than is owed now, and the leader has rightly left the rest
     /// to a clerk. The order's other payment may have been refunded too much in return.
     fn is_left_to_clerk(&self, payment: &PaymentName, recorded: &Recorded) -> bool {
-        let is_part = |it: &Transfer| it.is_paid() && it.amount_idr < recorded.owed_idr && self.is_of_lost_history(it);
+        let is_part = |it: &Transfer| {
+            it.is_paid() && it.amount_idr < recorded.owed_idr && self.is_of_lost_history(it)
+        };
         recorded.is_with_clerk && self.books.transfers_of(payment).iter().any(is_part)
     }
 
     /// Whether a history that a restore lost began this transfer.
     fn is_of_lost_history(&self, transfer: &Transfer) -> bool {
-        let is_kept = transfer.attempt().is_some_and(|attempt| self.attempts.kept.contains(&attempt));
+        let is_kept =
+            transfer.attempt().is_some_and(|attempt| self.attempts.kept.contains(&attempt));
         transfer.accepted_ns < self.unexported_ns.end && !is_kept
     }
 }
 
-fn check(seen: &Observed, counts: &BTreeMap<String, u64>, required: &BTreeMap<String, u64>) -> Finding {
+fn check(
+    seen: &Observed,
+    counts: &BTreeMap<String, u64>,
+    required: &BTreeMap<String, u64>,
+) -> Finding {
     let mut finding = Finding::of(Invariant::RefundsPaidOnce);
     for (payment, transfers) in &seen.books.transfers {
         finding.checked += transfers.len() as u64;
@@ -103,7 +128,9 @@ fn check(seen: &Observed, counts: &BTreeMap<String, u64>, required: &BTreeMap<St
     for (kind, least) in required {
         let count = counts.get(kind).copied().unwrap_or(0);
         if count < *least {
-            finding.mark_inconclusive(format!("the count of `{kind}` is {count}, but the scenario needs at least {least}"));
+            finding.mark_inconclusive(format!(
+                "the count of `{kind}` is {count}, but the scenario needs at least {least}"
+            ));
         }
     }
     finding.conclude()
@@ -116,8 +143,11 @@ fn double_payment(seen: &Observed, transfers: &[Transfer]) -> Option<String> {
         let paid = || transfers.iter().filter(|transfer| transfer.is_paid_at(second.paid_ns));
         let owed_idr = seen.ledger.get(&second.payment).map_or(0, |recorded| recorded.owed_idr);
         let is_within_refund = paid().map(|transfer| transfer.amount_idr).sum::<i64>() <= owed_idr;
-        let is_rest_of = |first| is_within_refund && seen.is_of_lost_history(first) && !seen.is_of_lost_history(second);
-        let first = paid().find(|first| first.reference != second.reference && !is_rest_of(first))?;
+        let is_rest_of = |first| {
+            is_within_refund && seen.is_of_lost_history(first) && !seen.is_of_lost_history(second)
+        };
+        let first =
+            paid().find(|first| first.reference != second.reference && !is_rest_of(first))?;
         Some(format!("was refunded twice, by {first} and by {second}"))
     })
 }
@@ -141,15 +171,22 @@ fn requests_were_committed(seen: &Observed, finding: &mut Finding) {
     for permit in &seen.attempts.permits {
         *permitted.entry((permit.attempt.clone(), permit.amount_idr)).or_default() += 1;
     }
-    for request in seen.books.requests.iter().filter(|request| !seen.unexported_ns.contains(&request.at_ns)) {
+    for request in
+        seen.books.requests.iter().filter(|request| !seen.unexported_ns.contains(&request.at_ns))
+    {
         finding.checked += 1;
         let id = &request.payment.payment_id;
         let key = &request.key;
         let amount_idr = request.amount_idr;
-        match AttemptId::of_key(&request.payment, key).and_then(|attempt| permitted.get_mut(&(attempt, amount_idr))) {
+        match AttemptId::of_key(&request.payment, key)
+            .and_then(|attempt| permitted.get_mut(&(attempt, amount_idr)))
+        {
             Some(left @ 1..) => *left -= 1,
             _ => finding.violated(&[], None, || {
-                format!("payment {id}: no committed attempt permitted a request for {amount_idr} with the key {key}")
+                format!(
+                    "payment {id}: no committed attempt permitted a request for {amount_idr} with \
+                     the key {key}"
+                )
             }),
         }
     }
@@ -158,10 +195,12 @@ fn requests_were_committed(seen: &Observed, finding: &mut Finding) {
 /// Only transfers that never failed count, because the ledger may take the others back. A lost
 /// history had a cap of its own.
 fn cap_holds(seen: &Observed, finding: &mut Finding) {
-    let transfers = seen.books.transfers.values().flatten().filter(|transfer| transfer.failed_ns.is_none());
+    let transfers =
+        seen.books.transfers.values().flatten().filter(|transfer| transfer.failed_ns.is_none());
     let mut uncounted: Set<AttemptId> = transfers.filter_map(Transfer::attempt).collect();
     // The key of a link that the provider never saw is used again, so its last start made it.
-    let starts = seen.attempts.permits.iter().rev().filter(|permit| permit.is_start && !permit.is_lost);
+    let starts =
+        seen.attempts.permits.iter().rev().filter(|permit| permit.is_start && !permit.is_lost);
     let starts: Vec<_> = starts.filter(|start| uncounted.remove(&start.attempt)).collect();
     let mut spent: BTreeMap<i64, i64> = BTreeMap::new();
     for start in starts.into_iter().rev() {
@@ -172,7 +211,10 @@ fn cap_holds(seen: &Observed, finding: &mut Finding) {
         if *spent_idr > start.cap_idr {
             finding.violated(&[], Some(start.log_index), || {
                 let id = &start.attempt.payment.payment_id;
-                format!("payment {id} took the day's refunds to {spent_idr}, above the cap of {}", start.cap_idr)
+                format!(
+                    "payment {id} took the day's refunds to {spent_idr}, above the cap of {}",
+                    start.cap_idr
+                )
             });
         }
     }
@@ -180,19 +222,33 @@ fn cap_holds(seen: &Observed, finding: &mut Finding) {
 
 /// Compares the end of the ledger with the end of the books.
 fn difference(seen: &Observed, payment: &PaymentName, recorded: &Recorded) -> Option<String> {
-    let paid: Vec<&Transfer> = seen.books.transfers_of(payment).iter().filter(|transfer| transfer.is_paid()).collect();
+    let paid: Vec<&Transfer> =
+        seen.books.transfers_of(payment).iter().filter(|transfer| transfer.is_paid()).collect();
     let paid_idr: i64 = paid.iter().map(|transfer| transfer.amount_idr).sum();
     // Such a refund is not due in this history. Only an operator's payout file could record it.
-    if recorded.paid_idr == 0 && !recorded.is_automatic && paid.iter().all(|transfer| seen.is_of_lost_history(transfer)) {
+    if recorded.paid_idr == 0
+        && !recorded.is_automatic
+        && paid.iter().all(|transfer| seen.is_of_lost_history(transfer))
+    {
         return None;
     }
     if paid_idr != recorded.paid_idr {
-        return Some(format!("got {paid_idr} back by the provider's books, but {} by the ledger", recorded.paid_idr));
+        return Some(format!(
+            "got {paid_idr} back by the provider's books, but {} by the ledger",
+            recorded.paid_idr
+        ));
     }
     // Midtrans reports running totals, which need not name a transfer.
     let is_named = |transfer: &&&Transfer| transfer.is_link || payment.gateway != "midtrans";
-    if let Some(unknown) = paid.iter().filter(is_named).find(|transfer| !recorded.references.contains(&transfer.reference)) {
-        return Some(format!("was refunded by {unknown}, but the ledger names {:?}", recorded.references));
+    if let Some(unknown) = paid
+        .iter()
+        .filter(is_named)
+        .find(|transfer| !recorded.references.contains(&transfer.reference))
+    {
+        return Some(format!(
+            "was refunded by {unknown}, but the ledger names {:?}",
+            recorded.references
+        ));
     }
     if !recorded.is_automatic || seen.is_left_to_clerk(payment, recorded) {
         return None;
@@ -200,7 +256,12 @@ fn difference(seen: &Observed, payment: &PaymentName, recorded: &Recorded) -> Op
     match (paid_idr >= recorded.owed_idr, recorded.is_settled) {
         (true, true) => None,
         (true, false) => Some("was refunded, but its refund is still due".to_owned()),
-        (false, true) => Some(format!("got {paid_idr} back, but its refund of {} is settled", recorded.owed_idr)),
-        (false, false) => Some(format!("is owed {}, which was never paid: {}", recorded.owed_idr, recorded.whereabouts)),
+        (false, true) => {
+            Some(format!("got {paid_idr} back, but its refund of {} is settled", recorded.owed_idr))
+        }
+        (false, false) => Some(format!(
+            "is owed {}, which was never paid: {}",
+            recorded.owed_idr, recorded.whereabouts
+        )),
     }
 }

@@ -36,7 +36,9 @@ impl Recorded {
         let Some(refund) = refund else { return recorded };
         let parts = refund.parts.iter().map(|part| (&part.settlement, part.amount_idr));
         for (settlement, amount_idr) in parts.chain([(&refund.settled, refund.amount_idr)]) {
-            settlement.iter().for_each(|settlement| recorded.add(&settlement.reference, amount_idr));
+            settlement
+                .iter()
+                .for_each(|settlement| recorded.add(&settlement.reference, amount_idr));
         }
         Self {
             owed_idr: refund.amount_idr + refund.returned_idr,
@@ -44,8 +46,17 @@ impl Recorded {
             due_at_ms: refund.due_at_ms,
             is_settled: refund.settled.is_some(),
             is_with_clerk: refund.payer() == RefundPayer::Clerk,
-            paid_index: refund.settled.as_ref().and_then(|settled| settled.position).map_or(0, |place| place.log_index),
-            whereabouts: format!("state {:?}, obstacle {:?}, attempt {:?}", refund.state(), refund.obstacle, refund.attempt),
+            paid_index: refund
+                .settled
+                .as_ref()
+                .and_then(|settled| settled.position)
+                .map_or(0, |place| place.log_index),
+            whereabouts: format!(
+                "state {:?}, obstacle {:?}, attempt {:?}",
+                refund.state(),
+                refund.obstacle,
+                refund.attempt
+            ),
             ..recorded
         }
     }
@@ -66,8 +77,12 @@ pub(super) fn read(scan: &Path) -> io::Result<Map<PaymentName, Recorded>> {
     let mut refunds = Map::default();
     for message in DelimitedReader::<ScanLedgerResponse>::open(scan)? {
         match message?.item {
-            Some(Item::Payment(payment)) => payments.extend(name(&payment.name).map(|name| (name, payment))),
-            Some(Item::Refund(refund)) => refunds.extend(name(&refund.payment).map(|name| (name, refund))),
+            Some(Item::Payment(payment)) => {
+                payments.extend(name(&payment.name).map(|name| (name, payment)))
+            }
+            Some(Item::Refund(refund)) => {
+                refunds.extend(name(&refund.payment).map(|name| (name, refund)))
+            }
             _ => {}
         }
     }

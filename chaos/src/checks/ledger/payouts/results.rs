@@ -33,24 +33,31 @@ impl RefundResults {
         let mut due = 0;
         let mut paid_idr = 0;
         let mut last_ns = None;
-        for (payment, recorded) in seen.ledger.iter().filter(|(_, recorded)| recorded.is_automatic) {
+        for (payment, recorded) in seen.ledger.iter().filter(|(_, recorded)| recorded.is_automatic)
+        {
             if seen.is_left_to_clerk(payment, recorded) {
                 *counts.entry("left_to_clerk".to_owned()).or_default() += 1;
                 continue;
             }
             due += 1;
-            let paid = || seen.books.transfers_of(payment).iter().filter(|transfer| transfer.is_paid());
+            let paid =
+                || seen.books.transfers_of(payment).iter().filter(|transfer| transfer.is_paid());
             let sum_idr: i64 = paid().map(|transfer| transfer.amount_idr).sum();
-            let Some(transfer) = paid().next_back().filter(|_| sum_idr >= recorded.owed_idr) else { continue };
+            let Some(transfer) = paid().next_back().filter(|_| sum_idr >= recorded.owed_idr) else {
+                continue;
+            };
             paid_idr = paid_idr + sum_idr;
             last_ns = last_ns.max(transfer.paid_ns);
             let paid_at_ms = epoch_ms + transfer.paid_ns.unwrap_or(0) / MS;
-            waits_ms.push(float(paid_at_ms.saturating_sub(recorded.due_at_ms.try_into().unwrap_or(0))));
+            waits_ms
+                .push(float(paid_at_ms.saturating_sub(recorded.due_at_ms.try_into().unwrap_or(0))));
             kinds(seen, transfer).for_each(|kind| *counts.entry(kind.to_owned()).or_default() += 1);
         }
         counts.insert("due".to_owned(), due);
         let paid = waits_ms.len() as u64;
-        let last_paid_ms = last_ns.zip(warm_up_ns).map(|(last_ns, from_ns)| last_ns.saturating_sub(from_ns).div_ceil(MS));
+        let last_paid_ms = last_ns
+            .zip(warm_up_ns)
+            .map(|(last_ns, from_ns)| last_ns.saturating_sub(from_ns).div_ceil(MS));
         let last_paid_ms = last_paid_ms.filter(|_| paid == due);
         Self { due, paid, paid_idr, last_paid_ms, due_to_paid_ms: Spread::of(waits_ms), counts }
     }
@@ -66,9 +73,12 @@ fn kinds<'a>(seen: &Observed, transfer: &'a Transfer) -> impl Iterator<Item = &'
     let channel = if transfer.is_link { "link" } else { transfer.payment.gateway.as_str() };
     let is_whole = seen.books.charged.get(&transfer.payment) == Some(&transfer.amount_idr);
     // No notification told the restored cluster of it, so its leader had to ask.
-    let is_looked_up =
-        !transfer.is_link && seen.is_of_lost_history(transfer) && transfer.notified_ns < Some(seen.unexported_ns.end);
-    [channel, if is_whole { "whole" } else { "partial" }].into_iter().chain(is_looked_up.then_some("lost_and_looked_up"))
+    let is_looked_up = !transfer.is_link
+        && seen.is_of_lost_history(transfer)
+        && transfer.notified_ns < Some(seen.unexported_ns.end);
+    [channel, if is_whole { "whole" } else { "partial" }]
+        .into_iter()
+        .chain(is_looked_up.then_some("lost_and_looked_up"))
 }
 
 impl fmt::Display for RefundResults {
@@ -77,6 +87,7 @@ impl fmt::Display for RefundResults {
         if self.last_paid_ms.is_some() {
             write!(f, ", the last {} after the warm-up began", self.last_paid())?;
         }
-        self.due_to_paid_ms.map_or(Ok(()), |waits| write!(f, "; from due to paid: {}", waits.durations()))
+        self.due_to_paid_ms
+            .map_or(Ok(()), |waits| write!(f, "; from due to paid: {}", waits.durations()))
     }
 }

@@ -31,7 +31,11 @@ fn name(id: &str) -> PaymentName {
 fn entry(id: &str, command: Command) -> LedgerEntry {
     let payment = Some(v1::PaymentName { gateway: "xendit".into(), payment_id: id.into() });
     let event = Some(Event::RefundStep(RefundCommand { payment, command: Some(command) }));
-    LedgerEntry { log_index: 1, events: vec![LedgerEvent { offset: 0, event }], ..LedgerEntry::default() }
+    LedgerEntry {
+        log_index: 1,
+        events: vec![LedgerEvent { offset: 0, event }],
+        ..LedgerEntry::default()
+    }
 }
 
 fn cap(daily_cap_idr: i64) -> LedgerEntry {
@@ -43,12 +47,19 @@ fn start(id: &str, number: u32, link: u32) -> LedgerEntry {
 }
 
 fn refund(settled_as: Option<&str>) -> Option<Refund> {
-    let settled = settled_as.map(|reference| Settlement { reference: reference.into(), ..Settlement::default() });
-    Some(Refund { amount_idr: OWED_IDR, reason: RefundReason::Void.into(), settled, ..Refund::default() })
+    let settled = settled_as
+        .map(|reference| Settlement { reference: reference.into(), ..Settlement::default() });
+    Some(Refund {
+        amount_idr: OWED_IDR,
+        reason: RefundReason::Void.into(),
+        settled,
+        ..Refund::default()
+    })
 }
 
 fn reversed(reference: &str) -> (Payment, Option<Refund>) {
-    let reversals = vec![Reversal { reference: reference.into(), amount_idr: OWED_IDR, ..Reversal::default() }];
+    let reversals =
+        vec![Reversal { reference: reference.into(), amount_idr: OWED_IDR, ..Reversal::default() }];
     (Payment { reversals, ..Payment::default() }, refund(Some(reference)))
 }
 
@@ -63,13 +74,21 @@ impl Run {
         self.books.push((
             id,
             OWED_IDR,
-            ProviderStep::TransferAccepted { key: key.into(), reference: reference.into(), is_link },
+            ProviderStep::TransferAccepted {
+                key: key.into(),
+                reference: reference.into(),
+                is_link,
+            },
         ));
         self.books.push((id, OWED_IDR, ProviderStep::TransferPaid { reference: reference.into() }));
     }
 
     fn bounce(&mut self, id: &'static str, reference: &str) {
-        self.books.push((id, OWED_IDR, ProviderStep::TransferFailed { reference: reference.into() }));
+        self.books.push((
+            id,
+            OWED_IDR,
+            ProviderStep::TransferFailed { reference: reference.into() },
+        ));
     }
 
     /// Makes everything so far the history that a restore lost.
@@ -83,9 +102,18 @@ impl Run {
             let payment = name(id);
             let amount_idr = *amount_idr;
             let step = step.clone();
-            Record::Provider(ProviderEvent { at_ns: at_ms * MS, payment, order: ORDER, amount_idr, step })
+            Record::Provider(ProviderEvent {
+                at_ns: at_ms * MS,
+                payment,
+                order: ORDER,
+                amount_idr,
+                step,
+            })
         });
-        let recorded = self.ledger.iter().map(|(id, (payment, refund))| (name(id), Recorded::of(payment, refund.as_ref())));
+        let recorded = self
+            .ledger
+            .iter()
+            .map(|(id, (payment, refund))| (name(id), Recorded::of(payment, refund.as_ref())));
         Observed {
             books: Books::of(records),
             attempts: Attempts::of(&self.lost, 0, &self.entries),
@@ -99,12 +127,23 @@ impl Run {
 /// `kept` is owed nothing. Together they reach the cap exactly.
 fn correct_run() -> Run {
     let mut run = Run {
-        books: ["api", "link", "kept"].map(|id| (id, CHARGED_IDR, ProviderStep::ChargeAccepted)).into(),
+        books: ["api", "link", "kept"]
+            .map(|id| (id, CHARGED_IDR, ProviderStep::ChargeAccepted))
+            .into(),
         lost: Vec::new(),
         restored_after: 0,
-        entries: vec![cap(2 * OWED_IDR), start("api", 1, 0), start("link", 1, 0), start("link", 2, 1)],
-        ledger: [("api", reversed("a")), ("link", (Payment::default(), refund(Some("c")))), ("kept", Default::default())]
-            .into(),
+        entries: vec![
+            cap(2 * OWED_IDR),
+            start("api", 1, 0),
+            start("link", 1, 0),
+            start("link", 2, 1),
+        ],
+        ledger: [
+            ("api", reversed("a")),
+            ("link", (Payment::default(), refund(Some("c")))),
+            ("kept", Default::default()),
+        ]
+        .into(),
         required: [("due".to_owned(), 2), ("link".to_owned(), 1), ("partial".to_owned(), 2)].into(),
     };
     run.pay("api", "stp-0-1", "a");
@@ -125,20 +164,29 @@ fn checked(alter: impl FnOnce(&mut Run)) -> (Finding, RefundResults) {
 #[track_caller]
 fn assert_clean(alter: impl FnOnce(&mut Run)) {
     let (finding, _) = checked(alter);
-    assert!(finding.checked > 0 && finding.violations == 0 && finding.inconclusive.is_empty(), "{finding:?}");
+    assert!(
+        finding.checked > 0 && finding.violations == 0 && finding.inconclusive.is_empty(),
+        "{finding:?}"
+    );
 }
 
 #[track_caller]
 fn assert_violated(words: &str, alter: impl FnOnce(&mut Run)) {
     let (finding, _) = checked(alter);
-    assert!(finding.safety_violations() > 0 && finding.shown[0].text.contains(words), "{finding:?}");
+    assert!(
+        finding.safety_violations() > 0 && finding.shown[0].text.contains(words),
+        "{finding:?}"
+    );
 }
 
 #[test]
 fn correct_run_is_clean_and_timed() {
     assert_clean(|_| {});
     let (_, results) = checked(|_| {});
-    assert_eq!((results.due, results.paid, results.paid_idr, results.last_paid_ms), (2, 2, 2 * OWED_IDR, Some(10)));
+    assert_eq!(
+        (results.due, results.paid, results.paid_idr, results.last_paid_ms),
+        (2, 2, 2 * OWED_IDR, Some(10))
+    );
 }
 
 #[test]
@@ -160,9 +208,13 @@ fn refund_is_paid_twice() {
 
 #[test]
 fn more_is_paid_than_is_owed_or_was_received() {
-    let change = |run: &mut Run, change: fn(&mut Refund)| change(run.ledger.get_mut("api").unwrap().1.as_mut().unwrap());
+    let change = |run: &mut Run, change: fn(&mut Refund)| {
+        change(run.ledger.get_mut("api").unwrap().1.as_mut().unwrap())
+    };
     assert_violated("is owed 9999", |run| change(run, |refund| refund.amount_idr -= 1));
-    assert_violated("is owed 0", |run| change(run, |refund| refund.set_reason(RefundReason::OrderUnknown)));
+    assert_violated("is owed 0", |run| {
+        change(run, |refund| refund.set_reason(RefundReason::OrderUnknown))
+    });
     assert_violated("is owed 0", |run| run.pay("kept", "stp-0-1", "d"));
     assert_violated("brought in 0", |run| drop(run.books.remove(0)));
 }
@@ -183,7 +235,9 @@ fn request_needs_its_own_committed_step() {
 fn cap_holds_for_each_day_and_policy() {
     assert_violated("above the cap of 19999", |run| run.entries[0] = cap(2 * OWED_IDR - 1));
     assert_violated("above the cap of 0", |run| drop(run.entries.remove(0)));
-    let start_at = |run: &mut Run, time_ms| (run.entries[0], run.entries[3].ledger_time_ms) = (cap(OWED_IDR), time_ms);
+    let start_at = |run: &mut Run, time_ms| {
+        (run.entries[0], run.entries[3].ledger_time_ms) = (cap(OWED_IDR), time_ms)
+    };
     assert_violated("above the cap", |run| start_at(run, DAY_MS - 7 * HOUR_MS - 1));
     assert_clean(|run| start_at(run, DAY_MS - 7 * HOUR_MS));
     assert_clean(|run| {
@@ -199,7 +253,9 @@ fn ledger_differs_from_the_books() {
     assert_violated("but 0 by the ledger", |run| record(run, (Payment::default(), refund(None))));
     assert_violated("the ledger names", |run| record(run, reversed("other")));
     assert_violated("still due", |run| record(run, (reversed("a").0, refund(None))));
-    assert_violated("but 10000 by the ledger", |run| drop(run.ledger.insert("kept", (reversed("d").0, None))));
+    assert_violated("but 10000 by the ledger", |run| {
+        drop(run.ledger.insert("kept", (reversed("d").0, None)))
+    });
 }
 
 #[test]
@@ -207,7 +263,9 @@ fn refund_is_never_paid() {
     let owe = |run: &mut Run, refund| drop(run.ledger.insert("kept", (Payment::default(), refund)));
     assert_violated("was never paid", |run| owe(run, refund(None)));
     assert_eq!(checked(|run| owe(run, refund(None))).1.last_paid_ms, None);
-    assert_clean(|run| owe(run, refund(None).map(|it| Refund { reason: RefundReason::OrderUnknown.into(), ..it })));
+    assert_clean(|run| {
+        owe(run, refund(None).map(|it| Refund { reason: RefundReason::OrderUnknown.into(), ..it }))
+    });
 }
 
 #[test]
@@ -237,7 +295,8 @@ fn only_a_restore_can_leave_a_rest_to_pay() {
         run.pay("api", "stp-0-2", "d");
         let (mut payment, refund) = reversed("d");
         payment.reversals.extend(reversed("a").0.reversals);
-        run.ledger.insert("api", (payment, refund.map(|it| Refund { returned_idr: OWED_IDR, ..it })));
+        run.ledger
+            .insert("api", (payment, refund.map(|it| Refund { returned_idr: OWED_IDR, ..it })));
     };
     assert_violated("refunded twice", pay_rest);
     assert_clean(|run| {
@@ -249,7 +308,8 @@ fn only_a_restore_can_leave_a_rest_to_pay() {
 #[test]
 fn only_such_a_rest_may_wait_for_a_clerk() {
     let leave_rest = |run: &mut Run, payer: RefundPayer| {
-        let rest = refund(None).map(|it| Refund { returned_idr: OWED_IDR, payer: payer.into(), ..it });
+        let rest =
+            refund(None).map(|it| Refund { returned_idr: OWED_IDR, payer: payer.into(), ..it });
         run.ledger.insert("api", (reversed("a").0, rest));
     };
     assert_violated("was never paid", |run| leave_rest(run, RefundPayer::Clerk));
@@ -261,14 +321,21 @@ fn only_such_a_rest_may_wait_for_a_clerk() {
     };
     assert_eq!(after_restore(RefundPayer::Automatic).0.violations, 1);
     let (finding, results) = after_restore(RefundPayer::Clerk);
-    assert_eq!((finding.violations, results.due, results.counts["left_to_clerk"]), (0, 1, 1), "{finding:?}");
+    assert_eq!(
+        (finding.violations, results.due, results.counts["left_to_clerk"]),
+        (0, 1, 1),
+        "{finding:?}"
+    );
 }
 
 #[test]
 fn run_without_coverage_is_inconclusive() {
     let require = |run: &mut Run| _ = run.required.insert("lost_response".to_owned(), 1);
     let (finding, _) = checked(require);
-    assert!(finding.violations == 0 && finding.inconclusive[0].contains("`lost_response` is 0"), "{finding:?}");
+    assert!(
+        finding.violations == 0 && finding.inconclusive[0].contains("`lost_response` is 0"),
+        "{finding:?}"
+    );
     assert!(checked(|run| _ = run.required.insert("due".to_owned(), 3)).0.is_safety_inconclusive());
     assert_clean(|run| {
         require(run);

@@ -3,9 +3,13 @@
 use super::*;
 use crate::checks::evidence::{Evidence, ScanRecords};
 use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, at, call, name, pay, payment, records, refund, refused, run_check, scan, shard_with, unknown, written,
+    AMOUNT_IDR, ORDER, at, call, name, pay, payment, records, refund, refused, run_check, scan,
+    shard_with, unknown, written,
 };
-use crate::history::{OpId, PaymentOutcome, PaymentSeen, RefundReason, RefundSeen, Request, SettlementSeen, WriteAnswer};
+use crate::history::{
+    OpId, PaymentOutcome, PaymentSeen, RefundReason, RefundSeen, Request, SettlementSeen,
+    WriteAnswer,
+};
 
 /// The evidence other than the provider's records: calls, and the records of one replica that has
 /// applied nine entries.
@@ -39,7 +43,15 @@ fn reconcile(there: Observed, provider: Vec<ProviderEvent>) -> (u64, usize) {
 }
 
 fn accepted(log_index: u64) -> Op {
-    call(1, [1, 2], pay("one"), written(log_index, WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials: None }))
+    call(
+        1,
+        [1, 2],
+        pay("one"),
+        written(
+            log_index,
+            WriteAnswer::Recorded { outcome: PaymentOutcome::Applied, serials: None },
+        ),
+    )
 }
 
 fn given_up() -> Op {
@@ -54,26 +66,43 @@ fn recorded(alter: impl FnOnce(&mut PaymentSeen)) -> ScanRecords {
 
 #[test]
 fn accepted_charge_is_recorded_unchanged() {
-    let with =
-        |op: Op, records: ScanRecords| reconcile(Observed { ops: vec![op], records, history_is_cut: false }, vec![charge()]);
+    let with = |op: Op, records: ScanRecords| {
+        reconcile(Observed { ops: vec![op], records, history_is_cut: false }, vec![charge()])
+    };
     assert_eq!(with(accepted(5), recorded(|_| {})), (0, 0));
     assert_eq!(with(given_up(), recorded(|_| {})), (0, 0));
     assert_eq!(with(accepted(5), recorded(|seen| seen.amount_idr += 1)), (1, 0));
     assert_eq!(with(accepted(5), recorded(|seen| seen.order = [2; 16])), (1, 0));
     let nothing = ScanRecords::default;
     assert_eq!(with(accepted(9), nothing()), (1, 0));
-    assert_eq!(with(accepted(10), nothing()), (0, 0), "the replica was scanned before it reached that index");
-    assert_eq!(with(given_up(), nothing()), (0, 1), "it is unknown whether the notification arrived");
+    assert_eq!(
+        with(accepted(10), nothing()),
+        (0, 0),
+        "the replica was scanned before it reached that index"
+    );
+    assert_eq!(
+        with(given_up(), nothing()),
+        (0, 1),
+        "it is unknown whether the notification arrived"
+    );
     let refused = |request| call(1, [1, 2], request, refused("PAYMENT_ID_REUSED"));
-    assert_eq!(with(refused(pay("one")), nothing()), (1, 0), "the gateway will not report that money again");
-    let other_amount = Request::RecordPayment { payment: name("one"), order: ORDER, amount_idr: 1, details: None };
+    assert_eq!(
+        with(refused(pay("one")), nothing()),
+        (1, 0),
+        "the gateway will not report that money again"
+    );
+    let other_amount =
+        Request::RecordPayment { payment: name("one"), order: ORDER, amount_idr: 1, details: None };
     assert_eq!(with(refused(other_amount), nothing()), (0, 1));
 }
 
 #[test]
 fn recorded_payment_was_charged() {
     let with = |history_is_cut, provider| {
-        reconcile(Observed { ops: vec![accepted(5)], records: recorded(|_| {}), history_is_cut }, provider)
+        reconcile(
+            Observed { ops: vec![accepted(5)], records: recorded(|_| {}), history_is_cut },
+            provider,
+        )
     };
     let sent = || event(ProviderStep::NoticeSent { nth: 1, op: OpId(1) }, AMOUNT_IDR);
     assert_eq!(with(false, vec![]), (1, 0));
@@ -83,12 +112,20 @@ fn recorded_payment_was_charged() {
 }
 
 fn settlement(outcome: Outcome) -> Op {
-    let request = Request::SettleRefund { payment: name("one"), amount_idr: AMOUNT_IDR, reference: "back".into() };
+    let request = Request::SettleRefund {
+        payment: name("one"),
+        amount_idr: AMOUNT_IDR,
+        reference: "back".into(),
+    };
     call(2, [3, 4], request, outcome)
 }
 
 fn owed(settled_as: Option<&str>) -> RefundSeen {
-    let settled = settled_as.map(|reference| SettlementSeen { reference: reference.into(), place: at(7), settled_at_ms: 70 });
+    let settled = settled_as.map(|reference| SettlementSeen {
+        reference: reference.into(),
+        place: at(7),
+        settled_at_ms: 70,
+    });
     RefundSeen { settled, ..refund(RefundReason::AlreadyPaid) }
 }
 
@@ -98,17 +135,31 @@ fn payouts_and_settlements_match() {
         let refunds: Vec<RefundSeen> = refund.into_iter().collect();
         let records = records(&[], &[payment(PaymentOutcome::AlreadyPaid)], &refunds);
         let provider = [vec![charge()], provider].concat();
-        reconcile(Observed { ops: vec![accepted(5), settlement], records, history_is_cut: false }, provider)
+        reconcile(
+            Observed { ops: vec![accepted(5), settlement], records, history_is_cut: false },
+            provider,
+        )
     };
     let done = || settlement(written(7, WriteAnswer::RefundSettled));
     let paid = || vec![paid_out_as("back", AMOUNT_IDR)];
     assert_eq!(with(done(), Some(owed(Some("back"))), paid()), (0, 0));
     assert_eq!(with(done(), Some(owed(Some("other"))), paid()), (1, 0));
-    assert_eq!(with(done(), Some(owed(Some("back"))), vec![paid_out_as("back", AMOUNT_IDR - 1)]), (1, 0));
+    assert_eq!(
+        with(done(), Some(owed(Some("back"))), vec![paid_out_as("back", AMOUNT_IDR - 1)]),
+        (1, 0)
+    );
     assert_eq!(with(done(), Some(owed(None)), paid()), (1, 0));
-    assert_eq!(with(settlement(unknown()), Some(owed(None)), paid()), (0, 1), "it is unknown whether the settlement arrived");
+    assert_eq!(
+        with(settlement(unknown()), Some(owed(None)), paid()),
+        (0, 1),
+        "it is unknown whether the settlement arrived"
+    );
     assert_eq!(with(done(), None, paid()), (1, 0));
-    assert_eq!(with(done(), Some(owed(Some("back"))), [paid(), paid()].concat()), (0, 1), "a bug in the tool");
+    assert_eq!(
+        with(done(), Some(owed(Some("back"))), [paid(), paid()].concat()),
+        (0, 1),
+        "a bug in the tool"
+    );
     assert_eq!(with(done(), Some(owed(Some("back"))), vec![]), (1, 0));
     assert_eq!(with(done(), Some(owed(None)), vec![]), (0, 0));
 }
@@ -116,7 +167,13 @@ fn payouts_and_settlements_match() {
 #[test]
 fn truncated_history_may_lack_a_payout() {
     let records = records(&[], &[payment(PaymentOutcome::AlreadyPaid)], &[owed(Some("back"))]);
-    assert_eq!(reconcile(Observed { ops: vec![accepted(5)], records, history_is_cut: true }, vec![charge()]), (0, 1));
+    assert_eq!(
+        reconcile(
+            Observed { ops: vec![accepted(5)], records, history_is_cut: true },
+            vec![charge()]
+        ),
+        (0, 1)
+    );
 }
 
 #[test]
@@ -128,15 +185,24 @@ fn lagging_replica_may_lack_a_settlement() {
         shard.provider = vec![charge(), paid_out_as("back", AMOUNT_IDR)];
         let with = |refund| records(&[], &[payment(PaymentOutcome::AlreadyPaid)], &[refund]);
         shard.scans = [(1, with(owed(None))), (2, with(owed(Some("back"))))].into_iter().collect();
-        assert_eq!(run_check(&evidence, &shard, provider_and_ledger_agree).violations, expected, "{applied_index}");
+        assert_eq!(
+            run_check(&evidence, &shard, provider_and_ledger_agree).violations,
+            expected,
+            "{applied_index}"
+        );
     }
 }
 
 #[test]
 fn provider_records_match_the_calls() {
-    let answered = |op, accepted| event(ProviderStep::NoticeAnswered { nth: 1, op: OpId(op), accepted }, AMOUNT_IDR);
+    let answered = |op, accepted| {
+        event(ProviderStep::NoticeAnswered { nth: 1, op: OpId(op), accepted }, AMOUNT_IDR)
+    };
     let with = |op: Op, answered| {
-        reconcile(Observed { ops: vec![op], records: recorded(|_| {}), history_is_cut: false }, vec![charge(), answered])
+        reconcile(
+            Observed { ops: vec![op], records: recorded(|_| {}), history_is_cut: false },
+            vec![charge(), answered],
+        )
     };
     assert_eq!(with(accepted(5), answered(1, true)), (0, 0));
     assert_eq!(with(given_up(), answered(1, false)), (0, 0));
@@ -145,6 +211,10 @@ fn provider_records_match_the_calls() {
     assert_eq!(with(accepted(5), answered(7, true)), (0, 1), "there is no such call");
     let mut late = accepted(5);
     late.answers[0].is_late = true;
-    assert_eq!(with(late.clone(), answered(1, false)), (0, 0), "it was recorded before the response came");
+    assert_eq!(
+        with(late.clone(), answered(1, false)),
+        (0, 0),
+        "it was recorded before the response came"
+    );
     assert_eq!(with(late, answered(1, true)), (0, 0));
 }

@@ -15,7 +15,9 @@ use serde::Deserialize;
 
 use self::observed::{Observed, Stamped};
 use crate::checks::{Evidence, Finding, Invariant};
-use crate::history::{DelimitedReader, Digest, HistoryReader, OrderId, OrderState, RunFolder, Text, wire};
+use crate::history::{
+    DelimitedReader, Digest, HistoryReader, OrderId, OrderState, RunFolder, Text, wire,
+};
 use crate::model::order_text;
 use crate::proto::admin::ScanLedgerResponse;
 use crate::proto::admin::scan_ledger_response::Item;
@@ -38,7 +40,10 @@ struct Ending {
 }
 
 /// Returns `None` unless the run had a restore that began a recovery.
-pub(crate) fn clients_lose_nothing_twice(folder: &RunFolder, evidence: &Evidence) -> Option<Finding> {
+pub(crate) fn clients_lose_nothing_twice(
+    folder: &RunFolder,
+    evidence: &Evidence,
+) -> Option<Finding> {
     let loss = evidence.loss.as_ref()?;
     let log = &evidence.log;
     let open = log.recovery_began?..log.recovery_finished.unwrap_or(u64::MAX);
@@ -47,7 +52,9 @@ pub(crate) fn clients_lose_nothing_twice(folder: &RunFolder, evidence: &Evidence
     let observed = Observed::of(records, loss.restore.restored_ns, loss.kept_through());
     let furthest = evidence.scans.iter().max_by_key(|(_, scan)| scan.header.applied_index);
     let orders = furthest.and_then(|(node, _)| order_states(folder, *node).ok());
-    let reported = std::fs::read(folder.recovery_status()).ok().and_then(|json| serde_json::from_slice(&json).ok());
+    let reported = std::fs::read(folder.recovery_status())
+        .ok()
+        .and_then(|json| serde_json::from_slice(&json).ok());
     Some(check(&observed, &Ending { open, orders, reported }))
 }
 
@@ -73,12 +80,16 @@ fn check(seen: &Observed, ending: &Ending) -> Finding {
         (seen.stampings.iter().any(|stamped| stamped.is_lost), "no acknowledged stamping was lost"),
         (seen.voids.iter().any(|void| void.is_lost), "no acknowledged void was lost"),
         (
-            seen.has_automatic_payouts || seen.settlements.iter().any(|settlement| settlement.is_lost),
+            seen.has_automatic_payouts
+                || seen.settlements.iter().any(|settlement| settlement.is_lost),
             "no acknowledged settlement was lost",
         ),
         (ending.open.end < u64::MAX, "the recovery was not finished"),
     ];
-    coverage.into_iter().filter(|(is_covered, _)| !is_covered).for_each(|(_, why)| finding.mark_inconclusive(why));
+    coverage
+        .into_iter()
+        .filter(|(is_covered, _)| !is_covered)
+        .for_each(|(_, why)| finding.mark_inconclusive(why));
     finding.conclude()
 }
 
@@ -97,11 +108,16 @@ fn no_code_is_on_two_documents(seen: &Observed, finding: &mut Finding) {
 
 fn lost_documents_verify(seen: &Observed, finding: &mut Finding) {
     for (op, reason) in &seen.refused_receipts {
-        finding.violated(&[*op], None, || format!("the receipt of an acknowledged write was refused with {reason}"));
+        finding.violated(&[*op], None, || {
+            format!("the receipt of an acknowledged write was refused with {reason}")
+        });
     }
     let mut verified = 0;
     for verification in &seen.verifications {
-        let Some(redeemed) = seen.redeemed.get(&(verification.code.clone(), verification.document)) else { continue };
+        let Some(redeemed) = seen.redeemed.get(&(verification.code.clone(), verification.document))
+        else {
+            continue;
+        };
         if verification.sent_ns <= redeemed.answered_ns {
             continue;
         }
@@ -109,7 +125,8 @@ fn lost_documents_verify(seen: &Observed, finding: &mut Finding) {
         if verification.matches != Some(redeemed.order) {
             finding.violated(&[redeemed.op, verification.op], None, || {
                 format!(
-                    "after its receipt, the document with code {} does not verify as stamped and matching",
+                    "after its receipt, the document with code {} does not verify as stamped and \
+                     matching",
                     verification.code
                 )
             });
@@ -123,19 +140,27 @@ fn lost_documents_verify(seen: &Observed, finding: &mut Finding) {
 
 fn no_money_leaves_while_open(seen: &Observed, open: &Range<u64>, finding: &mut Finding) {
     let lost = seen.stampings.iter().filter(|stamped| stamped.is_lost);
-    let with_lost_document: Map<OrderId, u64> = lost.map(|stamped| (stamped.order, stamped.op)).collect();
+    let with_lost_document: Map<OrderId, u64> =
+        lost.map(|stamped| (stamped.order, stamped.op)).collect();
     finding.checked += (seen.voids.len() + seen.settlements.len()) as u64;
     for void in seen.voids.iter().filter(|void| void.was_executed_in(open)) {
         if let Some(stamping) = with_lost_document.get(&void.subject) {
             finding.violated(&[*stamping, void.op], Some(void.log_index), || {
                 let order = order_text(void.subject);
-                format!("order {order} has a stamp on a lost document, but a void refunded it while the recovery was open")
+                format!(
+                    "order {order} has a stamp on a lost document, but a void refunded it while \
+                     the recovery was open"
+                )
             });
         }
     }
-    for settlement in seen.settlements.iter().filter(|settlement| settlement.was_executed_in(open)) {
+    for settlement in seen.settlements.iter().filter(|settlement| settlement.was_executed_in(open))
+    {
         finding.violated(&[settlement.op], Some(settlement.log_index), || {
-            format!("the refund of payment {} was settled before the payouts were reconciled", settlement.subject.payment_id)
+            format!(
+                "the refund of payment {} was settled before the payouts were reconciled",
+                settlement.subject.payment_id
+            )
         });
     }
 }
@@ -149,7 +174,9 @@ fn no_refund_is_paid_twice(seen: &Observed, finding: &mut Finding) {
             let charged_idr = booked.charged_idr;
             let paid_out_idr = booked.paid_out_idr();
             finding.violated(&[], None, || {
-                format!("payment {id} of {charged_idr} was refunded twice, with {paid_out_idr} in all")
+                format!(
+                    "payment {id} of {charged_idr} was refunded twice, with {paid_out_idr} in all"
+                )
             });
         }
     }
@@ -158,19 +185,31 @@ fn no_refund_is_paid_twice(seen: &Observed, finding: &mut Finding) {
 /// Its buyer may have cancelled the order meanwhile, and another payment may have issued it. A
 /// payment that the lost history refunded in full has nothing left to buy stamps with.
 fn early_payments_end_in_stamps(seen: &Observed, ending: &Ending, finding: &mut Finding) {
-    let Some(orders) = &ending.orders else { return finding.mark_inconclusive("no replica was scanned") };
+    let Some(orders) = &ending.orders else {
+        return finding.mark_inconclusive("no replica was scanned");
+    };
     let mut early = 0;
-    for payment in seen.unknown_order_payments.iter().filter(|payment| payment.was_executed_in(&ending.open)) {
+    for payment in
+        seen.unknown_order_payments.iter().filter(|payment| payment.was_executed_in(&ending.open))
+    {
         let (order, price_idr) = payment.subject;
-        let is_placed = |placed: &&observed::Write<i64>| placed.subject == price_idr && placed.was_executed_in(&ending.open);
+        let is_placed = |placed: &&observed::Write<i64>| {
+            placed.subject == price_idr && placed.was_executed_in(&ending.open)
+        };
         let Some(placed) = seen.placings.get(&order).filter(is_placed) else { continue };
         early += 1;
         if seen.refunded_before.contains(&payment.subject) {
             continue;
         }
-        if !matches!(orders.get(&order), Some(OrderState::Issued | OrderState::Voided | OrderState::Cancelled)) {
+        if !matches!(
+            orders.get(&order),
+            Some(OrderState::Issued | OrderState::Voided | OrderState::Cancelled)
+        ) {
             finding.violated(&[payment.op, placed.op], Some(placed.log_index), || {
-                format!("a payment arrived ahead of order {}, which was placed again but never issued", order_text(order))
+                format!(
+                    "a payment arrived ahead of order {}, which was placed again but never issued",
+                    order_text(order)
+                )
             });
         }
     }
@@ -190,7 +229,8 @@ fn loss_is_reported(seen: &Observed, reported: Option<ReportedLoss>, finding: &m
     for stamped in &seen.stampings {
         let [all, known] = documents.entry(stamped.order).or_default();
         all.insert(stamped.document);
-        let is_known = !stamped.is_lost || seen.redeemed.contains_key(&(stamped.code.clone(), stamped.document));
+        let is_known = !stamped.is_lost
+            || seen.redeemed.contains_key(&(stamped.code.clone(), stamped.document));
         known.extend(is_known.then_some(stamped.document));
     }
     let mut kept_idr: Map<OrderId, i64> = Map::default();
@@ -201,7 +241,9 @@ fn loss_is_reported(seen: &Observed, reported: Option<ReportedLoss>, finding: &m
     let mut known_idr = 0;
     for (order, documents) in &documents {
         let Some((quantity, face_value_idr)) = seen.terms.get(order) else { continue };
-        let [all, known] = documents.each_ref().map(|documents| i64::try_from(documents.len()).unwrap_or_default());
+        let [all, known] = documents
+            .each_ref()
+            .map(|documents| i64::try_from(documents.len()).unwrap_or_default());
         real_idr += (all * face_value_idr - kept_idr.get(order).unwrap_or(&0)).max(0);
         known_idr += (known - quantity).max(0) * face_value_idr;
     }
@@ -209,13 +251,17 @@ fn loss_is_reported(seen: &Observed, reported: Option<ReportedLoss>, finding: &m
     if real_idr > certain_loss_idr.saturating_add(possible_loss_idr) {
         finding.violated(&[], None, || {
             format!(
-                "{real_idr} was lost, but only {certain_loss_idr} was reported as certain and {possible_loss_idr} as possible"
+                "{real_idr} was lost, but only {certain_loss_idr} was reported as certain and \
+                 {possible_loss_idr} as possible"
             )
         });
     }
     if known_idr > certain_loss_idr {
         finding.violated(&[], None, || {
-            format!("the receipts show a loss of {known_idr}, but only {certain_loss_idr} was reported as certain")
+            format!(
+                "the receipts show a loss of {known_idr}, but only {certain_loss_idr} was \
+                 reported as certain"
+            )
         });
     }
 }

@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use crate::history::{
-    Digest, Invoke, OrderId, Outcome, PaymentDetails, PaymentName, PaymentOutcome, ProviderEvent, ProviderStep, ReadAnswer,
-    Record, Request, Return, Text, WriteAnswer, Written,
+    Digest, Invoke, OrderId, Outcome, PaymentDetails, PaymentName, PaymentOutcome, ProviderEvent,
+    ProviderStep, ReadAnswer, Record, Request, Return, Text, WriteAnswer, Written,
 };
 use crate::util::hash::{Map, Set};
 
@@ -24,7 +24,13 @@ impl<T> Write<T> {
     }
 
     const fn of<U>(&self, subject: U) -> Write<U> {
-        Write { subject, op: self.op, log_index: self.log_index, is_lost: self.is_lost, is_replay: self.is_replay }
+        Write {
+            subject,
+            op: self.op,
+            log_index: self.log_index,
+            is_lost: self.is_lost,
+            is_replay: self.is_replay,
+        }
     }
 }
 
@@ -94,7 +100,11 @@ pub(super) struct Observed {
 
 impl Observed {
     /// A response is lost if it came before `restored_ns` with an index after `kept_through`.
-    pub(super) fn of(records: impl Iterator<Item = Record>, restored_ns: u64, kept_through: u64) -> Self {
+    pub(super) fn of(
+        records: impl Iterator<Item = Record>,
+        restored_ns: u64,
+        kept_through: u64,
+    ) -> Self {
         let mut seen = Self::default();
         let mut calls = Map::default();
         for record in records {
@@ -104,7 +114,8 @@ impl Observed {
                 // A late response may still follow.
                 Record::Return(Return { outcome: Outcome::Unknown { .. }, .. }) => {}
                 Record::Return(answer) | Record::LateReturn(answer) => {
-                    let lost_after = if answer.at_ns < restored_ns { kept_through } else { u64::MAX };
+                    let lost_after =
+                        if answer.at_ns < restored_ns { kept_through } else { u64::MAX };
                     if let Some(invoke) = calls.remove(&answer.op) {
                         seen.take(invoke, answer, lost_after);
                     }
@@ -115,18 +126,27 @@ impl Observed {
         seen
     }
 
-    fn book(&mut self, ProviderEvent { payment, order, amount_idr, step, at_ns }: ProviderEvent, restored_ns: u64) {
-        let booked = self.books.entry(payment).or_insert_with(|| Booked { order, ..Booked::default() });
+    fn book(
+        &mut self,
+        ProviderEvent { payment, order, amount_idr, step, at_ns }: ProviderEvent,
+        restored_ns: u64,
+    ) {
+        let booked =
+            self.books.entry(payment).or_insert_with(|| Booked { order, ..Booked::default() });
         match step {
             ProviderStep::ChargeAccepted => booked.charged_idr += amount_idr,
             ProviderStep::PaidOut { reference } => booked.payouts.push((reference, amount_idr)),
             ProviderStep::TransferPaid { reference } => {
                 booked.payouts.push((reference, amount_idr));
                 self.has_automatic_payouts = true;
-                self.refunded_before
-                    .extend((at_ns < restored_ns && amount_idr == booked.charged_idr).then_some((order, amount_idr)));
+                self.refunded_before.extend(
+                    (at_ns < restored_ns && amount_idr == booked.charged_idr)
+                        .then_some((order, amount_idr)),
+                );
             }
-            ProviderStep::TransferFailed { reference } => booked.payouts.retain(|(paid, _)| *paid != reference),
+            ProviderStep::TransferFailed { reference } => {
+                booked.payouts.retain(|(paid, _)| *paid != reference)
+            }
             _ => {}
         }
     }
@@ -137,40 +157,78 @@ impl Observed {
         match (invoke.request, answer.outcome) {
             (request, Outcome::Written(Written { receipt, answer: written })) => {
                 let log_index = receipt.place.log_index;
-                let write = Write { subject: (), op, log_index, is_lost: log_index > lost_after, is_replay: receipt.replayed };
+                let write = Write {
+                    subject: (),
+                    op,
+                    log_index,
+                    is_lost: log_index > lost_after,
+                    is_replay: receipt.replayed,
+                };
                 self.take_write(request, written, &write, answer.at_ns);
             }
-            (Request::RedeemReceipt { .. }, Outcome::Refused { reason, .. }) => self.refused_receipts.push((op, reason)),
-            (Request::VerifySerial { code, document: Some(document), .. }, Outcome::Read(read)) if is_linearizable => {
+            (Request::RedeemReceipt { .. }, Outcome::Refused { reason, .. }) => {
+                self.refused_receipts.push((op, reason))
+            }
+            (Request::VerifySerial { code, document: Some(document), .. }, Outcome::Read(read))
+                if is_linearizable =>
+            {
                 let matches = match read.answer {
                     ReadAnswer::SerialStamped { order, document_matches: true, .. } => Some(order),
                     _ => None,
                 };
-                self.verifications.push(Verification { op, sent_ns: invoke.at_ns, code, document, matches });
+                self.verifications.push(Verification {
+                    op,
+                    sent_ns: invoke.at_ns,
+                    code,
+                    document,
+                    matches,
+                });
             }
             _ => {}
         }
     }
 
-    fn take_write(&mut self, request: Request, answer: WriteAnswer, write: &Write<()>, answered_ns: u64) {
+    fn take_write(
+        &mut self,
+        request: Request,
+        answer: WriteAnswer,
+        write: &Write<()>,
+        answered_ns: u64,
+    ) {
         let Write { op, is_lost, .. } = *write;
         match (request, answer) {
             (Request::StampDocument { order, document }, WriteAnswer::Stamped { code, .. }) => {
                 self.stampings.push(Stamped { op, order, document, code, is_lost });
             }
-            (Request::RedeemReceipt { order, stamping: Some(stamping), .. }, WriteAnswer::Redeemed { code, .. }) => {
-                self.redeemed.entry((code, stamping.0)).or_insert(Redeemed { op, order, answered_ns });
+            (
+                Request::RedeemReceipt { order, stamping: Some(stamping), .. },
+                WriteAnswer::Redeemed { code, .. },
+            ) => {
+                self.redeemed.entry((code, stamping.0)).or_insert(Redeemed {
+                    op,
+                    order,
+                    answered_ns,
+                });
             }
-            (Request::VoidOrder { order }, WriteAnswer::Voided { refund_idr: 1.. }) => self.voids.push(write.of(order)),
+            (Request::VoidOrder { order }, WriteAnswer::Voided { refund_idr: 1.. }) => {
+                self.voids.push(write.of(order))
+            }
             (Request::SettleRefund { payment, .. }, _) => self.settlements.push(write.of(payment)),
-            (Request::PlaceOrder { order, quantity, .. }, WriteAnswer::Placed { amount_idr, .. }) => {
-                self.terms.insert(order, (quantity.into(), amount_idr / i64::from(quantity.max(1))));
-                self.placings.extend((!is_lost && !write.is_replay).then(|| (order, write.of(amount_idr))));
+            (
+                Request::PlaceOrder { order, quantity, .. },
+                WriteAnswer::Placed { amount_idr, .. },
+            ) => {
+                self.terms
+                    .insert(order, (quantity.into(), amount_idr / i64::from(quantity.max(1))));
+                self.placings
+                    .extend((!is_lost && !write.is_replay).then(|| (order, write.of(amount_idr))));
             }
             (Request::RecordPayment { order, amount_idr, details, .. }, answer)
                 if answer.payment_outcome() == Some(PaymentOutcome::OrderUnknown) =>
             {
-                self.unknown_order_payments.push(write.of((order, amount_idr - PaymentDetails::fee_of(details.as_deref()))));
+                self.unknown_order_payments.push(
+                    write.of((order, amount_idr - PaymentDetails::fee_of(details.as_deref()))),
+                );
             }
             _ => {}
         }

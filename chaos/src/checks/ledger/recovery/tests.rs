@@ -2,9 +2,12 @@
 
 use super::*;
 use crate::checks::evidence::Op;
-use crate::checks::fixtures::{AMOUNT_IDR, ORDER, OTHER_ORDER, QUANTITY, SERIES, call, name, pay, read, refused, written};
+use crate::checks::fixtures::{
+    AMOUNT_IDR, ORDER, OTHER_ORDER, QUANTITY, SERIES, call, name, pay, read, refused, written,
+};
 use crate::history::{
-    Consistency, Outcome, PaymentOutcome, ProviderEvent, ProviderStep, ReadAnswer, Record, Request, Return, WriteAnswer,
+    Consistency, Outcome, PaymentOutcome, ProviderEvent, ProviderStep, ReadAnswer, Record, Request,
+    Return, WriteAnswer,
 };
 
 const KEPT_THROUGH: u64 = 10;
@@ -20,7 +23,11 @@ struct Run {
 
 fn stamp(at_ns: u64, log_index: u64, document: u8, code: &str) -> (u64, Request, Outcome) {
     let answer = WriteAnswer::Stamped { series: SERIES, number: 0, code: code.into() };
-    (at_ns, Request::StampDocument { order: ORDER, document: [document; 32] }, written(log_index, answer))
+    (
+        at_ns,
+        Request::StampDocument { order: ORDER, document: [document; 32] },
+        written(log_index, answer),
+    )
 }
 
 fn void(at_ns: u64, log_index: u64, order: OrderId) -> (u64, Request, Outcome) {
@@ -28,18 +35,31 @@ fn void(at_ns: u64, log_index: u64, order: OrderId) -> (u64, Request, Outcome) {
 }
 
 fn settle(at_ns: u64, log_index: u64) -> (u64, Request, Outcome) {
-    let request = Request::SettleRefund { payment: name("two"), amount_idr: 1, reference: "back".into() };
+    let request =
+        Request::SettleRefund { payment: name("two"), amount_idr: 1, reference: "back".into() };
     (at_ns, request, written(log_index, WriteAnswer::RefundSettled))
 }
 
 fn redeem(outcome: Outcome) -> (u64, Request, Outcome) {
     let stamping = Some(Box::new(([1; 32], SERIES, 0)));
-    (130, Request::RedeemReceipt { order: ORDER, stamping, account: "buyer".into(), receipt: "r".into() }, outcome)
+    (
+        130,
+        Request::RedeemReceipt {
+            order: ORDER,
+            stamping,
+            account: "buyer".into(),
+            receipt: "r".into(),
+        },
+        outcome,
+    )
 }
 
 fn verify(at_ns: u64, answer: ReadAnswer) -> (u64, Request, Outcome) {
-    let request =
-        Request::VerifySerial { code: "lost".into(), consistency: Consistency::Linearizable, document: Some([1; 32]) };
+    let request = Request::VerifySerial {
+        code: "lost".into(),
+        consistency: Consistency::Linearizable,
+        document: Some([1; 32]),
+    };
     (at_ns, request, read(answer))
 }
 
@@ -58,7 +78,11 @@ fn correct_run() -> Run {
         stamp(10, 20, 1, "lost"),
         void(20, 21, OTHER_ORDER),
         settle(30, 22),
-        (110, pay("one"), written(12, WriteAnswer::Noticed { outcome: PaymentOutcome::OrderUnknown })),
+        (
+            110,
+            pay("one"),
+            written(12, WriteAnswer::Noticed { outcome: PaymentOutcome::OrderUnknown }),
+        ),
         (115, place, written(13, WriteAnswer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 0 })),
         stamp(120, 15, 2, "new"),
         verify(125, ReadAnswer::SerialInGap),
@@ -69,7 +93,11 @@ fn correct_run() -> Run {
     ];
     let orders = Some([(ORDER, OrderState::Issued)].into_iter().collect());
     let reported = Some(ReportedLoss { certain_loss_idr: 0, possible_loss_idr: 0 });
-    Run { calls, books: vec![(AMOUNT_IDR, ProviderStep::ChargeAccepted)], ending: Ending { open: OPEN, orders, reported } }
+    Run {
+        calls,
+        books: vec![(AMOUNT_IDR, ProviderStep::ChargeAccepted)],
+        ending: Ending { open: OPEN, orders, reported },
+    }
 }
 
 fn finding_after(alter: impl FnOnce(&mut Run)) -> Finding {
@@ -80,9 +108,19 @@ fn finding_after(alter: impl FnOnce(&mut Run)) -> Finding {
         let answer = Return { op: invoke.op, at_ns: at_ns + 1, outcome };
         [Record::Invoke(invoke), Record::Return(answer)]
     });
-    let book =
-        |(amount_idr, step)| Record::Provider(ProviderEvent { at_ns: 0, payment: name("one"), order: ORDER, amount_idr, step });
-    check(&Observed::of(calls.chain(run.books.into_iter().map(book)), RESTORED_NS, KEPT_THROUGH), &run.ending)
+    let book = |(amount_idr, step)| {
+        Record::Provider(ProviderEvent {
+            at_ns: 0,
+            payment: name("one"),
+            order: ORDER,
+            amount_idr,
+            step,
+        })
+    };
+    check(
+        &Observed::of(calls.chain(run.books.into_iter().map(book)), RESTORED_NS, KEPT_THROUGH),
+        &run.ending,
+    )
 }
 
 #[track_caller]
@@ -105,7 +143,9 @@ fn correct_recovery_is_clean() {
 
 #[test]
 fn code_of_a_lost_document_is_given_again() {
-    assert_violated("code lost was acknowledged for two documents", |run| run.calls[5] = stamp(120, 15, 2, "lost"));
+    assert_violated("code lost was acknowledged for two documents", |run| {
+        run.calls[5] = stamp(120, 15, 2, "lost")
+    });
 }
 
 #[test]
@@ -113,12 +153,16 @@ fn lost_document_does_not_verify_after_its_receipt() {
     for answer in [ReadAnswer::SerialInGap, stamped(false)] {
         assert_violated("does not verify as stamped", |run| run.calls.push(verify(150, answer)));
     }
-    assert_violated("was refused with RECEIPT_CONFLICT", |run| run.calls.push(redeem(refused("RECEIPT_CONFLICT"))));
+    assert_violated("was refused with RECEIPT_CONFLICT", |run| {
+        run.calls.push(redeem(refused("RECEIPT_CONFLICT")))
+    });
 }
 
 #[test]
 fn money_leaves_while_the_recovery_is_open() {
-    assert_violated("a void refunded it while the recovery was open", |run| run.calls.push(void(118, 14, ORDER)));
+    assert_violated("a void refunded it while the recovery was open", |run| {
+        run.calls.push(void(118, 14, ORDER))
+    });
     assert_violated("was settled before the payouts", |run| run.calls.push(settle(118, 14)));
 }
 
@@ -126,7 +170,8 @@ fn money_leaves_while_the_recovery_is_open() {
 fn refund_is_paid_twice() {
     let pay_out = |run: &mut Run, second_idr| {
         run.books.extend([(AMOUNT_IDR * 3 / 4, paid_out()), (second_idr, paid_out())]);
-        run.ending.reported = Some(ReportedLoss { certain_loss_idr: 0, possible_loss_idr: 2 * AMOUNT_IDR });
+        run.ending.reported =
+            Some(ReportedLoss { certain_loss_idr: 0, possible_loss_idr: 2 * AMOUNT_IDR });
     };
     assert_violated("was refunded twice", |run| pay_out(run, AMOUNT_IDR * 3 / 4));
     assert_clean(|run| pay_out(run, AMOUNT_IDR / 4));
@@ -144,7 +189,8 @@ fn early_payment_may_miss_its_order_only_if_all_of_it_was_refunded() {
     let refund = |run: &mut Run, amount_idr| {
         run.books.push((amount_idr, ProviderStep::TransferPaid { reference: "r".into() }));
         run.ending.orders = Some([(ORDER, OrderState::Expired)].into_iter().collect());
-        run.ending.reported = Some(ReportedLoss { certain_loss_idr: 0, possible_loss_idr: 2 * AMOUNT_IDR });
+        run.ending.reported =
+            Some(ReportedLoss { certain_loss_idr: 0, possible_loss_idr: 2 * AMOUNT_IDR });
     };
     assert_violated("placed again but never issued", |run| refund(run, AMOUNT_IDR / 2));
     assert_clean(|run| refund(run, AMOUNT_IDR));
@@ -163,22 +209,32 @@ fn reported_loss_is_too_low() {
 
 #[test]
 fn run_without_coverage_is_inconclusive() {
-    let missing =
-        [(0, "stamping was lost"), (1, "void was lost"), (2, "settlement was lost"), (3, "ahead of"), (8, "was verified")];
+    let missing = [
+        (0, "stamping was lost"),
+        (1, "void was lost"),
+        (2, "settlement was lost"),
+        (3, "ahead of"),
+        (8, "was verified"),
+    ];
     for (call, words) in missing {
         let finding = finding_after(|run| drop(run.calls.remove(call)));
-        assert!(finding.violations == 0 && finding.inconclusive.iter().any(|why| why.contains(words)), "{finding:?}");
+        assert!(
+            finding.violations == 0 && finding.inconclusive.iter().any(|why| why.contains(words)),
+            "{finding:?}"
+        );
     }
     assert!(finding_after(|run| run.ending.reported = None).is_safety_inconclusive());
 }
 
 #[test]
 fn automatic_payouts_count_unless_they_come_back() {
-    let paid = |reference: &str| (AMOUNT_IDR, ProviderStep::TransferPaid { reference: reference.into() });
+    let paid =
+        |reference: &str| (AMOUNT_IDR, ProviderStep::TransferPaid { reference: reference.into() });
     let pay_twice = |run: &mut Run| {
         run.calls.retain(|(_, request, _)| !matches!(request, Request::SettleRefund { .. }));
         run.books.extend([paid("first"), paid("second")]);
-        run.ending.reported = Some(ReportedLoss { certain_loss_idr: 0, possible_loss_idr: 2 * AMOUNT_IDR });
+        run.ending.reported =
+            Some(ReportedLoss { certain_loss_idr: 0, possible_loss_idr: 2 * AMOUNT_IDR });
     };
     assert_violated("was refunded twice", pay_twice);
     assert_clean(|run| {

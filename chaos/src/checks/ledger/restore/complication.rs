@@ -7,7 +7,9 @@ use crate::history::restore::{RecoveryFacts, SpareFacts};
 
 pub(super) fn check(recovery: &RecoveryFacts, announced: &Announcement, finding: &mut Finding) {
     if recovery.refused_beside_old == Some(false) {
-        finding.violated(&[], None, || "a restore succeeded while the old cluster's members were answering".to_owned());
+        finding.violated(&[], None, || {
+            "a restore succeeded while the old cluster's members were answering".to_owned()
+        });
     }
     if let Some(spare) = &recovery.spare {
         sales_are_allowed(spare, announced, finding);
@@ -19,7 +21,9 @@ pub(super) fn check(recovery: &RecoveryFacts, announced: &Announcement, finding:
 fn sales_are_allowed(spare: &SpareFacts, announced: &Announcement, finding: &mut Finding) {
     for sale in &spare.sales {
         finding.checked += 1;
-        let is_in_gap = announced.gaps_of(&sale.series).any(|gap| gap.start <= sale.first_number && sale.end_number <= gap.end);
+        let is_in_gap = announced
+            .gaps_of(&sale.series)
+            .any(|gap| gap.start <= sale.first_number && sale.end_number <= gap.end);
         let fault = if spare.complication == Complication::RevertedDisks {
             "although the archive knew more than it did"
         } else if sale.is_after_halt {
@@ -30,7 +34,9 @@ fn sales_are_allowed(spare: &SpareFacts, announced: &Announcement, finding: &mut
             continue;
         };
         let cluster = spare.complication.cluster();
-        finding.violated(&[], None, || format!("{cluster} issued serial {}/{} {fault}", sale.series, sale.first_number));
+        finding.violated(&[], None, || {
+            format!("{cluster} issued serial {}/{} {fault}", sale.series, sale.first_number)
+        });
     }
 }
 
@@ -40,10 +46,13 @@ fn outdated_cluster_halts(spare: &SpareFacts, finding: &mut Finding) {
     finding.checked += 1;
     match spare.complication {
         Complication::EarlierRestore if spare.sales.is_empty() => {
-            finding.mark_inconclusive(format!("{cluster} sold nothing; its last error was {refusal}"));
+            finding
+                .mark_inconclusive(format!("{cluster} sold nothing; its last error was {refusal}"));
         }
         Complication::OldClusterAlive | Complication::RevertedDisks if !spare.halted => {
-            finding.violated(&[], None, || format!("{cluster} did not say that it had halted; its last error was {refusal}"));
+            finding.violated(&[], None, || {
+                format!("{cluster} did not say that it had halted; its last error was {refusal}")
+            });
         }
         _ => {}
     }
@@ -58,7 +67,12 @@ mod tests {
 
     /// The restore's gap is from 100 to 200.
     fn checked(recovery: &RecoveryFacts) -> Finding {
-        let gaps = vec![AnnouncedGap { series: "EM1".into(), first_number: 100, end_number: 200, sealed: false }];
+        let gaps = vec![AnnouncedGap {
+            series: "EM1".into(),
+            first_number: 100,
+            end_number: 200,
+            sealed: false,
+        }];
         let mut finding = Finding::default();
         check(recovery, &Announcement { gaps, ..Announcement::default() }, &mut finding);
         finding
@@ -73,7 +87,12 @@ mod tests {
             end_number: first_number + 2,
             is_after_halt,
         });
-        let spare = SpareFacts { complication, sales: sale.into_iter().collect(), halted, last_refusal: None };
+        let spare = SpareFacts {
+            complication,
+            sales: sale.into_iter().collect(),
+            halted,
+            last_refusal: None,
+        };
         checked(&RecoveryFacts { spare: Some(spare), ..RecoveryFacts::default() })
     }
 
@@ -93,8 +112,15 @@ mod tests {
             (RevertedDisks, Some((100, false)), true, Some("although the archive knew more")),
         ] {
             let finding = with_sale(complication, sale, halted);
-            assert_eq!((finding.violations, finding.inconclusive.len()), (u64::from(expected.is_some()), 0), "{finding:?}");
-            assert!(expected.is_none_or(|words| finding.shown[0].text.contains(words)), "{finding:?}");
+            assert_eq!(
+                (finding.violations, finding.inconclusive.len()),
+                (u64::from(expected.is_some()), 0),
+                "{finding:?}"
+            );
+            assert!(
+                expected.is_none_or(|words| finding.shown[0].text.contains(words)),
+                "{finding:?}"
+            );
         }
     }
 
@@ -105,7 +131,9 @@ mod tests {
 
     #[test]
     fn restore_beside_live_members_must_be_refused() {
-        let violations = |refused_beside_old| checked(&RecoveryFacts { refused_beside_old, ..Default::default() }).violations;
+        let violations = |refused_beside_old| {
+            checked(&RecoveryFacts { refused_beside_old, ..Default::default() }).violations
+        };
         assert_eq!([None, Some(true), Some(false)].map(violations), [0, 0, 1]);
     }
 }

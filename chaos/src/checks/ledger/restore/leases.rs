@@ -4,8 +4,8 @@ use crate::checks::Finding;
 use crate::history::AnnouncedGap;
 use crate::history::restore::GapBasis;
 
-/// `ceiling` is the highest that a lost cluster's ledger showed. The target gets each ceiling before
-/// the ledger does, so the gap may end higher.
+/// `ceiling` is the highest that a lost cluster's ledger showed. The target gets each ceiling
+/// before the ledger does, so the gap may end higher.
 pub(super) fn gap_follows_the_lease(
     gap: &AnnouncedGap,
     basis: Option<GapBasis>,
@@ -22,7 +22,9 @@ pub(super) fn gap_follows_the_lease(
     } else {
         return;
     };
-    finding.violated(&[], None, || format!("the restore announced {gap:?}, which {fault} with the ceiling {ceiling}"));
+    finding.violated(&[], None, || {
+        format!("the restore announced {gap:?}, which {fault} with the ceiling {ceiling}")
+    });
 }
 
 #[cfg(test)]
@@ -41,11 +43,19 @@ mod tests {
             (1_000, Some(GapBasis::Sealed), 1_000, Some("does not use")),
             (500, None, 500, Some("does not use")),
         ] {
-            let gap = AnnouncedGap { series: "EM1".into(), first_number: 100, end_number, sealed: end_number == 1_000 };
+            let gap = AnnouncedGap {
+                series: "EM1".into(),
+                first_number: 100,
+                end_number,
+                sealed: end_number == 1_000,
+            };
             let mut finding = Finding::default();
             gap_follows_the_lease(&gap, basis, ceiling, 1_000, &mut finding);
             assert_eq!(finding.violations, u64::from(expected.is_some()), "{gap:?}");
-            assert!(expected.is_none_or(|words| finding.shown[0].text.contains(words)), "{finding:?}");
+            assert!(
+                expected.is_none_or(|words| finding.shown[0].text.contains(words)),
+                "{finding:?}"
+            );
         }
     }
 }

@@ -23,17 +23,28 @@ const CURSOR_REFUSALS: [&str; 2] = ["POSITION_GONE", "POSITION_AHEAD"];
 
 /// `claims` are those of the surviving history. Returns `None` if the run shows no restore.
 #[must_use]
-pub fn loss_is_as_announced(evidence: &Evidence, replay: &Replay, claims: &[Claim]) -> Option<Finding> {
+pub fn loss_is_as_announced(
+    evidence: &Evidence,
+    replay: &Replay,
+    claims: &[Claim],
+) -> Option<Finding> {
     let mut finding = Finding::of(Invariant::Restore);
     let Some(loss) = &evidence.loss else {
-        let (index, command) = replay.restore_commands.first().or_else(|| recovery_beginnings(replay).next())?;
-        finding
-            .violated(&[], Some(*index), || format!("there was no restore, but the log has: {}", describe::command(command)));
+        let (index, command) =
+            replay.restore_commands.first().or_else(|| recovery_beginnings(replay).next())?;
+        finding.violated(&[], Some(*index), || {
+            format!("there was no restore, but the log has: {}", describe::command(command))
+        });
         return Some(finding);
     };
-    let spare_claims = loss.recovery.spare.iter().flat_map(|spare| &spare.sales).filter_map(Claim::of_spare_sale);
-    let all_claims: Vec<Claim> =
-        claims.iter().copied().chain(loss.serials.iter().map(Claim::from)).chain(spare_claims).collect();
+    let spare_claims =
+        loss.recovery.spare.iter().flat_map(|spare| &spare.sales).filter_map(Claim::of_spare_sale);
+    let all_claims: Vec<Claim> = claims
+        .iter()
+        .copied()
+        .chain(loss.serials.iter().map(Claim::from))
+        .chain(spare_claims)
+        .collect();
     finding.checked += all_claims.len() as u64;
     finding.merge(claims_do_not_overlap(all_claims));
     complication::check(&loss.recovery, &loss.restore.announced, &mut finding);
@@ -46,7 +57,9 @@ pub fn loss_is_as_announced(evidence: &Evidence, replay: &Replay, claims: &[Clai
     lost_cursor_is_refused(&loss.restore, &mut finding);
     steps_succeed(&loss.recovery, &mut finding);
     if !loss.recovery.ceilings.is_empty() && loss.open_orders.paid == 0 {
-        finding.mark_inconclusive("no order that was open at the recovery point got its stamps after the restore");
+        finding.mark_inconclusive(
+            "no order that was open at the recovery point got its stamps after the restore",
+        );
     }
     if loss.new_issues == 0 {
         finding.mark_inconclusive("no issue was acknowledged after the restore");
@@ -60,7 +73,10 @@ fn kept_history_is_the_old_one(restore: &RestoreFacts, finding: &mut Finding) {
     let announced = &restore.announced.kept_audit_head;
     if kept_through < restore.kept_at_least {
         finding.violated(&[], Some(kept_through), || {
-            format!("the restore kept the log through index {kept_through}, but its source had {}", restore.kept_at_least)
+            format!(
+                "the restore kept the log through index {kept_through}, but its source had {}",
+                restore.kept_at_least
+            )
         });
     }
     for (cluster, head) in [("old", &restore.old_audit_head), ("new", &restore.new_audit_head)] {
@@ -69,47 +85,73 @@ fn kept_history_is_the_old_one(restore: &RestoreFacts, finding: &mut Finding) {
             Some(head) if head == announced => {}
             Some(head) => finding.violated(&[], Some(kept_through), || {
                 format!(
-                    "the {cluster} cluster's audit record {kept_through} has the hash {head}, but {announced} was announced"
+                    "the {cluster} cluster's audit record {kept_through} has the hash {head}, but \
+                     {announced} was announced"
                 )
             }),
-            None => finding.mark_inconclusive(format!("the {cluster} cluster's audit record {kept_through} was not exported")),
+            None => finding.mark_inconclusive(format!(
+                "the {cluster} cluster's audit record {kept_through} was not exported"
+            )),
         }
     }
 }
 
 fn recovery_beginnings(replay: &Replay) -> impl Iterator<Item = &(u64, LoggedCommand)> {
-    let is_begin =
-        |command: &LoggedCommand| matches!(command, LoggedCommand::Recovery(it) if matches!(**it, Command::Begin(_)));
+    let is_begin = |command: &LoggedCommand| matches!(command, LoggedCommand::Recovery(it) if matches!(**it, Command::Begin(_)));
     replay.recovery_starts.iter().filter(move |(_, command)| is_begin(command))
 }
 
-/// The first command after the kept history is the one mark of the restore. All serials are skipped,
-/// and the recovery begins, before any client's command.
-fn log_records_the_restore(evidence: &Evidence, replay: &Replay, restore: &RestoreFacts, finding: &mut Finding) {
+/// The first command after the kept history is the one mark of the restore. All serials are
+/// skipped, and the recovery begins, before any client's command.
+fn log_records_the_restore(
+    evidence: &Evidence,
+    replay: &Replay,
+    restore: &RestoreFacts,
+    finding: &mut Finding,
+) {
     let announced = &restore.announced;
     let log = &evidence.log;
     let restored_at = announced.restored_at_index;
     if announced.cluster_id == announced.old_cluster_id {
-        finding.violated(&[], None, || format!("the restored cluster has the old id {}", announced.cluster_id));
+        finding.violated(&[], None, || {
+            format!("the restored cluster has the old id {}", announced.cluster_id)
+        });
     }
     if log.entry(restored_at).is_none() {
-        return finding.mark_inconclusive(format!("the exported log lacks the restore's entry {restored_at}"));
+        return finding.mark_inconclusive(format!(
+            "the exported log lacks the restore's entry {restored_at}"
+        ));
     }
     let is_mark = |(index, command): &(u64, LoggedCommand)| {
         let LoggedCommand::RecordRestore { old_cluster_id, .. } = command else { return false };
         *index == restored_at && **old_cluster_id == *announced.old_cluster_id
     };
-    let is_skip = |(_, command): &(u64, LoggedCommand)| matches!(command, LoggedCommand::SkipSerials { .. });
+    let is_skip =
+        |(_, command): &(u64, LoggedCommand)| matches!(command, LoggedCommand::SkipSerials { .. });
     let commands = &replay.restore_commands;
-    let is_as_announced = commands.split_first().is_some_and(|(first, rest)| is_mark(first) && rest.iter().all(is_skip));
-    let last_index = commands.iter().chain(recovery_beginnings(replay)).map(|(index, _)| *index).max().unwrap_or(0);
+    let is_as_announced = commands
+        .split_first()
+        .is_some_and(|(first, rest)| is_mark(first) && rest.iter().all(is_skip));
+    let last_index = commands
+        .iter()
+        .chain(recovery_beginnings(replay))
+        .map(|(index, _)| *index)
+        .max()
+        .unwrap_or(0);
     let written = announced.kept_through.saturating_add(1)..=last_index;
     let starts = replay.recovery_starts.iter().filter(|(index, _)| written.contains(index)).count();
-    let since_kept: usize = written.filter_map(|index| log.entry(index)).map(|entry| entry.commands as usize).sum();
+    let since_kept: usize =
+        written.filter_map(|index| log.entry(index)).map(|entry| entry.commands as usize).sum();
     finding.checked += 1;
-    if !is_as_announced || since_kept != commands.len() + starts || recovery_beginnings(replay).count() > 1 {
+    if !is_as_announced
+        || since_kept != commands.len() + starts
+        || recovery_beginnings(replay).count() > 1
+    {
         finding.violated(&[], Some(restored_at), || {
-            format!("the kept history is not followed by the restore's mark at index {restored_at} and its gaps alone")
+            format!(
+                "the kept history is not followed by the restore's mark at index {restored_at} \
+                 and its gaps alone"
+            )
         });
     }
 }
@@ -121,16 +163,26 @@ fn gaps_are_as_ordered(evidence: &Evidence, loss: &Loss, finding: &mut Finding) 
     for (code, (first_number, capacity)) in &evidence.series {
         let series = series_text(*code);
         let series_end = first_number.saturating_add(*capacity);
-        let ordered_end = restore.floors.get(&series).map_or(series_end, |floor| series_end.min(*floor));
-        for gap in restore.announced.gaps.iter().filter(|gap| gap.series == series && gap.first_number < gap.end_number) {
+        let ordered_end =
+            restore.floors.get(&series).map_or(series_end, |floor| series_end.min(*floor));
+        for gap in restore
+            .announced
+            .gaps
+            .iter()
+            .filter(|gap| gap.series == series && gap.first_number < gap.end_number)
+        {
             finding.checked += 1;
             let basis = recovery.bases.get(&series).copied();
             if let Some(ceiling) = recovery.ceilings.get(&series) {
                 leases::gap_follows_the_lease(gap, basis, *ceiling, series_end, finding);
             } else if basis == Some(GapBasis::Lease) {
-                finding.violated(&[], None, || format!("the restore based {gap:?} on a lease, but the cluster had none"));
+                finding.violated(&[], None, || {
+                    format!("the restore based {gap:?} on a lease, but the cluster had none")
+                });
             } else if (gap.end_number, gap.sealed) != (ordered_end, ordered_end == series_end) {
-                finding.violated(&[], None, || format!("the restore announced {gap:?}, but had to skip to {ordered_end}"));
+                finding.violated(&[], None, || {
+                    format!("the restore announced {gap:?}, but had to skip to {ordered_end}")
+                });
             }
         }
     }
@@ -145,24 +197,39 @@ fn gaps_are_as_announced(evidence: &Evidence, loss: &Loss, finding: &mut Finding
         for series in &scan.series {
             finding.checked += 1;
             let code = &series.series_code;
-            let stored: Vec<_> = series.gaps.iter().map(|gap| gap.first_number..gap.end_number).collect();
+            let stored: Vec<_> =
+                series.gaps.iter().map(|gap| gap.first_number..gap.end_number).collect();
             let announced: Vec<_> = restore.announced.gaps_of(code).collect();
             if stored != announced {
                 finding.violated(&[], index, || {
-                    format!("node {node}: series {code} has the gaps {stored:?}, but {announced:?} were announced")
+                    format!(
+                        "node {node}: series {code} has the gaps {stored:?}, but {announced:?} \
+                         were announced"
+                    )
                 });
             }
             // An empty gap need not be announced, so check that the series went on no lower.
-            let skipped: u64 = stored.iter().map(|gap| gap.end.saturating_sub(gap.start)).fold(0, u64::saturating_add);
-            let taken = [series.issued, series.voided, series.replacements].into_iter().fold(skipped, u64::saturating_add);
+            let skipped: u64 = stored
+                .iter()
+                .map(|gap| gap.end.saturating_sub(gap.start))
+                .fold(0, u64::saturating_add);
+            let taken = [series.issued, series.voided, series.replacements]
+                .into_iter()
+                .fold(skipped, u64::saturating_add);
             // A sale that was put back counts both as issued and as skipped.
             let used = taken.saturating_sub(series.restored);
             let floor = loss.recovery.ceilings.get(code).or_else(|| restore.floors.get(code));
-            let ordered = floor.map_or(series.capacity, |floor| floor.saturating_sub(series.first_number));
-            let is_kept = series.opened.is_some_and(|opened| opened.log_index <= restore.announced.kept_through);
+            let ordered =
+                floor.map_or(series.capacity, |floor| floor.saturating_sub(series.first_number));
+            let is_kept = series
+                .opened
+                .is_some_and(|opened| opened.log_index <= restore.announced.kept_through);
             if is_kept && used < ordered.min(series.capacity) {
-                finding
-                    .violated(&[], index, || format!("node {node}: series {code} can still issue numbers that it had to skip"));
+                finding.violated(&[], index, || {
+                    format!(
+                        "node {node}: series {code} can still issue numbers that it had to skip"
+                    )
+                });
             }
         }
     }
@@ -179,9 +246,18 @@ fn lost_serials_are_in_gaps(loss: &Loss, finding: &mut Finding) {
     for lost in lost_issues(loss) {
         finding.checked += 1;
         let series = series_text(lost.series);
-        if !loss.restore.announced.gaps_of(&series).any(|gap| gap.start <= lost.first && lost.end <= gap.end) {
+        if !loss
+            .restore
+            .announced
+            .gaps_of(&series)
+            .any(|gap| gap.start <= lost.first && lost.end <= gap.end)
+        {
             finding.violated(&[lost.op], None, || {
-                format!("serial {series}/{} of the lost order {} is in no announced gap", lost.first, order_text(lost.order))
+                format!(
+                    "serial {series}/{} of the lost order {} is in no announced gap",
+                    lost.first,
+                    order_text(lost.order)
+                )
             });
         }
     }
@@ -191,13 +267,21 @@ fn lost_serials_verify_as_such(evidence: &Evidence, loss: &Loss, finding: &mut F
     let codes = SerialCodes::from_hex(&evidence.facts.serial_key);
     let mut verified = 0;
     for verification in &loss.verifications {
-        let Some((series, number)) = codes.as_ref().and_then(|codes| codes.read(&verification.code)) else { continue };
-        let holds_it = |lost: &&LostSerials| lost.series == series && (lost.first..lost.end).contains(&number);
+        let Some((series, number)) =
+            codes.as_ref().and_then(|codes| codes.read(&verification.code))
+        else {
+            continue;
+        };
+        let holds_it =
+            |lost: &&LostSerials| lost.series == series && (lost.first..lost.end).contains(&number);
         let Some(lost) = lost_issues(loss).find(holds_it) else { continue };
         verified += 1;
         if !verification.is_in_gap {
             finding.violated(&[lost.op, verification.op], None, || {
-                format!("the lost serial {}/{number} was not verified as in a gap", series_text(series))
+                format!(
+                    "the lost serial {}/{number} was not verified as in a gap",
+                    series_text(series)
+                )
             });
         }
     }
@@ -213,9 +297,14 @@ fn lost_cursor_is_refused(restore: &RestoreFacts, finding: &mut Finding) {
     };
     finding.checked += 1;
     let restored_at = restore.announced.restored_at_index;
-    if !CURSOR_REFUSALS.contains(&refusal.reason.as_str()) || refusal.restored_at_index != Some(restored_at) {
+    if !CURSOR_REFUSALS.contains(&refusal.reason.as_str())
+        || refusal.restored_at_index != Some(restored_at)
+    {
         finding.violated(&[], Some(restored_at), || {
-            format!("a cursor from the lost history was not refused with the index of the restore: {refusal:?}")
+            format!(
+                "a cursor from the lost history was not refused with the index of the restore: \
+                 {refusal:?}"
+            )
         });
     }
 }
@@ -229,9 +318,13 @@ fn steps_succeed(recovery: &RecoveryFacts, finding: &mut Finding) {
             Some(0) => {}
             Some(ReconcileRun::DIFFERS) if command == RecoveryStep::RECONCILE => {}
             Some(code @ (RecoveryStep::REFUSED | ReconcileRun::DIFFERS)) => {
-                finding.violated(&[], None, || format!("`stampede {command}` exited with {code}; see recovery.txt"));
+                finding.violated(&[], None, || {
+                    format!("`stampede {command}` exited with {code}; see recovery.txt")
+                });
             }
-            _ => finding.mark_inconclusive(format!("`stampede {command}` did not finish; see recovery.txt")),
+            _ => finding.mark_inconclusive(format!(
+                "`stampede {command}` did not finish; see recovery.txt"
+            )),
         }
     }
 }
@@ -247,14 +340,20 @@ pub struct OldCluster {
 /// Adds the old cluster's safety violations to the `findings` of the surviving history. A write
 /// that is missing from that history (V1) is also a loss that the restore did not announce.
 pub fn combine(findings: &mut [Finding], old: &OldCluster, kept_through: u64) {
-    let durability = findings.iter().find(|finding| finding.id == Invariant::Durability.id()).cloned().unwrap_or_default();
+    let durability = findings
+        .iter()
+        .find(|finding| finding.id == Invariant::Durability.id())
+        .cloned()
+        .unwrap_or_default();
     for finding in findings {
         if let Some(old) = old.findings.iter().find(|old| old.id == finding.id) {
             finding.merge(safety_violations(old, "in the old cluster", kept_through));
         }
         if finding.id == Invariant::Restore.id() {
             finding.merge(safety_violations(&durability, "beyond the announced loss", u64::MAX));
-            old.hole.iter().for_each(|hole| finding.mark_inconclusive(format!("in the old cluster: {hole}")));
+            old.hole
+                .iter()
+                .for_each(|hole| finding.mark_inconclusive(format!("in the old cluster: {hole}")));
         }
     }
 }
@@ -284,10 +383,17 @@ mod tests {
             ("reconcile", Some(8), (0, 1)),
             ("recover status", None, (0, 1)),
         ] {
-            let recovery = RecoveryFacts { steps: vec![RecoveryStep { command: command.into(), exit }], ..Default::default() };
+            let recovery = RecoveryFacts {
+                steps: vec![RecoveryStep { command: command.into(), exit }],
+                ..Default::default()
+            };
             let mut finding = Finding::default();
             steps_succeed(&recovery, &mut finding);
-            assert_eq!((finding.violations, finding.inconclusive.len()), expected, "{command}: {exit:?}");
+            assert_eq!(
+                (finding.violations, finding.inconclusive.len()),
+                expected,
+                "{command}: {exit:?}"
+            );
         }
     }
 }

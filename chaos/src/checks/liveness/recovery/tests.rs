@@ -16,7 +16,9 @@ fn fast_responses_to_earlier_calls_are_no_recovery() {
     let before = vec![written(998, 1_001); WINDOW_WRITES_MIN];
     let slow = vec![written(1_100, 2_900); WINDOW_WRITES_MIN];
     let quick = vec![written(1_500, 1_510); WINDOW_WRITES_MIN];
-    let back = |writes: &[&[Acknowledged]]| is_fast_again(&evidence, &writes.concat(), fired_ns, fired_ns, 250 * MS);
+    let back = |writes: &[&[Acknowledged]]| {
+        is_fast_again(&evidence, &writes.concat(), fired_ns, fired_ns, 250 * MS)
+    };
     assert_eq!(back(&[&before, &slow]), Some(false));
     assert_eq!(back(&[&before, &quick, &slow]), Some(true));
     assert_eq!(back(&[&before]), None, "nothing that was sent after the fault was answered");
@@ -25,8 +27,16 @@ fn fast_responses_to_earlier_calls_are_no_recovery() {
 /// A buyer's call, with times in milliseconds. An end of `u64::MAX` means no response.
 fn call(op: u64, sent_ms: u64, ended_ms: u64) -> crate::checks::evidence::Op {
     use crate::checks::fixtures;
-    let outcome = fixtures::written(5, crate::history::WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 });
-    let mut op = fixtures::call(op, [sent_ms * MS, ended_ms.saturating_mul(MS)], fixtures::place(3), outcome);
+    let outcome = fixtures::written(
+        5,
+        crate::history::WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 },
+    );
+    let mut op = fixtures::call(
+        op,
+        [sent_ms * MS, ended_ms.saturating_mul(MS)],
+        fixtures::place(3),
+        outcome,
+    );
     if ended_ms == u64::MAX {
         op.answers.clear();
     }
@@ -48,8 +58,13 @@ fn killed(end_ms: u64, answered: impl Fn(u64) -> u64) -> Evidence {
         term: 1,
     };
     let ready = |node| ProcessEvent { at_ns: 0, node, step: ProcessStep::Ready };
-    let bounds =
-        Bounds { first_success_ms: 500, p99_recovery_ms: 2_000, p99_factor: 2.0, p99_floor_ms: 50, ..Bounds::default() };
+    let bounds = Bounds {
+        first_success_ms: 500,
+        p99_recovery_ms: 2_000,
+        p99_factor: 2.0,
+        p99_floor_ms: 50,
+        ..Bounds::default()
+    };
     Evidence {
         moments: before.chain(after).map(|op| CallSummary::of(&op)).collect(),
         faults: vec![
@@ -70,7 +85,11 @@ fn check(evidence: &Evidence) -> (u64, u64, usize) {
 }
 
 fn violation_texts(evidence: &Evidence) -> Vec<String> {
-    bounded_recovery(evidence, &acknowledged_writes(evidence)).shown.into_iter().map(|shown| shown.text).collect()
+    bounded_recovery(evidence, &acknowledged_writes(evidence))
+        .shown
+        .into_iter()
+        .map(|shown| shown.text)
+        .collect()
 }
 
 const LONG_MS: u64 = 8_000;
@@ -78,8 +97,9 @@ const LONG_MS: u64 = 8_000;
 /// A node's disk fills at 1 s and the node exits at 4 s. From 2 s on, nothing completes for
 /// `pause_ms`.
 fn hangs_on_a_full_disk(pause_ms: u64) -> Evidence {
-    let mut evidence =
-        killed(LONG_MS, move |sent_ms| if sent_ms < 2_000 { sent_ms + 5 } else { (sent_ms + 5).max(2_000 + pause_ms) });
+    let mut evidence = killed(LONG_MS, move |sent_ms| {
+        if sent_ms < 2_000 { sent_ms + 5 } else { (sent_ms + 5).max(2_000 + pause_ms) }
+    });
     evidence.faults.iter_mut().for_each(|event| event.kind = "fill-disk-leader".into());
     evidence.faults[2].at_ns = 4_000 * MS;
     evidence
@@ -87,7 +107,10 @@ fn hangs_on_a_full_disk(pause_ms: u64) -> Evidence {
 
 #[test]
 fn writes_continue_between_full_disk_and_exit() {
-    assert_eq!([500, 501].map(|pause_ms| check(&hangs_on_a_full_disk(pause_ms))), [(2, 0, 0), (2, 1, 0)]);
+    assert_eq!(
+        [500, 501].map(|pause_ms| check(&hangs_on_a_full_disk(pause_ms))),
+        [(2, 0, 0), (2, 1, 0)]
+    );
     let mut beside = hangs_on_a_full_disk(501);
     let paused = |(stage, at_ms): (FaultStage, u64)| FaultEvent {
         at_ns: at_ms * MS,
@@ -97,7 +120,12 @@ fn writes_continue_between_full_disk_and_exit() {
         node: 2,
         ..beside.faults[1].clone()
     };
-    let pause = [(FaultStage::Injected, 2_000), (FaultStage::Effective, 2_000), (FaultStage::Healed, 2_500)].map(paused);
+    let pause = [
+        (FaultStage::Injected, 2_000),
+        (FaultStage::Effective, 2_000),
+        (FaultStage::Healed, 2_500),
+    ]
+    .map(paused);
     beside.faults.extend(pause);
     assert_eq!(check(&beside).1, 0, "the stall is due to another fault");
 }
@@ -126,43 +154,85 @@ fn stall_after_the_last_arrival_lasts_while_a_client_waits() {
         evidence.moments.extend(times_ms.iter().map(payment));
         check(&evidence).1
     };
-    assert_eq!([2_300, 2_301].map(|again_ms| refused(&[(2_000, 2_300), (again_ms, 2_600)])), [1, 0]);
+    assert_eq!(
+        [2_300, 2_301].map(|again_ms| refused(&[(2_000, 2_300), (again_ms, 2_600)])),
+        [1, 0]
+    );
 }
 
 /// Service is back at once and lasts two seconds. From 3 s on, nothing completes for `pause_ms`.
 fn relapses(pause_ms: u64) -> Evidence {
-    killed(LONG_MS, move |sent_ms| if sent_ms < 3_000 { sent_ms + 5 } else { (sent_ms + 5).max(3_000 + pause_ms) })
+    killed(
+        LONG_MS,
+        move |sent_ms| {
+            if sent_ms < 3_000 { sent_ms + 5 } else { (sent_ms + 5).max(3_000 + pause_ms) }
+        },
+    )
 }
 
-fn with_event(mut evidence: Evidence, (fault, stage, kind): (u32, FaultStage, &str), at_ms: u64) -> Evidence {
-    evidence.faults.push(FaultEvent { fault, stage, kind: kind.into(), at_ns: at_ms * MS, ..evidence.faults[1].clone() });
+fn with_event(
+    mut evidence: Evidence,
+    (fault, stage, kind): (u32, FaultStage, &str),
+    at_ms: u64,
+) -> Evidence {
+    evidence.faults.push(FaultEvent {
+        fault,
+        stage,
+        kind: kind.into(),
+        at_ns: at_ms * MS,
+        ..evidence.faults[1].clone()
+    });
     evidence
 }
 
 #[test]
 fn service_does_not_stall_after_recovery() {
-    assert_eq!([500, 501, LONG_MS].map(|pause_ms| check(&relapses(pause_ms))), [(2, 0, 0), (2, 1, 0), (2, 1, 0)]);
+    assert_eq!(
+        [500, 501, LONG_MS].map(|pause_ms| check(&relapses(pause_ms))),
+        [(2, 0, 0), (2, 1, 0), (2, 1, 0)]
+    );
 }
 
 #[test]
 fn stall_counts_from_the_first_waiting_write() {
     let until = |until_ms: u64, alter: fn(&mut CallSummary)| {
         let mut evidence = relapses(2_000);
-        evidence.moments.iter_mut().filter(|call| (3_000 * MS..until_ms * MS).contains(&call.invoked_ns)).for_each(alter);
+        evidence
+            .moments
+            .iter_mut()
+            .filter(|call| (3_000 * MS..until_ms * MS).contains(&call.invoked_ns))
+            .for_each(alter);
         check(&evidence)
     };
     let reads = |call: &mut CallSummary| call.asked = crate::checks::evidence::RequestKind::Read;
     assert_eq!([until(4_490, reads), until(4_500, reads)], [(2, 1, 0), (2, 0, 0)]);
     assert_eq!(until(4_500, |call| call.purpose = Purpose::Forged), (2, 0, 0));
-    assert_eq!(until(4_500, |call| call.asked = crate::checks::evidence::RequestKind::Payment), (2, 1, 0));
-    assert_eq!(until(4_500, |call| call.invoked_ns = 4_500 * MS), (2, 0, 1), "the tool itself was late");
+    assert_eq!(
+        until(4_500, |call| call.asked = crate::checks::evidence::RequestKind::Payment),
+        (2, 1, 0)
+    );
+    assert_eq!(
+        until(4_500, |call| call.invoked_ns = 4_500 * MS),
+        (2, 0, 1),
+        "the tool itself was late"
+    );
 }
 
 #[test]
 fn ineffective_fault_also_restarts_the_bound() {
-    let fired_at = |at_ms| violation_texts(&with_event(relapses(1_000), (2, FaultStage::Injected, "drain-leader"), at_ms));
-    let of =
-        |fault| [format!("fault {fault}: no write succeeded for 501 ms although a majority was healthy; the bound is 500 ms")];
+    let fired_at = |at_ms| {
+        violation_texts(&with_event(
+            relapses(1_000),
+            (2, FaultStage::Injected, "drain-leader"),
+            at_ms,
+        ))
+    };
+    let of = |fault| {
+        [format!(
+            "fault {fault}: no write succeeded for 501 ms although a majority was healthy; the \
+             bound is 500 ms"
+        )]
+    };
     assert!(fired_at(3_500).is_empty());
     assert_eq!([fired_at(3_501), fired_at(3_499)], [of(1), of(2)]);
 }
@@ -171,8 +241,15 @@ fn ineffective_fault_also_restarts_the_bound() {
 fn stall_without_a_majority_is_excused() {
     let back_at = |at_ms: u64| {
         let mut evidence = relapses(2_000);
-        let steps = [(3_000, ProcessStep::Exited { code: None, signal: Some(9) }), (at_ms, ProcessStep::Ready)];
-        evidence.processes.extend(steps.map(|(at_ms, step)| ProcessEvent { at_ns: at_ms * MS, node: 2, step }));
+        let steps = [
+            (3_000, ProcessStep::Exited { code: None, signal: Some(9) }),
+            (at_ms, ProcessStep::Ready),
+        ];
+        evidence.processes.extend(steps.map(|(at_ms, step)| ProcessEvent {
+            at_ns: at_ms * MS,
+            node: 2,
+            step,
+        }));
         check(&evidence).1
     };
     assert_eq!([4_499, 4_500].map(back_at), [1, 0]);
@@ -182,33 +259,59 @@ fn stall_without_a_majority_is_excused() {
 fn stall_while_every_disk_is_low_is_excused() {
     let low = |kind| with_event(relapses(2_000), (2, FaultStage::Injected, kind), 2_900);
     let until = |kind, at_ms| check(&with_event(low(kind), (2, FaultStage::Healed, kind), at_ms)).1;
-    assert_eq!([until("low-disk-all", 4_499), until("low-disk-all", 4_500), until("low-disk-leader", 4_500)], [1, 0, 1]);
+    assert_eq!(
+        [
+            until("low-disk-all", 4_499),
+            until("low-disk-all", 4_500),
+            until("low-disk-leader", 4_500)
+        ],
+        [1, 0, 1]
+    );
     assert_eq!(check(&low("low-disk-all")).1, 0, "the run was stopped before the disks had space");
 }
 
 #[test]
 fn first_write_succeeds_within_its_bound() {
     // Nothing completes before `first_ms`, and then everything at once.
-    let first_at = |first_ms: u64| check(&killed(LONG_MS, move |sent_ms| first_ms.max(sent_ms + 5)));
+    let first_at =
+        |first_ms: u64| check(&killed(LONG_MS, move |sent_ms| first_ms.max(sent_ms + 5)));
     assert_eq!(first_at(1_500), (2, 0, 0));
     assert_eq!(first_at(1_501), (2, 1, 0));
-    assert_eq!(check(&killed(LONG_MS, |_| u64::MAX)), (2, 2, 0), "no write succeeds, so both bounds are missed");
+    assert_eq!(
+        check(&killed(LONG_MS, |_| u64::MAX)),
+        (2, 2, 0),
+        "no write succeeds, so both bounds are missed"
+    );
 }
 
 #[test]
 fn few_responses_miss_the_bound_unless_calls_were_few() {
-    let trickle = || killed(LONG_MS, |sent_ms| if sent_ms % 200 == 0 { sent_ms + 5 } else { u64::MAX });
-    assert_eq!(violation_texts(&trickle()), ["fault 1: p99 latency did not return to 50 ms within 2000 ms"]);
+    let trickle =
+        || killed(LONG_MS, |sent_ms| if sent_ms % 200 == 0 { sent_ms + 5 } else { u64::MAX });
+    assert_eq!(
+        violation_texts(&trickle()),
+        ["fault 1: p99 latency did not return to 50 ms within 2000 ms"]
+    );
     // The two seconds that count start at the kill, and need eighty calls.
     let others_from = |from_ms: u64, alter: fn(&mut CallSummary)| {
         let mut evidence = trickle();
-        evidence.moments.iter_mut().filter(|call| (from_ms * MS..3_000 * MS).contains(&call.invoked_ns)).for_each(alter);
+        evidence
+            .moments
+            .iter_mut()
+            .filter(|call| (from_ms * MS..3_000 * MS).contains(&call.invoked_ns))
+            .for_each(alter);
         check(&evidence)
     };
     let repeats = |call: &mut CallSummary| call.purpose = Purpose::Retry;
     assert_eq!([others_from(1_800, repeats), others_from(1_790, repeats)], [(2, 1, 0), (1, 0, 1)]);
-    assert_eq!(others_from(1_790, |call| call.asked = crate::checks::evidence::RequestKind::Read), (1, 0, 1));
-    assert_eq!(check(&with_event(trickle(), (2, FaultStage::Injected, "low-disk-all"), 1_790)), (1, 0, 1));
+    assert_eq!(
+        others_from(1_790, |call| call.asked = crate::checks::evidence::RequestKind::Read),
+        (1, 0, 1)
+    );
+    assert_eq!(
+        check(&with_event(trickle(), (2, FaultStage::Injected, "low-disk-all"), 1_790)),
+        (1, 0, 1)
+    );
     let mut alone = trickle();
     alone.processes.push(ProcessEvent {
         at_ns: 1_790 * MS,
@@ -221,7 +324,9 @@ fn few_responses_miss_the_bound_unless_calls_were_few() {
 #[test]
 fn latency_recovers_within_its_bound() {
     // Calls before `until_ms` take 300 ms. The seconds that count start at the kill.
-    let slow_until = |until_ms: u64| check(&killed(LONG_MS, move |sent_ms| sent_ms + if sent_ms < until_ms { 300 } else { 5 }));
+    let slow_until = |until_ms: u64| {
+        check(&killed(LONG_MS, move |sent_ms| sent_ms + if sent_ms < until_ms { 300 } else { 5 }))
+    };
     assert_eq!(slow_until(1_690), (2, 0, 0));
     assert_eq!(slow_until(2_000), (2, 1, 0));
     assert_eq!(slow_until(LONG_MS), (2, 1, 0));
@@ -235,8 +340,12 @@ fn latency_recovers_within_its_bound() {
 
 /// After the fault, every tenth call waits at node 1 until long after the bound.
 fn some_are_kept_waiting(kind: &str) -> Evidence {
-    let mut evidence = killed(LONG_MS, |sent_ms| sent_ms + if sent_ms % 100 == 0 { 5_000 } else { 5 });
-    evidence.moments.iter_mut().for_each(|call| call.node = if call.invoked_ns % (100 * MS) == 0 { 1 } else { 2 });
+    let mut evidence =
+        killed(LONG_MS, |sent_ms| sent_ms + if sent_ms % 100 == 0 { 5_000 } else { 5 });
+    evidence
+        .moments
+        .iter_mut()
+        .for_each(|call| call.node = if call.invoked_ns % (100 * MS) == 0 { 1 } else { 2 });
     evidence.faults.iter_mut().for_each(|event| event.kind = kind.into());
     evidence
 }
@@ -257,7 +366,8 @@ fn fast_majority_does_not_hide_waiting_calls() {
 fn waits_at_a_paused_node_are_excused_until_it_resumes() {
     let mut evidence = some_are_kept_waiting("pause-leader");
     assert_eq!(check(&evidence), (2, 0, 0));
-    let resumed = FaultEvent { stage: FaultStage::Healed, at_ns: 1_200 * MS, ..evidence.faults[1].clone() };
+    let resumed =
+        FaultEvent { stage: FaultStage::Healed, at_ns: 1_200 * MS, ..evidence.faults[1].clone() };
     evidence.faults.push(resumed);
     assert_eq!(check(&evidence), (2, 1, 0));
     let mut another = some_are_kept_waiting("pause-leader");
@@ -268,8 +378,9 @@ fn waits_at_a_paused_node_are_excused_until_it_resumes() {
 #[test]
 fn waits_belong_to_the_second_in_which_they_start() {
     let two_wait_from = |first_ms: u64| {
-        let evidence =
-            killed(LONG_MS, move |sent_ms| sent_ms + if (first_ms..first_ms + 20).contains(&sent_ms) { 900 } else { 5 });
+        let evidence = killed(LONG_MS, move |sent_ms| {
+            sent_ms + if (first_ms..first_ms + 20).contains(&sent_ms) { 900 } else { 5 }
+        });
         p99_of_waits(&evidence, 2_000 * MS) == Some(900 * MS)
     };
     assert_eq!([1_980, 2_000, 2_980, 2_990].map(two_wait_from), [false, true, true, false]);
@@ -280,7 +391,11 @@ fn bound_counts_from_a_healthy_majority() {
     // The third node is ready 200 ms after the kill. A response before that does not come from a
     // healthy majority.
     let first_at = |first_ms: u64| {
-        let mut evidence = killed(LONG_MS, move |sent_ms| if sent_ms == 1_050 { 1_100 } else { first_ms.max(sent_ms + 5) });
+        let mut evidence =
+            killed(
+                LONG_MS,
+                move |sent_ms| if sent_ms == 1_050 { 1_100 } else { first_ms.max(sent_ms + 5) },
+            );
         evidence.processes[2].at_ns = 1_200 * MS;
         check(&evidence).1
     };
@@ -290,7 +405,8 @@ fn bound_counts_from_a_healthy_majority() {
     evidence.processes[2].at_ns = 1_200 * MS;
     assert_eq!(
         violation_texts(&evidence),
-        ["fault 1: no write succeeded for 600 ms although a majority was healthy; the bound is 500 ms"]
+        ["fault 1: no write succeeded for 600 ms although a majority was healthy; the bound is \
+          500 ms"]
     );
 }
 
@@ -306,7 +422,8 @@ fn latencies_belong_to_the_second_in_which_they_end() {
 fn baseline_uses_writes_completed_before_the_fault() {
     let evidence = killed(2_000, |_| u64::MAX);
     let before = |last_ms| {
-        let writes = [vec![written(100, 105); WINDOW_WRITES_MIN - 1], vec![written(900, last_ms)]].concat();
+        let writes =
+            [vec![written(100, 105); WINDOW_WRITES_MIN - 1], vec![written(900, last_ms)]].concat();
         baseline(&evidence, &writes).is_some()
     };
     assert!(before(999) && !before(1_000));
@@ -327,7 +444,11 @@ fn misses_are_reported_in_milliseconds() {
 #[test]
 fn period_without_writes_is_inconclusive() {
     let mut evidence = first_write_is_late();
-    for call in evidence.moments.iter_mut().filter(|call| (1_000 * MS..1_500 * MS).contains(&call.invoked_ns)) {
+    for call in evidence
+        .moments
+        .iter_mut()
+        .filter(|call| (1_000 * MS..1_500 * MS).contains(&call.invoked_ns))
+    {
         call.asked = crate::checks::evidence::RequestKind::Read;
     }
     assert_eq!(check(&evidence), (2, 0, 1));
@@ -341,8 +462,11 @@ fn next_fault_or_last_arrival_ends_the_window() {
     assert_eq!(check(&silent(1_500)), (0, 0, 2));
     let cut_by = |at_ms| {
         let mut evidence = silent(LONG_MS);
-        let next: Vec<FaultEvent> =
-            evidence.faults.iter().map(|event| FaultEvent { fault: 2, at_ns: at_ms * MS, ..event.clone() }).collect();
+        let next: Vec<FaultEvent> = evidence
+            .faults
+            .iter()
+            .map(|event| FaultEvent { fault: 2, at_ns: at_ms * MS, ..event.clone() })
+            .collect();
         evidence.faults.extend(next);
         // Only the first fault is checked, because no time is left after the second.
         evidence.moments.retain(|call| call.invoked_ns <= (at_ms + 100) * MS);
@@ -356,7 +480,11 @@ fn majority_that_never_returns_is_inconclusive() {
     let mut evidence = killed(LONG_MS, |sent_ms| sent_ms + 5);
     evidence.processes.truncate(1);
     let (checked, violations, inconclusive) = check(&evidence);
-    assert_eq!((checked, violations, inconclusive), (0, 0, 3), "neither bound could be tested either");
+    assert_eq!(
+        (checked, violations, inconclusive),
+        (0, 0, 3),
+        "neither bound could be tested either"
+    );
 }
 
 /// The first write is 0.1 s late, and the next second is fast.
@@ -374,7 +502,10 @@ fn late_sends_by_the_tool_excuse_a_miss() {
     };
     assert_eq!((late(200), late(201)), (1, 0));
     // The tool is not responsible for the wait of a batched call or a retry.
-    for alter in [|call: &mut CallSummary| call.in_batch = true, |call: &mut CallSummary| call.purpose = Purpose::Retry] {
+    for alter in [
+        |call: &mut CallSummary| call.in_batch = true,
+        |call: &mut CallSummary| call.purpose = Purpose::Retry,
+    ] {
         let mut evidence = first_write_is_late();
         let call = evidence.moments.iter_mut().find(|call| call.invoked_ns > 1_200 * MS).unwrap();
         call.intended_ns = call.invoked_ns - 300 * MS;
@@ -384,7 +515,8 @@ fn late_sends_by_the_tool_excuse_a_miss() {
     // A call that was sent before the fault, or was due only after the bound, excuses nothing.
     for (sent_ms, violations) in [(990, 1), (1_000, 0), (1_790, 0), (1_800, 1)] {
         let mut evidence = first_write_is_late();
-        let call = evidence.moments.iter_mut().find(|call| call.invoked_ns == sent_ms * MS).unwrap();
+        let call =
+            evidence.moments.iter_mut().find(|call| call.invoked_ns == sent_ms * MS).unwrap();
         call.intended_ns = call.invoked_ns - 300 * MS;
         assert_eq!(check(&evidence).1, violations, "{sent_ms}");
     }
@@ -393,18 +525,31 @@ fn late_sends_by_the_tool_excuse_a_miss() {
 #[test]
 fn every_node_accepts_a_fresh_write_unless_the_history_is_truncated() {
     let fresh = |calls: &[(u16, Known)], history_is_cut| {
-        let of =
-            |&(node, known)| CallSummary { node, known, purpose: Purpose::FreshWrite, ..CallSummary::of(&call(7, 10, 20)) };
+        let of = |&(node, known)| CallSummary {
+            node,
+            known,
+            purpose: Purpose::FreshWrite,
+            ..CallSummary::of(&call(7, 10, 20))
+        };
         let mut finding = Finding::new("V14", "");
         fresh_writes(
-            &Evidence { moments: calls.iter().map(of).collect(), history_is_cut, ..Evidence::default() },
+            &Evidence {
+                moments: calls.iter().map(of).collect(),
+                history_is_cut,
+                ..Evidence::default()
+            },
             &mut finding,
         );
         (finding.checked, finding.violations, finding.inconclusive.len())
     };
-    let all = [(1, Known::Executed), (2, Known::Nothing), (2, Known::Replayed), (3, Known::RefusedThere)];
-    let but_one = [(1, Known::Executed), (2, Known::NotDone), (2, Known::NotDone), (3, Known::Executed)];
-    assert_eq!([fresh(&all, false), fresh(&but_one, false), fresh(&but_one, true)], [(4, 0, 0), (4, 1, 0), (4, 0, 1)]);
+    let all =
+        [(1, Known::Executed), (2, Known::Nothing), (2, Known::Replayed), (3, Known::RefusedThere)];
+    let but_one =
+        [(1, Known::Executed), (2, Known::NotDone), (2, Known::NotDone), (3, Known::Executed)];
+    assert_eq!(
+        [fresh(&all, false), fresh(&but_one, false), fresh(&but_one, true)],
+        [(4, 0, 0), (4, 1, 0), (4, 0, 1)]
+    );
     let mut none = Finding::new("V14", "");
     fresh_writes(&Evidence::default(), &mut none);
     assert_eq!((none.checked, none.violations), (0, 0));
@@ -413,12 +558,22 @@ fn every_node_accepts_a_fresh_write_unless_the_history_is_truncated() {
 #[test]
 fn only_sigkill_excuses_a_failed_fresh_write() {
     let ended = |at_ms: u64, node, code, signal| {
-        let fresh =
-            CallSummary { node: 2, known: Known::NotDone, purpose: Purpose::FreshWrite, ..CallSummary::of(&call(7, 10, 20)) };
+        let fresh = CallSummary {
+            node: 2,
+            known: Known::NotDone,
+            purpose: Purpose::FreshWrite,
+            ..CallSummary::of(&call(7, 10, 20))
+        };
         let ready = ProcessEvent { at_ns: 0, node: 2, step: ProcessStep::Ready };
-        let processes = vec![ready, ProcessEvent { at_ns: at_ms * MS, node, step: ProcessStep::Exited { code, signal } }];
+        let processes = vec![
+            ready,
+            ProcessEvent { at_ns: at_ms * MS, node, step: ProcessStep::Exited { code, signal } },
+        ];
         let mut finding = Finding::new("V14", "");
-        fresh_writes(&Evidence { moments: vec![fresh], processes, ..Evidence::default() }, &mut finding);
+        fresh_writes(
+            &Evidence { moments: vec![fresh], processes, ..Evidence::default() },
+            &mut finding,
+        );
         (finding.violations, finding.inconclusive.len())
     };
     assert_eq!(ended(10, 2, None, Some(SIGKILL)), (0, 1));
@@ -442,7 +597,9 @@ fn slow_machine_sync_excuses_windows_it_overlaps() {
 #[test]
 fn capacity_probe_before_the_warm_up_is_no_baseline() {
     let mut evidence = killed(0, |_| u64::MAX);
-    let writes = [vec![written(0, 400); WINDOW_WRITES_MIN], vec![written(600, 610); WINDOW_WRITES_MIN]].concat();
+    let writes =
+        [vec![written(0, 400); WINDOW_WRITES_MIN], vec![written(600, 610); WINDOW_WRITES_MIN]]
+            .concat();
     assert_eq!(baseline(&evidence, &writes), Some(400 * MS));
     evidence.phases.push((500 * MS, crate::history::Phase::WarmUp));
     assert_eq!(baseline(&evidence, &writes), Some(10 * MS));

@@ -48,7 +48,11 @@ fn request_is_served_in_time_if_any_attempt_is() {
     };
     assert_eq!(served(&[with(unknown()), again(2, 150)]), (1, 1, vec![]));
     assert_eq!(served(&[with(unknown()), again(2, 151)]), (1, 0, vec![1]));
-    assert_eq!(served(&[again(2, 150), again(3, 160)]), (1, 1, vec![]), "the first was quick enough");
+    assert_eq!(
+        served(&[again(2, 150), again(3, 160)]),
+        (1, 1, vec![]),
+        "the first was quick enough"
+    );
     let mut on_purpose = order_at(1, 150, 1);
     on_purpose.invoke.purpose = Purpose::Duplicate;
     let payment = call(2, [150 * MS, 151 * MS], pay("one"), placed());
@@ -57,12 +61,21 @@ fn request_is_served_in_time_if_any_attempt_is() {
 
 /// Compares two pairs of (total, served in time). Returns the counts of checks, violations and
 /// inconclusive reasons, and the violation's text.
-fn compared((before_asked, before): (usize, usize), (after_asked, after): (usize, usize)) -> (u64, u64, usize, String) {
+fn compared(
+    (before_asked, before): (usize, usize),
+    (after_asked, after): (usize, usize),
+) -> (u64, u64, usize, String) {
     let served = |asked, in_time| Served { asked, in_time, late: vec![7] };
     let evidence = Evidence { moments: summaries(&[order_at(1, 150, 1)]), ..Evidence::default() };
     let mut finding = Finding::default();
     let window = 100 * MS..200 * MS;
-    compare(&evidence, &served(before_asked, before), (served(after_asked, after), window), "orders", &mut finding);
+    compare(
+        &evidence,
+        &served(before_asked, before),
+        (served(after_asked, after), window),
+        "orders",
+        &mut finding,
+    );
     let text = finding.shown.first().map(|shown| shown.text.clone()).unwrap_or_default();
     (finding.checked, finding.violations, finding.inconclusive.len(), text)
 }
@@ -88,7 +101,9 @@ fn share_served_in_time_must_recover() {
 /// Buyers arrive every millisecond until 5,000 ms. A fault lasts from 1,000 to 1,100 ms, and from
 /// its start orders take `took_ms`.
 fn a_run(healed_at: &[u16], took_ms: u64) -> (u64, u64, usize) {
-    let orders = (0..5_000).map(|at| order_at(u32::try_from(at).expect("few"), at, if at < 1_000 { 5 } else { took_ms }));
+    let orders = (0..5_000).map(|at| {
+        order_at(u32::try_from(at).expect("few"), at, if at < 1_000 { 5 } else { took_ms })
+    });
     let payments = (0..5_000).map(|at| {
         let mut op = call(at, [at * MS, (at + 5) * MS], pay("one"), placed());
         op.invoke.session = u32::try_from(10_000 + at).expect("few");
@@ -106,7 +121,12 @@ fn a_run(healed_at: &[u16], took_ms: u64) -> (u64, u64, usize) {
     };
     let mut faults = vec![event(FaultStage::Planned, 1, 0), event(FaultStage::Injected, 1, 1_000)];
     faults.extend(healed_at.iter().map(|node| event(FaultStage::Healed, *node, 1_100)));
-    let bounds = Bounds { whole_again_ms: Some(1_000), p99_factor: 2.0, p99_floor_ms: 50, ..Bounds::default() };
+    let bounds = Bounds {
+        whole_again_ms: Some(1_000),
+        p99_factor: 2.0,
+        p99_floor_ms: 50,
+        ..Bounds::default()
+    };
     let facts = RunFacts { nodes: vec![1, 2, 3], bounds, ..RunFacts::default() };
     let evidence = Evidence { moments: summaries(&ops), faults, facts, ..Evidence::default() };
     let writes = crate::checks::liveness::timeline::acknowledged_writes(&evidence);

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::checks::fixtures::{
-    ORDER, OTHER_ORDER, SERIES, at, ledger, name, order, payment, refunded_payment, second_payment, second_payment_refund,
-    voided_order,
+    ORDER, OTHER_ORDER, SERIES, at, ledger, name, order, payment, refunded_payment, second_payment,
+    second_payment_refund, voided_order,
 };
 use crate::history::{OrderId, OrderState, PaymentOutcome, RefundSeen, Request};
 use crate::model::LoggedCommand;
@@ -14,7 +14,9 @@ fn fault(shown: &[u8], size: u32, has_more: bool) -> Option<String> {
 
 #[test]
 fn page_has_the_next_records_and_signals_more() {
-    for (shown, size, has_more) in [(&[1, 2, 3][..], 3, false), (&[1, 2], 2, true), (&[1], 2, true), (&[], 2, true)] {
+    for (shown, size, has_more) in
+        [(&[1, 2, 3][..], 3, false), (&[1, 2], 2, true), (&[1], 2, true), (&[], 2, true)]
+    {
         assert_eq!(fault(shown, size, has_more), None);
     }
     for (shown, size, has_more, mismatch) in [
@@ -39,12 +41,16 @@ fn page_must_include_a_late_order_with_an_early_id() {
     let mut ledger = ledger();
     let early = OrderId::default();
     for (log_index, order) in (10..).zip([[0xfd; 16], [0xfe; 16], [0xff; 16], early]) {
-        let place = Request::PlaceOrder { order, account: "late".into(), series: SERIES, quantity: 1 };
+        let place =
+            Request::PlaceOrder { order, account: "late".into(), series: SERIES, quantity: 1 };
         ledger.apply(at(log_index), 100, &LoggedCommand::Client(place));
     }
     let list = OrderList { page_size: 1, ..OrderList::default() };
     let mismatch = orders_mismatch(&ledger, &list, &[order(OrderState::Issued)], true).unwrap();
-    assert!(mismatch.ends_with(&format!("where order {} is next", order_text(early))), "{mismatch}");
+    assert!(
+        mismatch.ends_with(&format!("where order {} is next", order_text(early))),
+        "{mismatch}"
+    );
 }
 
 #[test]
@@ -52,11 +58,18 @@ fn order_list_applies_its_filters() {
     let first = order(OrderState::Issued);
     let second = voided_order();
     let all = OrderList::default();
-    let placed = |from_ms, until_ms| OrderList { placed: Period { from_ms, until_ms }, ..OrderList::default() };
+    let placed = |from_ms, until_ms| OrderList {
+        placed: Period { from_ms, until_ms },
+        ..OrderList::default()
+    };
     for (list, first_is_wanted, second_is_wanted) in [
         (all.clone(), true, true),
         (OrderList { states: vec![OrderState::Issued], ..all.clone() }, true, false),
-        (OrderList { states: vec![OrderState::Voided, OrderState::Cancelled], ..all.clone() }, false, true),
+        (
+            OrderList { states: vec![OrderState::Voided, OrderState::Cancelled], ..all.clone() },
+            false,
+            true,
+        ),
         (OrderList { account: Some("buyer".into()), ..all.clone() }, true, false),
         (OrderList { account: Some("other".into()), ..all.clone() }, false, true),
         (OrderList { after: Some(ORDER), ..all.clone() }, false, true),
@@ -70,11 +83,20 @@ fn order_list_applies_its_filters() {
         (placed(40, 10), false, false),
     ] {
         let wanted = [(&first, first_is_wanted), (&second, second_is_wanted)];
-        let page: Vec<OrderSeen> = wanted.iter().filter(|(_, is_wanted)| *is_wanted).map(|(seen, _)| (*seen).clone()).collect();
+        let page: Vec<OrderSeen> = wanted
+            .iter()
+            .filter(|(_, is_wanted)| *is_wanted)
+            .map(|(seen, _)| (*seen).clone())
+            .collect();
         assert_eq!(listed(&list, &page, false), None, "{list:?}");
         for (seen, is_wanted) in wanted {
-            let others: Vec<OrderSeen> = page.iter().filter(|there| there.order != seen.order).cloned().collect();
-            let mismatch = listed(&list, &if is_wanted { others } else { [page.clone(), vec![seen.clone()]].concat() }, false);
+            let others: Vec<OrderSeen> =
+                page.iter().filter(|there| there.order != seen.order).cloned().collect();
+            let mismatch = listed(
+                &list,
+                &if is_wanted { others } else { [page.clone(), vec![seen.clone()]].concat() },
+                false,
+            );
             assert!(mismatch.is_some(), "{list:?} {:?}", seen.order);
         }
     }
@@ -89,11 +111,17 @@ fn listed_order_must_match_the_model() {
 
 #[test]
 fn payment_list_applies_its_filters() {
-    let of_second = PaymentSeen { refund: Some(second_payment_refund().into()), ..second_payment() };
-    let shown = [("one", payment(PaymentOutcome::Applied)), ("three", refunded_payment()), ("two", of_second)];
+    let of_second =
+        PaymentSeen { refund: Some(second_payment_refund().into()), ..second_payment() };
+    let shown = [
+        ("one", payment(PaymentOutcome::Applied)),
+        ("three", refunded_payment()),
+        ("two", of_second),
+    ];
     let all = PaymentList { page_size: 10, ..PaymentList::default() };
     let of = |states: &[PaymentState]| PaymentList { states: states.to_vec(), ..all.clone() };
-    let recorded = |from_ms, until_ms| PaymentList { recorded: Period { from_ms, until_ms }, ..all.clone() };
+    let recorded =
+        |from_ms, until_ms| PaymentList { recorded: Period { from_ms, until_ms }, ..all.clone() };
     let rows: [(PaymentList, &[&str]); 14] = [
         (all.clone(), &["one", "three", "two"]),
         (of(&[PaymentState::Applied]), &["one"]),
@@ -125,18 +153,28 @@ fn payment_list_applies_its_filters() {
 
 #[test]
 fn listed_payment_must_include_its_refund() {
-    let of_second = PaymentSeen { refund: Some(second_payment_refund().into()), ..second_payment() };
+    let of_second =
+        PaymentSeen { refund: Some(second_payment_refund().into()), ..second_payment() };
     let list = PaymentList { page_size: 10, ..PaymentList::default() };
-    let mismatch =
-        |one: PaymentSeen, two: PaymentSeen| payments_mismatch(&ledger(), &list, &[one, refunded_payment(), two], false);
+    let mismatch = |one: PaymentSeen, two: PaymentSeen| {
+        payments_mismatch(&ledger(), &list, &[one, refunded_payment(), two], false)
+    };
     let one = || payment(PaymentOutcome::Applied);
     assert_eq!(mismatch(one(), of_second.clone()), None);
-    assert!(mismatch(PaymentSeen { recorded_at_ms: 51, ..one() }, of_second.clone()).unwrap().contains("recorded_at_ms"));
+    assert!(
+        mismatch(PaymentSeen { recorded_at_ms: 51, ..one() }, of_second.clone())
+            .unwrap()
+            .contains("recorded_at_ms")
+    );
     assert!(mismatch(one(), second_payment()).unwrap().contains("refund"), "a refund is left out");
     assert!(
-        mismatch(PaymentSeen { refund: Some(second_payment_refund().into()), ..one() }, of_second).unwrap().contains("refund")
+        mismatch(PaymentSeen { refund: Some(second_payment_refund().into()), ..one() }, of_second)
+            .unwrap()
+            .contains("refund")
     );
-    let other =
-        PaymentSeen { refund: Some(RefundSeen { due_at_ms: 61, ..second_payment_refund() }.into()), ..second_payment() };
+    let other = PaymentSeen {
+        refund: Some(RefundSeen { due_at_ms: 61, ..second_payment_refund() }.into()),
+        ..second_payment()
+    };
     assert!(mismatch(one(), other).unwrap().contains("due_at_ms"));
 }

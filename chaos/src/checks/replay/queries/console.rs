@@ -3,7 +3,9 @@
 use super::{by_code, counts, differs, order_mismatch, page_mismatch};
 use crate::checks::replay::differences::whole_refund_difference;
 use crate::checks::replay::lists::shown_payment_difference;
-use crate::history::{OrderId, PaymentName, PaymentOutcome, PaymentSeen, Query, RefundSeen, Report, SalesSeen, Text};
+use crate::history::{
+    OrderId, PaymentName, PaymentOutcome, PaymentSeen, Query, RefundSeen, Report, SalesSeen, Text,
+};
 use crate::model::{Ledger, Order};
 
 /// The most accounts that `Find` shows, and the most refunds in a list of `GetMoney`.
@@ -12,26 +14,50 @@ const LISTED_MAX: usize = 20;
 /// The ledger's accounts must be indexed.
 pub(super) fn mismatch(ledger: &Ledger, query: &Query, report: &Report) -> Option<String> {
     let expected = match (query, report) {
-        (Query::ListNewestOrders { account, page_size, after, .. }, Report::Orders { orders, next_page_token }) => {
-            let older = ledger.orders.iter().rev().skip_while(|(_, order)| after.is_some_and(|after| order.placed >= after));
+        (
+            Query::ListNewestOrders { account, page_size, after, .. },
+            Report::Orders { orders, next_page_token },
+        ) => {
+            let older = ledger
+                .orders
+                .iter()
+                .rev()
+                .skip_while(|(_, order)| after.is_some_and(|after| order.placed >= after));
             let all = older.filter(|(_, order)| account.is_empty() || order.account == *account);
-            let newest: Vec<(OrderId, &Order)> = all.map(|(id, order)| (*id, order)).take(orders.len() + 1).collect();
+            let newest: Vec<(OrderId, &Order)> =
+                all.map(|(id, order)| (*id, order)).take(orders.len() + 1).collect();
             return page_mismatch(&newest, orders, (*page_size, next_page_token), order_mismatch);
         }
         (Query::Search { order }, Report::Orders { orders, next_page_token }) => {
             let found = Vec::from_iter(ledger.orders.get(order).map(|it| (*order, it)));
             return page_mismatch(&found, orders, (1, next_page_token), order_mismatch);
         }
-        (Query::ListNewestPayments { page_size, after, .. }, Report::Payments { payments, next_page_token }) => {
-            let older = ledger.payments.iter().rev().skip_while(|(_, it)| after.is_some_and(|after| it.recorded >= after));
+        (
+            Query::ListNewestPayments { page_size, after, .. },
+            Report::Payments { payments, next_page_token },
+        ) => {
+            let older = ledger
+                .payments
+                .iter()
+                .rev()
+                .skip_while(|(_, it)| after.is_some_and(|after| it.recorded >= after));
             let newest: Vec<_> = older.map(|(name, _)| name).take(payments.len() + 1).collect();
-            return page_mismatch(&newest, payments, (*page_size, next_page_token), |name, seen| payment(ledger, name, seen));
+            return page_mismatch(
+                &newest,
+                payments,
+                (*page_size, next_page_token),
+                |name, seen| payment(ledger, name, seen),
+            );
         }
-        (Query::ListNewestRefunds { page_size }, Report::Payments { payments, next_page_token }) => {
+        (
+            Query::ListNewestRefunds { page_size },
+            Report::Payments { payments, next_page_token },
+        ) => {
             return refunds_mismatch(ledger, payments, (*page_size, next_page_token));
         }
         (Query::Find { prefix }, _) => {
-            let mut accounts: Vec<Text> = ledger.accounts().filter(|id| id.starts_with(prefix.as_str())).cloned().collect();
+            let mut accounts: Vec<Text> =
+                ledger.accounts().filter(|id| id.starts_with(prefix.as_str())).cloned().collect();
             accounts.sort();
             accounts.truncate(LISTED_MAX);
             Report::Accounts { accounts }
@@ -43,13 +69,24 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, report: &Report) -> Optio
             let free = by_code(ledger).map(|(_, series)| series.free()).collect();
             let totals = Box::new(ledger.totals);
             let series = by_code(ledger).map(counts).collect();
-            Report::Money { totals, due_idr: ledger.totals.refund_due_idr, series, free, oldest_due: oldest_due.clone() }
+            Report::Money {
+                totals,
+                due_idr: ledger.totals.refund_due_idr,
+                series,
+                free,
+                oldest_due: oldest_due.clone(),
+            }
         }
         (Query::GetSales, _) => {
             let totals = &ledger.totals;
             let orders = totals.orders_issued + totals.orders_voided;
             let value_idr = totals.issued_value_idr;
-            let all = SalesSeen { orders, stamps: totals.serials_issued, value_idr, void_stamps: totals.serials_voided };
+            let all = SalesSeen {
+                orders,
+                stamps: totals.serials_issued,
+                value_idr,
+                void_stamps: totals.serials_voided,
+            };
             Report::Sales { all: Some(all) }
         }
         _ => return Some("the response is of a different kind than the request".into()),
@@ -59,7 +96,10 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, report: &Report) -> Optio
 
 fn payment(ledger: &Ledger, name: &PaymentName, seen: &PaymentSeen) -> Option<String> {
     if *name != seen.payment {
-        return Some(format!("payment {} was listed where {} is next", seen.payment.payment_id, name.payment_id));
+        return Some(format!(
+            "payment {} was listed where {} is next",
+            seen.payment.payment_id, name.payment_id
+        ));
     }
     let field = shown_payment_difference(ledger, seen)?;
     Some(format!("listed payment {}: {field} differs from the ledger", name.payment_id))
@@ -71,27 +111,51 @@ fn oldest_due_mismatch(ledger: &Ledger, shown: &[RefundSeen]) -> Option<String> 
         return Some(format!("{} of {due} refunds due were listed", shown.len()));
     }
     shown.iter().find_map(|seen| {
-        let is_due = ledger.refunds.get(&seen.payment).is_some_and(|refund| refund.settled.is_none());
-        let field = if is_due { whole_refund_difference(ledger, &seen.payment, seen)? } else { "that it is due" };
-        Some(format!("the refund of payment {}: {field} differs from the ledger", seen.payment.payment_id))
+        let is_due =
+            ledger.refunds.get(&seen.payment).is_some_and(|refund| refund.settled.is_none());
+        let field = if is_due {
+            whole_refund_difference(ledger, &seen.payment, seen)?
+        } else {
+            "that it is due"
+        };
+        Some(format!(
+            "the refund of payment {}: {field} differs from the ledger",
+            seen.payment.payment_id
+        ))
     })
 }
 
 /// The list is sorted by when a refund first fell due. The model keeps that only for payments that
 /// issued nothing, so only their order is checked.
-fn refunds_mismatch(ledger: &Ledger, page: &[PaymentSeen], (page_size, next_page_token): (u32, &Text)) -> Option<String> {
+fn refunds_mismatch(
+    ledger: &Ledger,
+    page: &[PaymentSeen],
+    (page_size, next_page_token): (u32, &Text),
+) -> Option<String> {
     for (at, seen) in page.iter().enumerate() {
-        if !ledger.refunds.contains_key(&seen.payment) || page[..at].iter().any(|other| other.payment == seen.payment) {
-            return Some(format!("payment {} has no refund, or was listed twice", seen.payment.payment_id));
+        if !ledger.refunds.contains_key(&seen.payment)
+            || page[..at].iter().any(|other| other.payment == seen.payment)
+        {
+            return Some(format!(
+                "payment {} has no refund, or was listed twice",
+                seen.payment.payment_id
+            ));
         }
         if let Some(fault) = payment(ledger, &seen.payment, seen) {
             return Some(fault);
         }
     }
-    if page.len() > page_size as usize || (next_page_token.is_empty() && page.len() < ledger.refunds.len()) {
-        return Some(format!("a page of size {page_size} has {} of {} refunds", page.len(), ledger.refunds.len()));
+    if page.len() > page_size as usize
+        || (next_page_token.is_empty() && page.len() < ledger.refunds.len())
+    {
+        return Some(format!(
+            "a page of size {page_size} has {} of {} refunds",
+            page.len(),
+            ledger.refunds.len()
+        ));
     }
-    let unapplied = ledger.payments.iter().rev().filter(|(_, it)| it.outcome != PaymentOutcome::Applied);
+    let unapplied =
+        ledger.payments.iter().rev().filter(|(_, it)| it.outcome != PaymentOutcome::Applied);
     let newest = unapplied.map(|(name, _)| name).filter(|name| ledger.refunds.contains_key(*name));
     let shown = page.iter().filter(|seen| seen.outcome != PaymentOutcome::Applied);
     shown.zip(newest).find_map(|(seen, name)| payment(ledger, name, seen))
@@ -110,13 +174,24 @@ mod tests {
 
     #[test]
     fn sales_and_money_must_be_exact() {
-        let sales = |stamps| Report::Sales { all: Some(SalesSeen { orders: 1, stamps, value_idr: 30, void_stamps: 0 }) };
+        let sales = |stamps| Report::Sales {
+            all: Some(SalesSeen { orders: 1, stamps, value_idr: 30, void_stamps: 0 }),
+        };
         assert_eq!([3, 2].map(|stamps| is_right(&Query::GetSales, &sales(stamps))), [true, false]);
         let ledger = ledger();
         let is_money_right = |(due_idr, free)| {
             let totals = Box::new(ledger.totals);
             let series = by_code(&ledger).map(counts).collect();
-            is_right(&Query::GetMoney, &Report::Money { totals, due_idr, series, free: vec![free], oldest_due: Vec::new() })
+            is_right(
+                &Query::GetMoney,
+                &Report::Money {
+                    totals,
+                    due_idr,
+                    series,
+                    free: vec![free],
+                    oldest_due: Vec::new(),
+                },
+            )
         };
         assert_eq!([(0, 6), (1, 6), (0, 9)].map(is_money_right), [true, false, false]);
     }
@@ -125,23 +200,38 @@ mod tests {
     fn record_may_not_be_left_out() {
         let next_page_token = Text::new();
         let page_size = 5;
-        let no_orders = Report::Orders { orders: Vec::new(), next_page_token: next_page_token.clone() };
+        let no_orders =
+            Report::Orders { orders: Vec::new(), next_page_token: next_page_token.clone() };
         let no_payments = Report::Payments { payments: Vec::new(), next_page_token };
         let of_account = |id: &str| {
             is_right(
-                &Query::ListNewestOrders { account: id.into(), page_size, page_token: Text::new(), after: None },
+                &Query::ListNewestOrders {
+                    account: id.into(),
+                    page_size,
+                    page_token: Text::new(),
+                    after: None,
+                },
                 &no_orders,
             )
         };
         assert_eq!(["b", "a", ""].map(of_account), [true, false, false]);
-        assert_eq!([2, 1].map(|id| is_right(&Query::Search { order: [id; 16] }, &no_orders)), [true, false]);
+        assert_eq!(
+            [2, 1].map(|id| is_right(&Query::Search { order: [id; 16] }, &no_orders)),
+            [true, false]
+        );
         let is_end = |log_index| {
             let after = Some(crate::history::Place { log_index, offset: 0 });
-            is_right(&Query::ListNewestPayments { page_size, page_token: "next".into(), after }, &no_payments)
+            is_right(
+                &Query::ListNewestPayments { page_size, page_token: "next".into(), after },
+                &no_payments,
+            )
         };
         assert_eq!([3, 4].map(is_end), [true, false]);
         assert!(is_right(&Query::ListNewestRefunds { page_size }, &no_payments));
         let no_accounts = Report::Accounts { accounts: Vec::new() };
-        assert_eq!(["b", "a"].map(|prefix| is_right(&Query::Find { prefix: prefix.into() }, &no_accounts)), [true, false]);
+        assert_eq!(
+            ["b", "a"].map(|prefix| is_right(&Query::Find { prefix: prefix.into() }, &no_accounts)),
+            [true, false]
+        );
     }
 }

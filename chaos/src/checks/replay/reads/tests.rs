@@ -2,10 +2,12 @@
 
 use super::*;
 use crate::checks::fixtures::{
-    FIRST_NUMBER, KEY, ORDER, OTHER_ORDER, SERIES, at, ledger, name, order, payment, refunded_payment, second_payment,
-    second_payment_refund, voided_order,
+    FIRST_NUMBER, KEY, ORDER, OTHER_ORDER, SERIES, at, ledger, name, order, payment,
+    refunded_payment, second_payment, second_payment_refund, voided_order,
 };
-use crate::history::{Consistency, OrderList, OrderSeen, PaymentList, PaymentOutcome, PaymentSeen, PolicySeen};
+use crate::history::{
+    Consistency, OrderList, OrderSeen, PaymentList, PaymentOutcome, PaymentSeen, PolicySeen,
+};
 use crate::model::LoggedCommand;
 
 const CONSISTENCY: Consistency = Consistency::Linearizable;
@@ -25,11 +27,18 @@ fn order_read_must_match_the_model() {
     let of = |order| Request::GetOrder { order, consistency: CONSISTENCY };
     let shown = |seen: OrderSeen| ReadAnswer::Order(Box::new(seen));
     let there = || order(OrderState::Issued);
-    assert!(!is_wrong(&of(ORDER), shown(there())) && !is_wrong(&of(OTHER_ORDER), shown(voided_order())));
+    assert!(
+        !is_wrong(&of(ORDER), shown(there())) && !is_wrong(&of(OTHER_ORDER), shown(voided_order()))
+    );
     assert!(is_wrong(&of(ORDER), shown(OrderSeen { amount_idr: 1, ..there() })));
-    assert!(is_wrong(&of(ORDER), shown(voided_order())) && is_wrong(&of(ORDER), ReadAnswer::Absent));
+    assert!(
+        is_wrong(&of(ORDER), shown(voided_order())) && is_wrong(&of(ORDER), ReadAnswer::Absent)
+    );
     assert!(!is_wrong(&of([3; 16]), ReadAnswer::Absent) && is_wrong(&of([3; 16]), shown(there())));
-    assert!(is_wrong(&of(ORDER), ReadAnswer::SerialForged) && is_wrong(&of([3; 16]), ReadAnswer::SerialForged));
+    assert!(
+        is_wrong(&of(ORDER), ReadAnswer::SerialForged)
+            && is_wrong(&of([3; 16]), ReadAnswer::SerialForged)
+    );
 }
 
 #[test]
@@ -44,7 +53,10 @@ fn payment_read_must_match_the_model() {
     assert!(is_wrong(&of("one"), shown(owed())) && is_wrong(&of("two"), shown(second_payment())));
     assert!(is_wrong(&of("one"), ReadAnswer::Absent));
     assert!(!is_wrong(&of("none"), ReadAnswer::Absent) && is_wrong(&of("none"), shown(there())));
-    assert!(is_wrong(&of("one"), ReadAnswer::SerialForged) && is_wrong(&of("none"), ReadAnswer::SerialForged));
+    assert!(
+        is_wrong(&of("one"), ReadAnswer::SerialForged)
+            && is_wrong(&of("none"), ReadAnswer::SerialForged)
+    );
 }
 
 #[test]
@@ -73,12 +85,25 @@ fn serial_verification_must_match_the_model() {
     let stamp = Request::StampDocument { order: ORDER, document };
     ledger.apply(at(10), 100, &LoggedCommand::Client(stamp));
     let issued = |order| ReadAnswer::SerialIssued { order, issued_at_ms: 50 };
-    let stamped =
-        |document_matches| ReadAnswer::SerialStamped { order: ORDER, issued_at_ms: 50, stamped_at_ms: 100, document_matches };
-    let voided = |voided_at_ms| ReadAnswer::SerialVoided { order: OTHER_ORDER, issued_at_ms: 70, voided_at_ms };
+    let stamped = |document_matches| ReadAnswer::SerialStamped {
+        order: ORDER,
+        issued_at_ms: 50,
+        stamped_at_ms: 100,
+        document_matches,
+    };
+    let voided = |voided_at_ms| ReadAnswer::SerialVoided {
+        order: OTHER_ORDER,
+        issued_at_ms: 70,
+        voided_at_ms,
+    };
     let asked = |at: u64, asked: Option<Digest>, answer: ReadAnswer| {
         let code = SerialCodes::new(KEY).code(SERIES, FIRST_NUMBER + at).into();
-        mismatch_in(&ledger, &Request::VerifySerial { code, consistency: CONSISTENCY, document: asked }, answer).is_some()
+        mismatch_in(
+            &ledger,
+            &Request::VerifySerial { code, consistency: CONSISTENCY, document: asked },
+            answer,
+        )
+        .is_some()
     };
     for (at, document, answer, expected) in [
         (0, None, stamped(false), false),
@@ -104,7 +129,8 @@ fn serial_verification_must_match_the_model() {
     ] {
         assert_eq!(asked(at, document, answer.clone()), expected, "{at} {answer:?}");
     }
-    let forged = Request::VerifySerial { code: "forged".into(), consistency: CONSISTENCY, document: None };
+    let forged =
+        Request::VerifySerial { code: "forged".into(), consistency: CONSISTENCY, document: None };
     assert_eq!(mismatch_in(&ledger, &forged, issued(ORDER)), None, "V3 checks forged codes");
     let code: crate::history::Text = SerialCodes::new(KEY).code(SERIES, FIRST_NUMBER - 1).into();
     let before = Request::VerifySerial { code, consistency: CONSISTENCY, document: None };
@@ -116,11 +142,17 @@ fn refund_page_has_the_oldest_and_signals_more() {
     let mut ledger = ledger();
     let again = crate::checks::fixtures::pay("four");
     ledger.apply(at(10), 100, &LoggedCommand::Client(again));
-    let second = || RefundSeen { payment: name("four"), due: at(10), due_at_ms: 100, ..second_payment_refund() };
+    let second = || RefundSeen {
+        payment: name("four"),
+        due: at(10),
+        due_at_ms: 100,
+        ..second_payment_refund()
+    };
     let page = |page_size, after, refunds: Vec<RefundSeen>, has_more| {
         let request = Request::ListRefundsDue { page_size, page_token: "".into(), after };
         let next_page_token = if has_more { "more" } else { "" }.into();
-        mismatch_in(&ledger, &request, ReadAnswer::RefundsDue { refunds, next_page_token }).is_some()
+        mismatch_in(&ledger, &request, ReadAnswer::RefundsDue { refunds, next_page_token })
+            .is_some()
     };
     for (page_size, after, refunds, has_more, expected) in [
         (2, None, vec![second_payment_refund(), second()], false, false),
@@ -131,24 +163,45 @@ fn refund_page_has_the_oldest_and_signals_more() {
         (2, None, vec![second_payment_refund()], false, true),
         (2, None, vec![], true, true),
         (2, None, vec![second(), second_payment_refund()], false, true),
-        (2, None, vec![RefundSeen { amount_idr: 1, ..second_payment_refund() }, second()], false, true),
+        (
+            2,
+            None,
+            vec![RefundSeen { amount_idr: 1, ..second_payment_refund() }, second()],
+            false,
+            true,
+        ),
         (2, Some(at(10)), vec![second()], false, true),
     ] {
-        assert_eq!(page(page_size, after, refunds.clone(), has_more), expected, "{page_size} {after:?} {refunds:?}");
+        assert_eq!(
+            page(page_size, after, refunds.clone(), has_more),
+            expected,
+            "{page_size} {after:?} {refunds:?}"
+        );
     }
 }
 
 #[test]
 fn all_pages_of_a_list_share_one_index() {
-    let orders = ReadAnswer::Orders { orders: vec![order(OrderState::Issued), voided_order()], next_page_token: "".into() };
+    let orders = ReadAnswer::Orders {
+        orders: vec![order(OrderState::Issued), voided_order()],
+        next_page_token: "".into(),
+    };
     let of_two = PaymentSeen { refund: Some(second_payment_refund().into()), ..second_payment() };
     let payments = vec![payment(PaymentOutcome::Applied), refunded_payment(), of_two];
     let payments = ReadAnswer::Payments { payments, next_page_token: "".into() };
     for (as_of, expected) in [(None, false), (Some(9), false), (Some(8), true)] {
         let list = OrderList { page_size: 9, as_of, ..OrderList::default() };
-        assert_eq!(is_wrong(&Request::ListOrders(Box::new(list)), orders.clone()), expected, "{as_of:?}");
+        assert_eq!(
+            is_wrong(&Request::ListOrders(Box::new(list)), orders.clone()),
+            expected,
+            "{as_of:?}"
+        );
         let list = PaymentList { page_size: 9, as_of, ..PaymentList::default() };
-        assert_eq!(is_wrong(&Request::ListPayments(Box::new(list)), payments.clone()), expected, "{as_of:?}");
+        assert_eq!(
+            is_wrong(&Request::ListPayments(Box::new(list)), payments.clone()),
+            expected,
+            "{as_of:?}"
+        );
     }
 }
 
@@ -156,20 +209,37 @@ fn all_pages_of_a_list_share_one_index() {
 fn page_ends_early_only_if_more_follow() {
     let next = |has_more| if has_more { "more" } else { "" }.into();
     for (has_more, expected) in [(true, false), (false, true)] {
-        let list = Request::ListOrders(Box::new(OrderList { page_size: 9, ..OrderList::default() }));
+        let list =
+            Request::ListOrders(Box::new(OrderList { page_size: 9, ..OrderList::default() }));
         let orders = vec![order(OrderState::Issued)];
-        assert_eq!(is_wrong(&list, ReadAnswer::Orders { orders, next_page_token: next(has_more) }), expected);
-        let list = Request::ListPayments(Box::new(PaymentList { page_size: 9, ..PaymentList::default() }));
+        assert_eq!(
+            is_wrong(&list, ReadAnswer::Orders { orders, next_page_token: next(has_more) }),
+            expected
+        );
+        let list =
+            Request::ListPayments(Box::new(PaymentList { page_size: 9, ..PaymentList::default() }));
         let payments = vec![payment(PaymentOutcome::Applied)];
-        assert_eq!(is_wrong(&list, ReadAnswer::Payments { payments, next_page_token: next(has_more) }), expected);
+        assert_eq!(
+            is_wrong(&list, ReadAnswer::Payments { payments, next_page_token: next(has_more) }),
+            expected
+        );
     }
 }
 
 #[test]
 fn policy_and_ledger_time_must_match_the_model() {
-    let first = || PolicySeen { version: 0, void_refund_percent: 75, void_window_ms: 259_200_000, set: None, set_at_ms: 0 };
+    let first = || PolicySeen {
+        version: 0,
+        void_refund_percent: 75,
+        void_window_ms: 259_200_000,
+        set: None,
+        set_at_ms: 0,
+    };
     assert!(!is_wrong(&Request::GetPolicy, ReadAnswer::Policy(first())));
-    assert!(is_wrong(&Request::GetPolicy, ReadAnswer::Policy(PolicySeen { version: 1, ..first() })));
+    assert!(is_wrong(
+        &Request::GetPolicy,
+        ReadAnswer::Policy(PolicySeen { version: 1, ..first() })
+    ));
     assert!(is_wrong(&Request::GetPolicy, ReadAnswer::Absent));
     let look = Request::GetOrder { order: [3; 16], consistency: CONSISTENCY };
     for (ledger_time_ms, answer, expected) in [
@@ -179,8 +249,15 @@ fn policy_and_ledger_time_must_match_the_model() {
         (89, ReadAnswer::Absent, true),
     ] {
         let read = Read { read_index: Some(9), ledger_time_ms, answer };
-        assert_eq!(mismatch(&ledger(), &look, &read, &SerialCodes::new(KEY)).is_some(), expected, "{ledger_time_ms}");
+        assert_eq!(
+            mismatch(&ledger(), &look, &read, &SerialCodes::new(KEY)).is_some(),
+            expected,
+            "{ledger_time_ms}"
+        );
     }
     let read = Read { read_index: Some(9), ledger_time_ms: 0, answer: ReadAnswer::Policy(first()) };
-    assert!(mismatch(&ledger(), &Request::GetPolicy, &read, &SerialCodes::new(KEY)).is_some(), "only an error carries none");
+    assert!(
+        mismatch(&ledger(), &Request::GetPolicy, &read, &SerialCodes::new(KEY)).is_some(),
+        "only an error carries none"
+    );
 }

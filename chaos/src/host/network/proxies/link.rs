@@ -59,7 +59,12 @@ impl DirectedLink {
 }
 
 /// Accepts and forwards connections until it is dropped.
-pub(super) async fn serve(listener: TcpListener, target: SocketAddr, forward: DirectedLink, backward: DirectedLink) {
+pub(super) async fn serve(
+    listener: TcpListener,
+    target: SocketAddr,
+    forward: DirectedLink,
+    backward: DirectedLink,
+) {
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {
@@ -74,7 +79,12 @@ pub(super) async fn serve(listener: TcpListener, target: SocketAddr, forward: Di
     }
 }
 
-async fn proxy_connection(mut dialled: TcpStream, target: SocketAddr, forward: DirectedLink, backward: DirectedLink) {
+async fn proxy_connection(
+    mut dialled: TcpStream,
+    target: SocketAddr,
+    forward: DirectedLink,
+    backward: DirectedLink,
+) {
     // A TCP handshake needs both directions.
     forward.matrix.until_open(&[forward.direction, backward.direction]).await;
     let Ok(mut accepted) = TcpStream::connect(target).await else {
@@ -83,22 +93,26 @@ async fn proxy_connection(mut dialled: TcpStream, target: SocketAddr, forward: D
     };
     // Only the link's state may add delay.
     let _ = dialled.set_nodelay(true);
-let _ = accepted.set_nodelay(true);
+    let _ = accepted.set_nodelay(true);
     let reset = forward.clone();
     let (dialled_read, dialled_write) = dialled.split();
     let (accepted_read, accepted_write) = accepted.split();
-    let carried =
-        async { tokio::join!(pump(dialled_read, accepted_write, forward), pump(accepted_read, dialled_write, backward)) };
+    let carried = async {
+        tokio::join!(
+            pump(dialled_read, accepted_write, forward),
+            pump(accepted_read, dialled_write, backward)
+        )
+    };
     tokio::select! {
-        biased;
-        () = reset.matrix.until_reset(reset.direction) => {
-            reset.matrix.record(reset.direction, LinkEffect::Reset);
-            // Zero linger makes each close a reset. It fails harmlessly on a closed connection.
-            let _ = dialled.set_zero_linger();
-let _ = accepted.set_zero_linger();
+            biased;
+            () = reset.matrix.until_reset(reset.direction) => {
+                reset.matrix.record(reset.direction, LinkEffect::Reset);
+                // Zero linger makes each close a reset. It fails harmlessly on a closed connection.
+                let _ = dialled.set_zero_linger();
+    let _ = accepted.set_zero_linger();
+            }
+            _ = carried => {}
         }
-        _ = carried => {}
-    }
 }
 
 /// Forwards until the sender closes, and then closes the receiver's side.

@@ -59,11 +59,15 @@ mod tests {
     /// Timeout for data that must arrive, even on a busy machine.
     const SOON: Duration = Duration::from_secs(60);
 
-    /// Two nodes, of which the second listens; the connection that the first made, and the second's end of it.
+    /// Two nodes, of which the second listens; the connection that the first made, and the second's
+    /// end of it.
     async fn connected() -> (Network, TcpListener, TcpStream, TcpStream) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let nobody = "127.0.0.1:1".parse().unwrap();
-        let network = Network::proxies(&BTreeMap::from([(1, nobody), (2, listener.local_addr().unwrap())])).await.unwrap();
+        let network =
+            Network::proxies(&BTreeMap::from([(1, nobody), (2, listener.local_addr().unwrap())]))
+                .await
+                .unwrap();
         let dialled = TcpStream::connect(network.dial((1, 2)).unwrap()).await.unwrap();
         let (accepted, _) = listener.accept().await.unwrap();
         (network, listener, dialled, accepted)
@@ -89,7 +93,10 @@ mod tests {
         accepted.write_all(b"heard").await.unwrap();
         assert!(arrives(&mut dialled, b"heard").await, "the other way is open");
         assert!(is_silent(&accepted).await);
-        assert!(network.has_hit((1, 2), LinkEffect::Cut).unwrap() && !network.has_hit((2, 1), LinkEffect::Cut).unwrap());
+        assert!(
+            network.has_hit((1, 2), LinkEffect::Cut).unwrap()
+                && !network.has_hit((2, 1), LinkEffect::Cut).unwrap()
+        );
         network.set([(1, 2)], LinkState::Free).unwrap();
         assert!(arrives(&mut accepted, b"lost").await, "it comes when the cut is healed");
     }
@@ -144,7 +151,11 @@ mod tests {
     #[tokio::test]
     async fn slow_link_delays_and_preserves_order() {
         let (network, _listener, mut dialled, mut accepted) = connected().await;
-        let slow = LinkState::Impaired(Impairment { delay: A_WHILE / 2, jitter: A_WHILE / 4, ..Default::default() });
+        let slow = LinkState::Impaired(Impairment {
+            delay: A_WHILE / 2,
+            jitter: A_WHILE / 4,
+            ..Default::default()
+        });
         network.set([(1, 2)], slow).unwrap();
         let begun = Instant::now();
         for byte in 0..10 {

@@ -19,7 +19,10 @@ pub(super) struct DelayedPacket {
 }
 
 /// Delivers packets until the channel closes.
-pub(super) async fn deliver(mut coming: mpsc::Receiver<DelayedPacket>, write: impl Fn(&[u8]) -> std::io::Result<()>) {
+pub(super) async fn deliver(
+    mut coming: mpsc::Receiver<DelayedPacket>,
+    write: impl Fn(&[u8]) -> std::io::Result<()>,
+) {
     let mut waiting = BinaryHeap::new();
     loop {
         let next = waiting.peek().map(|Reverse(DelayedPacket { due, .. })| *due);

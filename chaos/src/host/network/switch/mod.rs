@@ -33,7 +33,11 @@ pub(super) const MTU_BYTES: usize = 1_500;
 ///
 /// # Errors
 /// A device cannot be registered with the runtime.
-pub(super) fn start(ends: BTreeMap<u16, File>, seed: u64, matrix: &LinkMatrix) -> anyhow::Result<JoinSet<()>> {
+pub(super) fn start(
+    ends: BTreeMap<u16, File>,
+    seed: u64,
+    matrix: &LinkMatrix,
+) -> anyhow::Result<JoinSet<()>> {
     let mut tuns = BTreeMap::new();
     for (node, end) in ends {
         tuns.insert(node, Arc::new(Tun::new(end).context("registering a TUN device")?));
@@ -91,7 +95,11 @@ impl DirectedLink {
             self.matrix.record(self.direction, hit);
         }
         for due in fate.due {
-            let is_taken = if due <= now { self.end.write(packet).is_ok() } else { self.send_later(due, packet) };
+            let is_taken = if due <= now {
+                self.end.write(packet).is_ok()
+            } else {
+                self.send_later(due, packet)
+            };
             if !is_taken {
                 self.matrix.record(self.direction, LinkEffect::Lost);
             }
@@ -100,7 +108,9 @@ impl DirectedLink {
 
     fn send_later(&mut self, due: Instant, packet: &[u8]) -> bool {
         self.number += 1;
-        self.late.try_send(DelayedPacket { due, number: self.number, packet: packet.to_vec() }).is_ok()
+        self.late
+            .try_send(DelayedPacket { due, number: self.number, packet: packet.to_vec() })
+            .is_ok()
     }
 }
 

@@ -41,11 +41,18 @@ impl PacketFilter {
     }
 
     /// Decides what happens to a packet, and corrupts it in place if so decided.
-    pub(super) fn pass(&mut self, link_state: &LinkState, packet: &mut [u8], now: Instant) -> Decision {
+    pub(super) fn pass(
+        &mut self,
+        link_state: &LinkState,
+        packet: &mut [u8],
+        now: Instant,
+    ) -> Decision {
         match link_state {
             LinkState::Free => Decision { due: vec![now], hits: Vec::new() },
             // The switch cannot reset connections, and no scenario asks it to.
-            LinkState::Cut | LinkState::Reset => Decision { due: Vec::new(), hits: vec![LinkEffect::Cut] },
+            LinkState::Cut | LinkState::Reset => {
+                Decision { due: Vec::new(), hits: vec![LinkEffect::Cut] }
+            }
             LinkState::Impaired(by) => self.impair(by, packet, now),
         }
     }
@@ -59,7 +66,8 @@ impl PacketFilter {
             hits.push(LinkEffect::Corrupted);
         }
         let mut due =
-            (self.sent(by, packet.len(), now) + by.delay + by.jitter.mul_f64(self.random.random())).max(self.last_due);
+            (self.sent(by, packet.len(), now) + by.delay + by.jitter.mul_f64(self.random.random()))
+                .max(self.last_due);
         self.last_due = due;
         if due > now {
             hits.push(LinkEffect::Late);
@@ -90,7 +98,9 @@ impl PacketFilter {
     /// if the packet has no payload.
     fn change_a_byte(&mut self, packet: &mut [u8]) -> bool {
         let head = super::header_bytes(packet);
-        let Some(body) = packet.get_mut(head..).filter(|body| !body.is_empty()) else { return false };
+        let Some(body) = packet.get_mut(head..).filter(|body| !body.is_empty()) else {
+            return false;
+        };
         let at = self.random.random_range(0..body.len());
         body[at] ^= self.random.random_range(1..=u8::MAX);
         true
@@ -129,8 +139,14 @@ mod tests {
         let now = Instant::now();
         let mut gate = PacketFilter::new(7, (1, 2), now);
         let mut sent = packet();
-        assert_eq!(gate.pass(&LinkState::Free, &mut sent, now), Decision { due: vec![now], hits: vec![] });
-        assert_eq!(gate.pass(&LinkState::Cut, &mut sent, now), Decision { due: vec![], hits: vec![LinkEffect::Cut] });
+        assert_eq!(
+            gate.pass(&LinkState::Free, &mut sent, now),
+            Decision { due: vec![now], hits: vec![] }
+        );
+        assert_eq!(
+            gate.pass(&LinkState::Cut, &mut sent, now),
+            Decision { due: vec![], hits: vec![LinkEffect::Cut] }
+        );
         assert_eq!(sent, packet());
     }
 
@@ -152,10 +168,12 @@ mod tests {
                 && near(LinkEffect::Corrupted, 800)
         );
         assert!(fates.iter().all(|fate| fate.due.len()
-            == usize::from(!fate.hits.contains(&LinkEffect::Lost)) + usize::from(fate.hits.contains(&LinkEffect::Duplicated))));
+            == usize::from(!fate.hits.contains(&LinkEffect::Lost))
+                + usize::from(fate.hits.contains(&LinkEffect::Duplicated))));
         let hits = |direction| {
             let mut gate = PacketFilter::new(7, direction, Instant::now());
-            let mut pass = || gate.pass(&LinkState::Impaired(all), &mut packet(), Instant::now()).hits;
+            let mut pass =
+                || gate.pass(&LinkState::Impaired(all), &mut packet(), Instant::now()).hits;
             (0..100).map(|_| pass()).collect::<Vec<_>>()
         };
         assert_eq!(hits((1, 2)), hits((1, 2)));
@@ -170,13 +188,21 @@ mod tests {
         assert!(due.is_sorted() && due.iter().any(|one| *one != due[0]));
         let fates = fates(Impairment { reorder: share("5%"), ..slow }, 1_000);
         let overtaken = |pair: &&[Decision]| pair[0].due[0] > pair[1].due[0];
-        assert!(fates.windows(2).filter(overtaken).all(|pair| pair[0].hits.contains(&LinkEffect::Reordered)));
+        assert!(
+            fates
+                .windows(2)
+                .filter(overtaken)
+                .all(|pair| pair[0].hits.contains(&LinkEffect::Reordered))
+        );
         assert!(fates.windows(2).any(|pair| overtaken(&pair)));
     }
 
     #[test]
     fn rate_limit_spaces_packets() {
-        let rate = Impairment { bytes_per_s: Some(Size::try_from("1KiB".to_owned()).unwrap()), ..Default::default() };
+        let rate = Impairment {
+            bytes_per_s: Some(Size::try_from("1KiB".to_owned()).unwrap()),
+            ..Default::default()
+        };
         let fates = fates(rate, 3);
         let gap = |pair: &[Decision]| pair[1].due[0] - pair[0].due[0];
         // A hundred bytes of 1,024 a second.
@@ -186,7 +212,8 @@ mod tests {
     #[test]
     fn corruption_changes_exactly_one_payload_byte() {
         let now = Instant::now();
-        let link_state = LinkState::Impaired(Impairment { corrupt: share("100%"), ..Default::default() });
+        let link_state =
+            LinkState::Impaired(Impairment { corrupt: share("100%"), ..Default::default() });
         let mut gate = PacketFilter::new(7, (1, 2), now);
         for _ in 0..1_000 {
             let mut changed = packet();

@@ -34,10 +34,17 @@ pub(crate) const READY: &str = "impaired";
 ///
 /// # Errors
 /// The process lacks `NET_ADMIN` or `NET_RAW`, or the link is impaired already.
-pub(crate) async fn run(peer: &str, address: Ipv4Addr, impairment: Impairment, lifetime: Duration) -> anyhow::Result<()> {
-    let stops = UnixListener::bind(socket_name(peer)).with_context(|| format!("the link to {peer} has another sidecar"))?;
+pub(crate) async fn run(
+    peer: &str,
+    address: Ipv4Addr,
+    impairment: Impairment,
+    lifetime: Duration,
+) -> anyhow::Result<()> {
+    let stops = UnixListener::bind(socket_name(peer))
+        .with_context(|| format!("the link to {peer} has another sidecar"))?;
     let interface = routes::interface_to(address)?;
-    let socket = Socket::new(Domain::IPV4, Type::RAW, Some(libc::IPPROTO_RAW.into())).context("opening a raw socket")?;
+    let socket = Socket::new(Domain::IPV4, Type::RAW, Some(libc::IPPROTO_RAW.into()))
+        .context("opening a raw socket")?;
     // This bypasses the route to the TUN device.
     socket.bind_device(Some(interface.as_bytes()))?;
     socket.set_nonblocking(true)?;
@@ -110,9 +117,12 @@ async fn filter(
 /// Writes an impairment as the arguments of tc-netem(8), which a cluster file's command may use.
 pub(crate) fn to_netem(impairment: &Impairment) -> String {
     let Impairment { delay, jitter, loss, reorder, duplicate, corrupt, bytes_per_s } = *impairment;
-    let shares = [("loss", loss), ("reorder", reorder), ("duplicate", duplicate), ("corrupt", corrupt)];
     let shares =
-        shares.into_iter().filter(|(_, share)| *share > Share::default()).map(|(name, share)| format!(" {name} {share}"));
+        [("loss", loss), ("reorder", reorder), ("duplicate", duplicate), ("corrupt", corrupt)];
+    let shares = shares
+        .into_iter()
+        .filter(|(_, share)| *share > Share::default())
+        .map(|(name, share)| format!(" {name} {share}"));
     let rest: String = shares.chain(bytes_per_s.map(|rate| format!(" rate {rate}ps"))).collect();
     format!("delay {}us {}us{rest}", delay.as_micros(), jitter.as_micros())
 }
@@ -120,7 +130,9 @@ pub(crate) fn to_netem(impairment: &Impairment) -> String {
 /// The inverse of [`to_netem`].
 pub(crate) fn from_netem(text: &str) -> anyhow::Result<Impairment> {
     let words: Vec<&str> = text.split_whitespace().collect();
-    let ["delay", delay, jitter, rest @ ..] = &words[..] else { bail!("it must begin with `delay DELAY JITTER`") };
+    let ["delay", delay, jitter, rest @ ..] = &words[..] else {
+        bail!("it must begin with `delay DELAY JITTER`")
+    };
     let delay = humantime::parse_duration(delay)?;
     let jitter = humantime::parse_duration(jitter)?;
     let mut impairment = Impairment { delay, jitter, ..Impairment::default() };
@@ -132,10 +144,17 @@ pub(crate) fn from_netem(text: &str) -> anyhow::Result<Impairment> {
             ["duplicate", value] => impairment.duplicate = share(value)?,
             ["corrupt", value] => impairment.corrupt = share(value)?,
             ["rate", value] => {
-                let rate = value.trim_end_matches("ps").to_owned().try_into().map_err(|error: String| anyhow!(error))?;
+                let rate = value
+                    .trim_end_matches("ps")
+                    .to_owned()
+                    .try_into()
+                    .map_err(|error: String| anyhow!(error))?;
                 impairment.bytes_per_s = Some(rate);
             }
-            _ => bail!("`{}` is not a loss, reorder, duplicate, corrupt or rate with its value", pair.join(" ")),
+            _ => bail!(
+                "`{}` is not a loss, reorder, duplicate, corrupt or rate with its value",
+                pair.join(" ")
+            ),
         }
     }
     Ok(impairment)
@@ -147,10 +166,19 @@ mod tests {
 
     #[test]
     fn impairment_survives_its_netem_form() {
-        for text in ["delay 0us 0us loss 2.5%", "delay 20000us 10000us reorder 1% duplicate 2% corrupt 3% rate 256KiBps"] {
+        for text in [
+            "delay 0us 0us loss 2.5%",
+            "delay 20000us 10000us reorder 1% duplicate 2% corrupt 3% rate 256KiBps",
+        ] {
             assert_eq!(to_netem(&from_netem(text).unwrap()), text);
         }
-        for text in ["", "loss 1%", "delay 1ms 0ms loss", "delay 1ms 0ms loss 200%", "delay 1ms 0ms limit 5"] {
+        for text in [
+            "",
+            "loss 1%",
+            "delay 1ms 0ms loss",
+            "delay 1ms 0ms loss 200%",
+            "delay 1ms 0ms limit 5",
+        ] {
             assert!(from_netem(text).is_err(), "{text}");
         }
     }

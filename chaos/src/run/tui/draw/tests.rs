@@ -28,7 +28,9 @@ fn model() -> Model {
     };
     let row = |node, state, role, term| NodeRow { node, state, said: Some(said(role, term)) };
     let mut links: std::collections::BTreeMap<_, _> =
-        [(1, 2), (1, 3), (2, 1), (2, 3), (3, 1), (3, 2)].map(|direction| (direction, LinkState::Free)).into();
+        [(1, 2), (1, 3), (2, 1), (2, 3), (3, 1), (3, 2)]
+            .map(|direction| (direction, LinkState::Free))
+            .into();
     links.insert((2, 1), LinkState::Cut);
     links.insert((2, 3), LinkState::Impaired(Impairment::default()));
     Model {
@@ -41,7 +43,12 @@ fn model() -> Model {
             row(3, NodeState::Down, NodeRole::Leader, 3),
         ],
         links: Some(links),
-        faults: Faults { on: vec!["3 mute-leader on 2, 1.5 s, effective".to_owned()], landed: 2, planned: 6, required: 5 },
+        faults: Faults {
+            on: vec!["3 mute-leader on 2, 1.5 s, effective".to_owned()],
+            landed: 2,
+            planned: 6,
+            required: 5,
+        },
         traffic: Traffic {
             issued_per_s: (0..90).collect(),
             p99_ms: [Some(12), None, Some(340)].into(),
@@ -82,14 +89,19 @@ fn buffer(model: &Model, width: u16, height: u16, paint: Theme) -> Buffer {
 
 fn lines_of(model: &Model, width: u16, height: u16) -> Vec<String> {
     let buffer = buffer(model, width, height, COLOURED);
-    let row = |cells: &[ratatui::buffer::Cell]| cells.iter().map(ratatui::buffer::Cell::symbol).collect::<String>();
+    let row = |cells: &[ratatui::buffer::Cell]| {
+        cells.iter().map(ratatui::buffer::Cell::symbol).collect::<String>()
+    };
     buffer.content.chunks(usize::from(width)).map(row).collect()
 }
 
 /// The words of the first line that contains `from`, starting there.
 fn words<'a>(lines: &'a [String], from: &str) -> Vec<&'a str> {
     let found = lines.iter().find_map(|line| line.find(from).map(|at| &line[at..]));
-    found.unwrap_or_else(|| panic!("nowhere {from}:\n{}", lines.join("\n"))).split_whitespace().collect()
+    found
+        .unwrap_or_else(|| panic!("nowhere {from}:\n{}", lines.join("\n")))
+        .split_whitespace()
+        .collect()
 }
 
 fn colour_of(buffer: &Buffer, text: &str) -> Color {
@@ -107,7 +119,10 @@ fn everything_fits_80_by_24() {
     let lines = lines_of(&model(), 80, 24);
     assert_eq!(words(&lines, "smoke"), ["smoke,", "seed", "7", "1:23"]);
     assert!(lines[1].contains("warm-up  [faults]  heal"), "{}", lines[1]);
-    assert_eq!(words(&lines, "1    up"), ["1", "up", "follower", "4", "9004", "9003", "9002", "2", "8000"]);
+    assert_eq!(
+        words(&lines, "1    up"),
+        ["1", "up", "follower", "4", "9004", "9003", "9002", "2", "8000"]
+    );
     assert_eq!(words(&lines, "2    up")[..3], ["2", "up", "leader"]);
     assert_eq!(words(&lines, "3    down")[..4], ["3", "down", "leader", "3"]);
     assert_eq!(words(&lines, "3 mute-leader").join(" "), "3 mute-leader on 2, 1.5 s, effective");
@@ -149,16 +164,24 @@ fn cut_link_is_shown_in_one_direction() {
 #[test]
 fn red_indicator_shows_time_and_cause() {
     let lines = lines_of(&model(), 80, 24);
-    assert_eq!(words(&lines, "✗ RED").join(" "), "✗ RED V6 money adds up at 41.2 s: node 2 at index 8: 1 IDR");
+    assert_eq!(
+        words(&lines, "✗ RED").join(" "),
+        "✗ RED V6 money adds up at 41.2 s: node 2 at index 8: 1 IDR"
+    );
     let buffer = buffer(&model(), 80, 24, COLOURED);
-    assert_eq!((colour_of(&buffer, "✗ RED"), colour_of(&buffer, "● ok")), (Color::Red, Color::Green));
+    assert_eq!(
+        (colour_of(&buffer, "✗ RED"), colour_of(&buffer, "● ok")),
+        (Color::Red, Color::Green)
+    );
 }
 
 #[test]
 fn plain_theme_uses_no_colour() {
     for (width, height) in [(80, 24), (30, 8)] {
         let buffer = buffer(&model(), width, height, PLAIN);
-        assert!(buffer.content.iter().all(|cell| (cell.fg, cell.bg) == (Color::Reset, Color::Reset)));
+        assert!(
+            buffer.content.iter().all(|cell| (cell.fg, cell.bg) == (Color::Reset, Color::Reset))
+        );
     }
 }
 

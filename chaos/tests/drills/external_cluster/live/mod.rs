@@ -23,17 +23,33 @@ pub(super) struct LiveCluster(pub(super) ExternalCluster);
 impl LiveCluster {
     pub(super) fn start(program: &str) -> Self {
         let live = Self(ExternalCluster::configure(program, &format!("{SHORT_LOG}{TLS}")));
-        for arguments in ["create-ca found", "create-node localhost", "create-client admin ops", "create-client drill weekly"] {
+        for arguments in [
+            "create-ca found",
+            "create-node localhost",
+            "create-client admin ops",
+            "create-client drill weekly",
+        ] {
             let mut command = Command::new(node_program());
-            let output = command.arg("cert").args(arguments.split(' ')).current_dir(&live.0.root).output().unwrap();
+            let output = command
+                .arg("cert")
+                .args(arguments.split(' '))
+                .current_dir(&live.0.root)
+                .output()
+                .unwrap();
             assert!(output.status.success(), "{}", text(&output));
         }
         live.edit_file(|file| {
             let (_, rest) = file.split_once("[commands]").unwrap();
-            format!("tls_dir = \"certs/drill-weekly\"\n[commands]{}", rest.replace("127.0.0.1", "localhost"))
+            format!(
+                "tls_dir = \"certs/drill-weekly\"\n[commands]{}",
+                rest.replace("127.0.0.1", "localhost")
+            )
         });
         live.0.launch();
-        let log = |node| std::fs::read_to_string(live.0.root.join(format!("node-{node}.log"))).unwrap_or_default();
+        let log = |node| {
+            std::fs::read_to_string(live.0.root.join(format!("node-{node}.log")))
+                .unwrap_or_default()
+        };
         until("the nodes listen", || (1..=3).all(|node| log(node).contains("node_ready")));
         live.cli("init");
         live.cli("series open EM1 --capacity 100000");
@@ -58,28 +74,51 @@ impl LiveCluster {
     }
 
     fn try_cli(&self, arguments: &str) -> Output {
-        let config = |node| std::fs::read_to_string(self.0.root.join(format!("node-{node}.toml"))).unwrap();
+        let config =
+            |node| std::fs::read_to_string(self.0.root.join(format!("node-{node}.toml"))).unwrap();
         let configs = [1, 2, 3].map(|node| config(node).parse::<toml::Table>().unwrap());
         let addresses = |port: &str| {
-            let addresses = configs.each_ref().map(|config| config["listen"][port].as_str().unwrap());
+            let addresses =
+                configs.each_ref().map(|config| config["listen"][port].as_str().unwrap());
             addresses.join(",").replace("127.0.0.1", "localhost")
         };
         let mut command = Command::new(node_program());
-        command.args(arguments.split(' ')).args(["--server", &addresses("client"), "--admin", &addresses("admin")]);
-        command.args(["--context", "none", "--tls-dir", "certs/admin-ops", "--timeout", "60s", "--output", "json"]);
+        command.args(arguments.split(' ')).args([
+            "--server",
+            &addresses("client"),
+            "--admin",
+            &addresses("admin"),
+        ]);
+        command.args([
+            "--context",
+            "none",
+            "--tls-dir",
+            "certs/admin-ops",
+            "--timeout",
+            "60s",
+            "--output",
+            "json",
+        ]);
         command.current_dir(&self.0.root).output().unwrap()
     }
 
     /// Buys two stamps.
     fn buy(&self) {
         let order = self.cli("order place --series EM1 --quantity 2");
-        self.cli(&format!("order pay {} --gateway manual --amount-idr 20000", order["order_id"].as_str().unwrap()));
+        self.cli(&format!(
+            "order pay {} --gateway manual --amount-idr 20000",
+            order["order_id"].as_str().unwrap()
+        ));
     }
 
     fn drill(&self, scenario: &str, name: &str) -> (PathBuf, Output) {
         (
             self.0.root.join(name),
-            self.0.run_scenario(scenario, name).args(["--confirm", "found", "--allow-majority-loss"]).output().unwrap(),
+            self.0
+                .run_scenario(scenario, name)
+                .args(["--confirm", "found", "--allow-majority-loss"])
+                .output()
+                .unwrap(),
         )
     }
 
@@ -88,7 +127,11 @@ impl LiveCluster {
         assert!(run.join("run.json").exists(), "{}", text(&output));
         assert_eq!(verdict::broken(&run), Vec::<String>::new(), "{}", text(&output));
         assert!(text(&output).contains("narrowed    V13: "), "{}", text(&output));
-        assert!(verdict_of(&run).rest_calls.is_some_and(|calls| calls.written > 0), "{}", text(&output));
+        assert!(
+            verdict_of(&run).rest_calls.is_some_and(|calls| calls.written > 0),
+            "{}",
+            text(&output)
+        );
         run
     }
 
@@ -96,11 +139,16 @@ impl LiveCluster {
     pub(super) fn with_customer<T>(&self, work: impl FnOnce() -> T) -> (T, u64) {
         let is_done = AtomicBool::new(false);
         std::thread::scope(|scope| {
-            let purchases = || std::iter::repeat_with(|| self.buy()).position(|()| is_done.load(Ordering::Relaxed));
+            let purchases = || {
+                std::iter::repeat_with(|| self.buy()).position(|()| is_done.load(Ordering::Relaxed))
+            };
             let customer = scope.spawn(purchases);
             let result = std::panic::catch_unwind(std::panic::AssertUnwindSafe(work));
             is_done.store(true, Ordering::Relaxed);
-            (result.unwrap_or_else(|panic| std::panic::resume_unwind(panic)), customer.join().unwrap().unwrap() as u64 + 1)
+            (
+                result.unwrap_or_else(|panic| std::panic::resume_unwind(panic)),
+                customer.join().unwrap().unwrap() as u64 + 1,
+            )
         })
     }
 }
@@ -124,7 +172,11 @@ fn assert_has_none_of(secrets: &[&str], folder: &Path) {
             assert_has_none_of(secrets, &path);
         } else {
             let content = String::from_utf8_lossy(&std::fs::read(&path).unwrap()).into_owned();
-            assert!(secrets.iter().all(|secret| !content.contains(secret)), "{} holds a secret", path.display());
+            assert!(
+                secrets.iter().all(|secret| !content.contains(secret)),
+                "{} holds a secret",
+                path.display()
+            );
         }
     }
 }
@@ -136,20 +188,32 @@ fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
     let ([first, second], purchases) = live.with_customer(|| {
         let first = live.drill_safely(&kill_then("pause-leader", "2s", "7s"), "first");
         std::fs::write(live.0.root.join("supervised"), "").unwrap();
-        [first, live.drill_safely(&(kill_then("isolate-leader", "2s", "7s") + "[calls]\naccount_buyers = '1/s'"), "second")]
+        [
+            first,
+            live.drill_safely(
+                &(kill_then("isolate-leader", "2s", "7s") + "[calls]\naccount_buyers = '1/s'"),
+                "second",
+            ),
+        ]
     });
     crate::support::coverage::assert_covers("weekly", &second);
-    let first_sample = records(&first).find_map(|record| if let Record::Status(sample) = record { Some(sample) } else { None });
+    let first_sample = records(&first)
+        .find_map(|record| if let Record::Status(sample) = record { Some(sample) } else { None });
     assert!(first_sample.unwrap().purged_index > 0, "the log was purged before the first drill");
     let ids = [&first, &second].map(|run| verdict_of(run).drill_id.unwrap());
     assert_ne!(ids[0], ids[1], "the seed was the same");
-    assert!(verdict_of(&second).narrowed.iter().any(|narrowed| narrowed.checks == ["V26"]), "the customer was seen");
+    assert!(
+        verdict_of(&second).narrowed.iter().any(|narrowed| narrowed.checks == ["V26"]),
+        "the customer was seen"
+    );
 
     // The third drill has an API key in place of a certificate.
     live.cli("key create drill cron --file drill.key");
     std::fs::create_dir(live.0.root.join("trust")).unwrap();
     std::fs::copy(live.0.root.join("certs/ca.crt"), live.0.root.join("trust/ca.crt")).unwrap();
-    live.edit_file(|file| file.replace("certs/drill-weekly\"", "trust\"\napi_key_file = \"drill.key\""));
+    live.edit_file(|file| {
+        file.replace("certs/drill-weekly\"", "trust\"\napi_key_file = \"drill.key\"")
+    });
     live.edit_file(|file| file.replace("variables =", "tls_name = \"other.example\"\nvariables ="));
     let (_, refused) = live.drill(&scenario("1s", ""), "wrong-name");
     assert_eq!(refused.status.code(), Some(3), "{}", text(&refused));
@@ -158,12 +222,18 @@ fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
     // It also finds no webhook port, as on a cluster without gateway secrets.
     live.edit_file(|file| file.replace("webhook = ", "# webhook = "));
     let third = live.drill_safely(&scenario("1s", ""), "third");
-    assert!(verdict_of(&third).narrowed.iter().any(|narrowed| narrowed.why.contains("webhook port")));
+    assert!(
+        verdict_of(&third).narrowed.iter().any(|narrowed| narrowed.why.contains("webhook port"))
+    );
 
     let earlier = EarlierRun::read_all(&RunFolder::open(&third).unwrap()).unwrap();
-    assert_eq!(earlier.iter().map(|run| (run.drill_id, run.retried.len())).collect::<Vec<_>>(), [(ids[1], 100), (ids[0], 100)]);
-    let real =
-        records(&third).filter_map(|record| if let Record::RealTotals(real) = record { Some(real.totals) } else { None });
+    assert_eq!(
+        earlier.iter().map(|run| (run.drill_id, run.retried.len())).collect::<Vec<_>>(),
+        [(ids[1], 100), (ids[0], 100)]
+    );
+    let real = records(&third).filter_map(|record| {
+        if let Record::RealTotals(real) = record { Some(real.totals) } else { None }
+    });
     let orders = OLD_PURCHASES + purchases;
     let paid_idr = i64::try_from(orders).unwrap() * 20_000;
     let expected = LedgerTotals {
@@ -178,14 +248,20 @@ fn cluster_in_use_is_drilled_repeatedly_and_keeps_its_books() {
     assert_eq!(live.cli("check invariants")["violations"], serde_json::json!([]));
     let api_key = std::fs::read_to_string(live.0.root.join("drill.key")).unwrap();
     for run in [first, second, third] {
-        assert_has_none_of(&[&"5a".repeat(32), "a-server-key", "a-callback-token", "PRIVATE KEY", api_key.trim()], &run);
+        assert_has_none_of(
+            &[&"5a".repeat(32), "a-server-key", "a-callback-token", "PRIVATE KEY", api_key.trim()],
+            &run,
+        );
     }
 }
 
 #[test]
 fn cluster_without_drill_ledgers_is_refused_before_any_write() {
     let _machine = shared();
-    let found = ExternalCluster::configure(&format!("env STAMPEDE_LEVEL_CAP=0 {}", node_program().display()), "");
+    let found = ExternalCluster::configure(
+        &format!("env STAMPEDE_LEVEL_CAP=0 {}", node_program().display()),
+        "",
+    );
     found.launch();
     let path = found.root.join("cluster.toml");
     let with_secrets = std::fs::read_to_string(&path).unwrap();
@@ -195,12 +271,24 @@ fn cluster_without_drill_ledgers_is_refused_before_any_write() {
         found.run_scenario(&scenario("1s", ""), name).output().unwrap()
     };
     let assert_refused = |output: Output, expected: &str| {
-        assert!(output.status.code() == Some(3) && text(&output).contains(expected), "{}", text(&output));
+        assert!(
+            output.status.code() == Some(3) && text(&output).contains(expected),
+            "{}",
+            text(&output)
+        );
     };
-    assert_refused(drill(without_secrets, "unformed"), "the cluster is not formed: run `stampede init`");
+    assert_refused(
+        drill(without_secrets, "unformed"),
+        "the cluster is not formed: run `stampede init`",
+    );
     // This drill needs an empty ledger, so the refused one wrote nothing.
     let output = drill(&with_secrets, "real");
-    assert_eq!(verdict::broken(&found.root.join("real")), Vec::<String>::new(), "{}", text(&output));
+    assert_eq!(
+        verdict::broken(&found.root.join("real")),
+        Vec::<String>::new(),
+        "{}",
+        text(&output)
+    );
     assert_refused(
         drill(without_secrets, "level-0"),
         "feature level 0, but a live drill needs 1: run `stampede upgrade finalize`",

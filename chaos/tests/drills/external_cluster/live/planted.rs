@@ -12,10 +12,18 @@ fn finds_planted_bug(bug: u8, scenario: &str, ids: &[&str]) {
     let (run, output) = live.drill(scenario, "run");
     assert_eq!(output.status.code(), Some(1), "{}", text(&output));
     let verdict = verdict_of(&run);
-    let violated: Vec<&str> =
-        verdict.invariants.iter().filter(|it| it.safety_violations() > 0).map(|it| it.id.as_str()).collect();
+    let violated: Vec<&str> = verdict
+        .invariants
+        .iter()
+        .filter(|it| it.safety_violations() > 0)
+        .map(|it| it.id.as_str())
+        .collect();
     eprintln!("planted bug {bug} was found by {}", violated.join(" "));
-    assert!(verdict.drill_id.is_some() && verdict.safety == Some(Ruling::Violated), "{}", text(&output));
+    assert!(
+        verdict.drill_id.is_some() && verdict.safety == Some(Ruling::Violated),
+        "{}",
+        text(&output)
+    );
     assert!(ids.iter().any(|id| violated.contains(id)), "{}", text(&output));
 }
 
@@ -27,7 +35,8 @@ fn bug_1_is_found() {
 
 #[test]
 fn bug_2_is_found() {
-    let faults = "[faults]\nat = [{ kind = 'kill-follower', at = '100ms', lasts = '4s' }]\n[required]\nsnapshot_installs = 1";
+    let faults = "[faults]\nat = [{ kind = 'kill-follower', at = '100ms', lasts = '4s' \
+                  }]\n[required]\nsnapshot_installs = 1";
     finds_planted_bug(2, &scenario("7s", faults), &["V2", "V4", "V13"]);
 }
 
@@ -42,11 +51,20 @@ fn bug_3_is_found() {
 fn bug_18_is_found_in_the_requests_of_an_earlier_drill() {
     let _machine = shared();
     let program = node_program();
-    let live = LiveCluster::start(&format!("env STAMPEDE_PLANTED_BUG=$(cat bug 2>/dev/null || echo 17) {}", program.display()));
+    let live = LiveCluster::start(&format!(
+        "env STAMPEDE_PLANTED_BUG=$(cat bug 2>/dev/null || echo 17) {}",
+        program.display()
+    ));
     // Bug 17 affects only restores, so the nodes are sound until the second drill restarts them.
     live.drill_safely(&scenario("1s", ""), "sound");
     std::fs::write(live.0.root.join("bug"), "18").unwrap();
-    let (run, output) =
-        live.drill(&scenario("3s", "[faults]\nat = [{ kind = 'kill-all', at = '100ms', lasts = '200ms' }]"), "run");
-    assert!(verdict_of(&run).invariants.iter().any(|it| it.id == "V27" && it.violations > 0), "{}", text(&output));
+    let (run, output) = live.drill(
+        &scenario("3s", "[faults]\nat = [{ kind = 'kill-all', at = '100ms', lasts = '200ms' }]"),
+        "run",
+    );
+    assert!(
+        verdict_of(&run).invariants.iter().any(|it| it.id == "V27" && it.violations > 0),
+        "{}",
+        text(&output)
+    );
 }

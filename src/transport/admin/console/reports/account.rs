@@ -14,7 +14,11 @@ use crate::storage::{RocksView, StorageError};
 use crate::transport::errors::Failure;
 use crate::transport::wire::validate;
 
-pub(super) async fn read(pacer: &Pacer, account: &str, deadline: Instant) -> Result<GetAccountResponse, Failure> {
+pub(super) async fn read(
+    pacer: &Pacer,
+    account: &str,
+    deadline: Instant,
+) -> Result<GetAccountResponse, Failure> {
     let account = validate::account_id(account.trim())?;
     let (mark, view) = pacer.view(deadline).await?;
     let mut unused = BTreeMap::<SeriesCode, u64>::new();
@@ -23,13 +27,18 @@ pub(super) async fn read(pacer: &Pacer, account: &str, deadline: Instant) -> Res
         let view = view.clone();
         let account = account.clone();
         let page = pacer.read(deadline, move || view.balance_page(&account, from)).await?;
-        page.unused.into_iter().for_each(|(series, stamps)| *unused.entry(series).or_default() += stamps);
+        page.unused
+            .into_iter()
+            .for_each(|(series, stamps)| *unused.entry(series).or_default() += stamps);
         from = page.next;
         if from.is_none() {
             break;
         }
     }
-    let of_series = |(series, unused): (&SeriesCode, &u64)| SeriesBalance { series_code: series.to_string(), unused: *unused };
+    let of_series = |(series, unused): (&SeriesCode, &u64)| SeriesBalance {
+        series_code: series.to_string(),
+        unused: *unused,
+    };
     Ok(GetAccountResponse {
         mark: Some(mark),
         unused: unused.values().sum(),
@@ -40,13 +49,16 @@ pub(super) async fn read(pacer: &Pacer, account: &str, deadline: Instant) -> Res
 
 fn quota(view: &RocksView, account: AccountId) -> Result<GetAccountResponse, StorageError> {
     let (newest, _) = view.newest_orders_page(&account, None, 1, |_| true)?;
-    let Some(portal) = newest.first().map(portal_of) else { return Ok(GetAccountResponse::default()) };
+    let Some(portal) = newest.first().map(portal_of) else {
+        return Ok(GetAccountResponse::default());
+    };
     let limit_of = |holder| view.quota_or_unused(holder).map(|quota| quota.terms().account);
     let unpaid = view.quota_or_unused(QuotaHolder::Account(account))?.unpaid;
     Ok(GetAccountResponse {
         portal: portal.to_string(),
         unpaid_stamps: (view.meta().cluster.level >= FeatureLevel::TWO).then_some(unpaid),
-        unpaid_stamps_max: limit_of(QuotaHolder::Portal(portal))?.or(limit_of(QuotaHolder::Default)?),
+        unpaid_stamps_max: limit_of(QuotaHolder::Portal(portal))?
+            .or(limit_of(QuotaHolder::Default)?),
         ..GetAccountResponse::default()
     })
 }

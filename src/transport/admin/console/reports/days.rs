@@ -30,8 +30,11 @@ impl Day {
             return Ok(unset);
         }
         let date = text.trim().parse::<NaiveDate>().ok();
-        let day = date.and_then(|date| u32::try_from(date.num_days_from_ce() - EPOCH_DAYS_FROM_CE).ok()).map(Self);
-        day.filter(|day| *day <= Self::LAST).ok_or_else(|| Failure::invalid(field, "must be a day such as 2024-09-02"))
+        let day = date
+            .and_then(|date| u32::try_from(date.num_days_from_ce() - EPOCH_DAYS_FROM_CE).ok())
+            .map(Self);
+        day.filter(|day| *day <= Self::LAST)
+            .ok_or_else(|| Failure::invalid(field, "must be a day such as 2024-09-02"))
     }
 
     pub(super) const fn start(self) -> LedgerTime {
@@ -53,7 +56,8 @@ impl fmt::Display for Day {
 
 /// Parses the fields `first_day` and `last_day` of a request. An empty one sets no bound.
 pub(super) fn period(first: &str, last: &str) -> Result<RangeInclusive<Day>, Failure> {
-    let days = Day::parse("first_day", first, Day::FIRST)?..=Day::parse("last_day", last, Day::LAST)?;
+    let days =
+        Day::parse("first_day", first, Day::FIRST)?..=Day::parse("last_day", last, Day::LAST)?;
     if days.is_empty() {
         return Err(Failure::invalid("last_day", "must not be before first_day"));
     }
@@ -72,12 +76,20 @@ mod tests {
         assert_eq!(days.map(|day| day.to_string()), ["2024-09-01", "2024-09-02"]);
         assert_eq!([days[0].end(), days[1].start()], [midnight; 2]);
         assert_eq!(period("2024-09-01", " 2024-09-02 ").unwrap(), days[0]..=days[1]);
-        assert_eq!([0, u64::MAX].map(|ms| Day::of(LedgerTime(ms)).to_string()), ["1970-01-01", "9999-12-31"]);
+        assert_eq!(
+            [0, u64::MAX].map(|ms| Day::of(LedgerTime(ms)).to_string()),
+            ["1970-01-01", "9999-12-31"]
+        );
     }
 
     #[test]
     fn impossible_period_is_refused() {
-        for (first, last) in [("2024-02-30", ""), ("02/09/2024", ""), ("", "1969-12-31"), ("2024-09-02", "2024-09-01")] {
+        for (first, last) in [
+            ("2024-02-30", ""),
+            ("02/09/2024", ""),
+            ("", "1969-12-31"),
+            ("2024-09-02", "2024-09-01"),
+        ] {
             assert!(period(first, last).is_err(), "{first} to {last}");
         }
     }

@@ -26,7 +26,11 @@ impl List {
             Self::Payments => PaymentState::try_from(number).ok().map(|state| state.as_str_name()),
             Self::Refunds => RefundState::try_from(number).ok().map(|state| state.as_str_name()),
         };
-        (1..).map_while(|number| Some((number, name(number)?.split_once("_STATE_")?.1.to_ascii_lowercase()))).collect()
+        (1..)
+            .map_while(|number| {
+                Some((number, name(number)?.split_once("_STATE_")?.1.to_ascii_lowercase()))
+            })
+            .collect()
     }
 }
 
@@ -46,24 +50,39 @@ pub(super) fn optional<T, E: Display>(
     text: &str,
     parse: impl Fn(&str) -> Result<T, E>,
 ) -> Result<Option<T>, Failure> {
-    Some(text.trim()).filter(|text| !text.is_empty()).map(parse).transpose().map_err(|limit| Failure::invalid(field, limit))
+    Some(text.trim())
+        .filter(|text| !text.is_empty())
+        .map(parse)
+        .transpose()
+        .map_err(|limit| Failure::invalid(field, limit))
 }
 
 impl Filter {
     pub(super) fn new(list: List, request: &ListNewestRequest) -> Result<Self, Failure> {
         let known = list.states();
-        let asked = |name: &String| request.states.iter().any(|state| state.trim().eq_ignore_ascii_case(name));
-        let is_known = |state: &String| known.iter().any(|(_, name)| state.trim().eq_ignore_ascii_case(name));
+        let asked = |name: &String| {
+            request.states.iter().any(|state| state.trim().eq_ignore_ascii_case(name))
+        };
+        let is_known =
+            |state: &String| known.iter().any(|(_, name)| state.trim().eq_ignore_ascii_case(name));
         if request.states.iter().any(|state| !state.trim().is_empty() && !is_known(state)) {
             let names: Vec<_> = known.iter().map(|(_, name)| name.as_str()).collect();
             return Err(Failure::invalid("states", format!("must be among {}", names.join(", "))));
         }
         Ok(Self {
             days: days::period(&request.first_day, &request.last_day)?,
-            states: known.iter().filter(|(_, name)| asked(name)).map(|(number, _)| *number).collect(),
+            states: known
+                .iter()
+                .filter(|(_, name)| asked(name))
+                .map(|(number, _)| *number)
+                .collect(),
             gateway: optional("gateway", &request.gateway.to_ascii_lowercase(), Gateway::new)?,
             portal: optional("portal", &request.portal.to_ascii_lowercase(), PortalName::new)?,
-            series: optional("series_code", &request.series_code.to_ascii_uppercase(), SeriesCode::new)?,
+            series: optional(
+                "series_code",
+                &request.series_code.to_ascii_uppercase(),
+                SeriesCode::new,
+            )?,
             account: optional("account_id", &request.account_id, AccountId::new)?,
         })
     }
@@ -84,6 +103,9 @@ impl Filter {
     pub(super) fn has_order(&self, order: Option<&Order>) -> bool {
         self.portal.is_none_or(|portal| order.is_some_and(|order| portal_of(order) == portal))
             && self.series.is_none_or(|series| order.is_some_and(|order| order.series == series))
-            && self.account.as_ref().is_none_or(|account| order.is_some_and(|order| order.account == *account))
+            && self
+                .account
+                .as_ref()
+                .is_none_or(|account| order.is_some_and(|order| order.account == *account))
     }
 }

@@ -10,7 +10,10 @@ use super::trail::{self, Executed};
 use crate::domain::payment::refund_command::{RefundCommand, RefundStep};
 use crate::domain::recovery::RecoveryCommand;
 use crate::domain::stamping::{DocumentCommand, SealedFile, StampSource};
-use crate::domain::{AccountId, Command, DocumentDigest, LedgerTime, LedgerView as _, OrderId, Outcome, SettlementReference};
+use crate::domain::{
+    AccountId, Command, DocumentDigest, LedgerTime, LedgerView as _, OrderId, Outcome,
+    SettlementReference,
+};
 use crate::limits;
 use crate::proto::admin::{FindRequest, FindResponse, Mention, MentionKind};
 use crate::storage::{RocksView, StorageError, keys};
@@ -31,7 +34,8 @@ struct Query {
 impl Query {
     fn parse(text: &str) -> Self {
         let digits = text.trim_end_matches('.').replace('-', "").to_ascii_lowercase();
-        let is_prefix = (limits::SEARCH_ORDER_DIGITS_MIN..=2 * size_of::<OrderId>()).contains(&digits.len())
+        let is_prefix = (limits::SEARCH_ORDER_DIGITS_MIN..=2 * size_of::<OrderId>())
+            .contains(&digits.len())
             && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
         Self {
             account: AccountId::new(text).ok(),
@@ -53,33 +57,57 @@ pub(super) async fn page(
     let digest_withheld = query.digest.take_if(|_| !shows_documents(rights)).is_some();
     let (mark, view) = pacer.view(deadline).await?;
     let read = move || {
-        let found = if from.is_none() { by_prefix(&view, &query)? } else { FindResponse::default() };
+        let found =
+            if from.is_none() { by_prefix(&view, &query)? } else { FindResponse::default() };
         let mut mentions = Vec::new();
         let mut next = None;
         if query.reference.is_some() || query.digest.is_some() {
-            next = trail::walk_back(&view, from.unwrap_or(trail::end_of(u64::MAX)), LedgerTime(0), |command| {
-                let Some((kind, order)) = mention(&view, &query, command)? else { return Ok(ControlFlow::Continue(())) };
-                if mentions.len() == limits::SEARCH_MATCHES_MAX {
-                    return Ok(ControlFlow::Break(()));
-                }
-                mentions.push(Mention { kind: kind.into(), order_id: order.to_string(), at_ms: wire::ms(command.at.0) });
-                Ok(ControlFlow::Continue(()))
-            })?;
+            next = trail::walk_back(
+                &view,
+                from.unwrap_or(trail::end_of(u64::MAX)),
+                LedgerTime(0),
+                |command| {
+                    let Some((kind, order)) = mention(&view, &query, command)? else {
+                        return Ok(ControlFlow::Continue(()));
+                    };
+                    if mentions.len() == limits::SEARCH_MATCHES_MAX {
+                        return Ok(ControlFlow::Break(()));
+                    }
+                    mentions.push(Mention {
+                        kind: kind.into(),
+                        order_id: order.to_string(),
+                        at_ms: wire::ms(command.at.0),
+                    });
+                    Ok(ControlFlow::Continue(()))
+                },
+            )?;
         }
         let (next_page_token, next_at_ms) = trail::to_wire(next);
-        Ok(FindResponse { mark: Some(mark), mentions, next_page_token, next_at_ms, digest_withheld, ..found })
+        Ok(FindResponse {
+            mark: Some(mark),
+            mentions,
+            next_page_token,
+            next_at_ms,
+            digest_withheld,
+            ..found
+        })
     };
     pacer.read(deadline, read).await
 }
 
 fn by_prefix(view: &RocksView, query: &Query) -> Result<FindResponse, StorageError> {
     let max = limits::SEARCH_MATCHES_MAX;
-    let mut accounts = query.account.as_ref().map_or(Ok(Vec::new()), |prefix| view.accounts_starting_with(prefix, max + 1))?;
+    let mut accounts = query
+        .account
+        .as_ref()
+        .map_or(Ok(Vec::new()), |prefix| view.accounts_starting_with(prefix, max + 1))?;
     let mut orders = Vec::new();
     if let Some(prefix) = &query.order_prefix {
         let mut lowest = [0; 16];
-        hex::decode_to_slice(format!("{prefix:0<32}"), &mut lowest).expect("the prefix has at most 32 digits");
-        orders = view.orders_page(&keys::order(OrderId::from_bytes(lowest)), max + 1, |_| true)?.records;
+        hex::decode_to_slice(format!("{prefix:0<32}"), &mut lowest)
+            .expect("the prefix has at most 32 digits");
+        orders =
+            view.orders_page(&keys::order(OrderId::from_bytes(lowest)), max + 1, |_| true)?.records;
         orders.retain(|order| hex::encode(order.id.as_bytes()).starts_with(prefix));
     }
     let has_more_ids = accounts.len() > max || orders.len() > max;
@@ -98,15 +126,25 @@ fn by_prefix(view: &RocksView, query: &Query) -> Result<FindResponse, StorageErr
     })
 }
 
-fn mention(view: &RocksView, query: &Query, executed: &Executed<'_>) -> Result<Option<(MentionKind, OrderId)>, StorageError> {
-    if let Some((kind, _)) = reference_of(executed.command).filter(|(_, it)| query.reference.as_ref() == Some(*it)) {
+fn mention(
+    view: &RocksView,
+    query: &Query,
+    executed: &Executed<'_>,
+) -> Result<Option<(MentionKind, OrderId)>, StorageError> {
+    if let Some((kind, _)) =
+        reference_of(executed.command).filter(|(_, it)| query.reference.as_ref() == Some(*it))
+    {
         return Ok(executed.affected_order(view)?.map(|order| (kind, order)));
     }
     let Some(digest) = query.digest else { return Ok(None) };
     if let Some(seal) = seal_of(executed.command).filter(|seal| seal.file == digest) {
-        return Ok(view.holder(seal.series, seal.number)?.map(|order| (MentionKind::SealedFile, order)));
+        return Ok(view
+            .holder(seal.series, seal.number)?
+            .map(|order| (MentionKind::SealedFile, order)));
     }
-    Ok(stamping_of(executed).filter(|(_, document)| *document == digest).map(|(order, _)| (MentionKind::Document, order)))
+    Ok(stamping_of(executed)
+        .filter(|(_, document)| *document == digest)
+        .map(|(order, _)| (MentionKind::Document, order)))
 }
 
 fn reference_of(command: &Command) -> Option<(MentionKind, &SettlementReference)> {
@@ -114,11 +152,15 @@ fn reference_of(command: &Command) -> Option<(MentionKind, &SettlementReference)
         Command::ReversePayment { reference, .. } => Some((MentionKind::Reversal, reference)),
         Command::SettleRefund { reference, .. } => Some((MentionKind::Settlement, reference)),
         Command::Recovery(command) => match &**command {
-            RecoveryCommand::RecordLostPayout { reference, .. } => Some((MentionKind::Settlement, reference)),
+            RecoveryCommand::RecordLostPayout { reference, .. } => {
+                Some((MentionKind::Settlement, reference))
+            }
             _ => None,
         },
         Command::Refund(command) => match &**command {
-            RefundCommand::Of(_, RefundStep::OpenDispute { reference }) => Some((MentionKind::Dispute, reference)),
+            RefundCommand::Of(_, RefundStep::OpenDispute { reference }) => {
+                Some((MentionKind::Dispute, reference))
+            }
             RefundCommand::Of(
                 _,
                 RefundStep::FailTransfer { reference }

@@ -15,7 +15,8 @@ use super::portal_of;
 use super::trail::{self, Executed, Next};
 use crate::domain::payment::status::RefundContext;
 use crate::domain::{
-    AccountId, LedgerTime, LedgerView as _, Order, Payment, PaymentOutcome, Place, Refund, RefundReason, Rupiah,
+    AccountId, LedgerTime, LedgerView as _, Order, Payment, PaymentOutcome, Place, Refund,
+    RefundReason, Rupiah,
 };
 use crate::limits;
 use crate::proto::admin::{ListNewestRequest, ListNewestResponse, ListedRecord};
@@ -38,14 +39,19 @@ pub(super) async fn page(
     let read = move || {
         let totals = view.totals()?;
         let context = wire::refund_context(&totals);
-        let (records, next) = Reader { view: &view, filter: &filter, context, size }.page(list, from)?;
+        let (records, next) =
+            Reader { view: &view, filter: &filter, context, size }.page(list, from)?;
         let (next_page_token, next_at_ms) = trail::to_wire(next);
         Ok(ListNewestResponse {
             mark: Some(mark),
             records,
             next_page_token,
             next_at_ms,
-            gateways: view.gateways(limits::SEARCH_GATEWAYS_MAX)?.iter().map(ToString::to_string).collect(),
+            gateways: view
+                .gateways(limits::SEARCH_GATEWAYS_MAX)?
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
             series_codes: view.all_series()?.iter().map(|series| series.code.to_string()).collect(),
             now_ms: wire::ms(context.now.0),
             refunds_held: holds_refunds(&totals),
@@ -81,28 +87,38 @@ impl Reader<'_> {
             return self.sorted_refunds(&refunds, from);
         }
         let mut records = Vec::new();
-        let next = trail::walk_back(self.view, from, self.filter.days.start().start(), |command| {
-            let Some(record) = self.created_by(list, command)? else { return Ok(ControlFlow::Continue(())) };
-            if records.len() == self.size {
-                return Ok(ControlFlow::Break(()));
-            }
-            records.push(record);
-            Ok(ControlFlow::Continue(()))
-        })?;
+        let next =
+            trail::walk_back(self.view, from, self.filter.days.start().start(), |command| {
+                let Some(record) = self.created_by(list, command)? else {
+                    return Ok(ControlFlow::Continue(()));
+                };
+                if records.len() == self.size {
+                    return Ok(ControlFlow::Break(()));
+                }
+                records.push(record);
+                Ok(ControlFlow::Continue(()))
+            })?;
         Ok((records, next))
     }
 
     /// Returns the record that `command` created, if it still exists and matches.
-    fn created_by(&self, list: List, command: &Executed<'_>) -> Result<Option<ListedRecord>, StorageError> {
+    fn created_by(
+        &self,
+        list: List,
+        command: &Executed<'_>,
+    ) -> Result<Option<ListedRecord>, StorageError> {
         let view = self.view;
         match (list, command.recorded()) {
-            (List::Orders, _) => match command.placed().map(|id| view.order(id)).transpose()?.flatten() {
-                Some(order) if self.is_wanted(&order) => self.order_record(&order).map(Some),
-                _ => Ok(None),
-            },
+            (List::Orders, _) => {
+                match command.placed().map(|id| view.order(id)).transpose()?.flatten() {
+                    Some(order) if self.is_wanted(&order) => self.order_record(&order).map(Some),
+                    _ => Ok(None),
+                }
+            }
             (List::Payments, Some((name, ..))) if self.filter.has_gateway(Some(&name.gateway)) => {
                 // After a correction, the name is free or belongs to a later payment.
-                let payment = view.payment(name)?.filter(|payment| payment.recorded == command.place);
+                let payment =
+                    view.payment(name)?.filter(|payment| payment.recorded == command.place);
                 payment.map_or(Ok(None), |payment| self.payment_record(payment))
             }
             (List::Payments, _) | (List::Refunds, Some((_, _, true))) => Ok(None),
@@ -113,7 +129,10 @@ impl Reader<'_> {
                 };
                 let Some(payment) = payment else { return Ok(None) };
                 let Some(refund) = view.refund(&payment.name)? else { return Ok(None) };
-                Ok(self.refund_record(refund, payment)?.filter(|(place, _)| *place == command.place).map(|(_, record)| record))
+                Ok(self
+                    .refund_record(refund, payment)?
+                    .filter(|(place, _)| *place == command.place)
+                    .map(|(_, record)| record))
             }
         }
     }
@@ -126,9 +145,15 @@ impl Reader<'_> {
     }
 
     fn orders_of(&self, account: &AccountId, from: Place) -> Result<Page, StorageError> {
-        let (orders, next) = self.view.newest_orders_page(account, Some(from), self.size, |order| self.is_wanted(order))?;
-        let next = next.map(|place| self.view.ledger_time_at(place.log_index).map(|at| (place, at))).transpose()?;
-        let records = orders.iter().map(|order| self.order_record(order)).collect::<Result<_, _>>()?;
+        let (orders, next) =
+            self.view.newest_orders_page(account, Some(from), self.size, |order| {
+                self.is_wanted(order)
+            })?;
+        let next = next
+            .map(|place| self.view.ledger_time_at(place.log_index).map(|at| (place, at)))
+            .transpose()?;
+        let records =
+            orders.iter().map(|order| self.order_record(order)).collect::<Result<_, _>>()?;
         Ok((records, next.filter(|(_, at)| *at >= self.filter.days.start().start())))
     }
 
@@ -148,19 +173,27 @@ impl Reader<'_> {
         for refund in refunds {
             // A refund without its payment is a finding of `check invariants`.
             let Some(payment) = self.view.payment(&refund.payment)? else { continue };
-            found.extend(self.refund_record(refund.clone(), payment)?.filter(|(place, _)| *place <= from));
+            found.extend(
+                self.refund_record(refund.clone(), payment)?.filter(|(place, _)| *place <= from),
+            );
         }
         found.sort_by_key(|(place, _)| Reverse(*place));
-        let next = found.get(self.size).map(|(place, record)| (*place, LedgerTime(record.at_ms.unsigned_abs())));
+        let next = found
+            .get(self.size)
+            .map(|(place, record)| (*place, LedgerTime(record.at_ms.unsigned_abs())));
         Ok((found.into_iter().take(self.size).map(|(_, record)| record).collect(), next))
     }
 
     fn order_record(&self, order: &Order) -> Result<ListedRecord, StorageError> {
         let payment = match order.issue() {
-            Some(issue) => self.view.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place),
+            Some(issue) => {
+                self.view.payment(&issue.paid_by)?.filter(|payment| payment.recorded == issue.place)
+            }
             None => None,
         };
-        let paid = payment.map(|payment| self.view.refund(&payment.name).map(|refund| (payment, refund))).transpose()?;
+        let paid = payment
+            .map(|payment| self.view.refund(&payment.name).map(|refund| (payment, refund)))
+            .transpose()?;
         Ok(self.record(order.placed_at, Some(order), paid.as_ref()))
     }
 
@@ -173,11 +206,16 @@ impl Reader<'_> {
         }
         let order = self.view.order(payment.order)?;
         let is_wanted = self.filter.has_order(order.as_ref());
-        Ok(is_wanted.then(|| self.record(payment.recorded_at, order.as_ref(), Some(&(payment, refund)))))
+        Ok(is_wanted
+            .then(|| self.record(payment.recorded_at, order.as_ref(), Some(&(payment, refund)))))
     }
 
     /// Returns a refund that matches, with its position in the list.
-    fn refund_record(&self, refund: Refund, payment: Payment) -> Result<Option<(Place, ListedRecord)>, StorageError> {
+    fn refund_record(
+        &self,
+        refund: Refund,
+        payment: Payment,
+    ) -> Result<Option<(Place, ListedRecord)>, StorageError> {
         let state = wire::refund_state(self.context.status(&refund, &payment).state);
         if !self.filter.has_state(state) || !self.filter.has_gateway(Some(&payment.name.gateway)) {
             return Ok(None);
@@ -185,16 +223,24 @@ impl Reader<'_> {
         let order = self.view.order(payment.order)?;
         let (place, at) = first_due(&refund, &payment, order.as_ref());
         let is_wanted = self.filter.has_time(at) && self.filter.has_order(order.as_ref());
-        Ok(is_wanted.then(|| (place, self.record(at, order.as_ref(), Some(&(payment, Some(refund)))))))
+        Ok(is_wanted
+            .then(|| (place, self.record(at, order.as_ref(), Some(&(payment, Some(refund)))))))
     }
 
-    fn record(&self, at: LedgerTime, order: Option<&Order>, paid: Option<&(Payment, Option<Refund>)>) -> ListedRecord {
+    fn record(
+        &self,
+        at: LedgerTime,
+        order: Option<&Order>,
+        paid: Option<&(Payment, Option<Refund>)>,
+    ) -> ListedRecord {
         ListedRecord {
             at_ms: wire::ms(at.0),
             order: order.map(|order| wire::order(order, Vec::new())),
             portal: order.map(|order| portal_of(order).to_string()).unwrap_or_default(),
             payment: paid.map(|paid| wire::payment_with_refund(paid, &self.context)),
-            payment_state: paid.map_or(0, |(payment, refund)| wire::payment_state_of(payment, refund.as_ref()).into()),
+            payment_state: paid.map_or(0, |(payment, refund)| {
+                wire::payment_state_of(payment, refund.as_ref()).into()
+            }),
         }
     }
 }
@@ -204,7 +250,12 @@ fn first_due(refund: &Refund, payment: &Payment, order: Option<&Order>) -> (Plac
     if !matches!(payment.outcome, PaymentOutcome::Applied(_)) {
         return (payment.recorded, payment.recorded_at);
     }
-    let undone = payment.failures.iter().find(|failure| failure.made_due > Rupiah::ZERO).map(|it| (it.place, it.at));
-    let voided = order.and_then(Order::settled).filter(|_| refund.reason != RefundReason::ReversalUndone);
+    let undone = payment
+        .failures
+        .iter()
+        .find(|failure| failure.made_due > Rupiah::ZERO)
+        .map(|it| (it.place, it.at));
+    let voided =
+        order.and_then(Order::settled).filter(|_| refund.reason != RefundReason::ReversalUndone);
     undone.into_iter().chain(voided).min().unwrap_or((refund.due, refund.due_at))
 }

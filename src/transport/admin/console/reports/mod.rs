@@ -60,9 +60,15 @@ fn deadline_of<T>(request: &Request<T>) -> Instant {
 }
 
 fn restored_at_ms(view: &RocksView, log_index: u64) -> Result<u64, StorageError> {
-    let record = view.audit_record(log_index)?.map(|bytes| decode_audit_record(&bytes)).transpose()?;
-    let mut commands = record.iter().flat_map(|record| record.body.commands()).map(|it| it.command.action());
-    Ok(commands.find_map(|it| if let Command::RecordRestore { at_ms, .. } = it { Some(*at_ms) } else { None }).unwrap_or(0))
+    let record =
+        view.audit_record(log_index)?.map(|bytes| decode_audit_record(&bytes)).transpose()?;
+    let mut commands =
+        record.iter().flat_map(|record| record.body.commands()).map(|it| it.command.action());
+    Ok(commands
+        .find_map(
+            |it| if let Command::RecordRestore { at_ms, .. } = it { Some(*at_ms) } else { None },
+        )
+        .unwrap_or(0))
 }
 
 impl Reports {
@@ -73,7 +79,13 @@ impl Reports {
         request: Request<admin::ListNewestRequest>,
     ) -> Result<Response<admin::ListNewestResponse>, Status> {
         let deadline = deadline_of(&request);
-        calls.count(async { Ok(Response::new(lists::page(&self.pacer, list, request.get_ref(), deadline).await?)) }).await
+        calls
+            .count(async {
+                Ok(Response::new(
+                    lists::page(&self.pacer, list, request.get_ref(), deadline).await?,
+                ))
+            })
+            .await
     }
 
     /// A slow disk must not hide the state of the nodes, so the time may stay unknown.
@@ -82,7 +94,13 @@ impl Reports {
         let view = admin.node().ledger().view();
         let log_index = view.totals().ok().filter(|totals| totals.is_restored())?.restored_at_index;
         let deadline = Instant::now() + limits::CONSOLE_PEER_TIMEOUT;
-        Some(admin.handler.look_up_page(deadline, move || restored_at_ms(&view, log_index)).await.map_or(0, wire::ms))
+        Some(
+            admin
+                .handler
+                .look_up_page(deadline, move || restored_at_ms(&view, log_index))
+                .await
+                .map_or(0, wire::ms),
+        )
     }
 }
 
@@ -114,7 +132,11 @@ impl ReportService for Reports {
         request: Request<admin::GetAccountRequest>,
     ) -> Result<Response<admin::GetAccountResponse>, Status> {
         let deadline = deadline_of(&request);
-        let respond = async { Ok(Response::new(account::read(&self.pacer, &request.get_ref().account_id, deadline).await?)) };
+        let respond = async {
+            Ok(Response::new(
+                account::read(&self.pacer, &request.get_ref().account_id, deadline).await?,
+            ))
+        };
         self.console.admin.calls.get_account.count(respond).await
     }
 
@@ -125,27 +147,43 @@ impl ReportService for Reports {
         let admin = &self.console.admin;
         let rights = Rights::of(&request);
         let within = deadline::budget(request.metadata());
-        let issuance = Issuance::new(admin.handler.clone(), admin.calls.clone(), admin.stop.clone());
-        let respond = async { Ok(Response::new(issuance.account_stamps(request.get_ref(), &rights, within).await?)) };
+        let issuance =
+            Issuance::new(admin.handler.clone(), admin.calls.clone(), admin.stop.clone());
+        let respond = async {
+            Ok(Response::new(issuance.account_stamps(request.get_ref(), &rights, within).await?))
+        };
         admin.calls.list_used_stamps.count(respond).await
     }
 
-    async fn find(&self, request: Request<admin::FindRequest>) -> Result<Response<admin::FindResponse>, Status> {
+    async fn find(
+        &self,
+        request: Request<admin::FindRequest>,
+    ) -> Result<Response<admin::FindResponse>, Status> {
         let rights = Rights::of(&request);
         let deadline = deadline_of(&request);
-        let respond = async { Ok(Response::new(find::page(&self.pacer, request.get_ref(), &rights, deadline).await?)) };
+        let respond = async {
+            Ok(Response::new(find::page(&self.pacer, request.get_ref(), &rights, deadline).await?))
+        };
         self.console.admin.calls.find_records.count(respond).await
     }
 
-    async fn get_sales(&self, request: Request<admin::GetSalesRequest>) -> Result<Response<admin::GetSalesResponse>, Status> {
+    async fn get_sales(
+        &self,
+        request: Request<admin::GetSalesRequest>,
+    ) -> Result<Response<admin::GetSalesResponse>, Status> {
         let deadline = deadline_of(&request);
-        let respond = async { Ok(Response::new(self.sales.report(request.get_ref(), deadline).await?)) };
+        let respond =
+            async { Ok(Response::new(self.sales.report(request.get_ref(), deadline).await?)) };
         self.console.admin.calls.get_sales.count(respond).await
     }
 
-    async fn get_nodes(&self, _request: Request<admin::GetNodesRequest>) -> Result<Response<admin::GetNodesResponse>, Status> {
+    async fn get_nodes(
+        &self,
+        _request: Request<admin::GetNodesRequest>,
+    ) -> Result<Response<admin::GetNodesResponse>, Status> {
         let respond = async {
-            let ((_, nodes), restored_at_ms) = tokio::join!(self.console.surveyed(), self.restored_at_ms());
+            let ((_, nodes), restored_at_ms) =
+                tokio::join!(self.console.surveyed(), self.restored_at_ms());
             Ok(Response::new(admin::GetNodesResponse { nodes, restored_at_ms }))
         };
         self.console.admin.calls.get_nodes.count(respond).await

@@ -44,7 +44,9 @@ impl Pacer {
             sleep_until(*turn).await;
             turn
         };
-        let busy = |_| Failure::new(Reason::Overloaded, "other consoles are reading the ledger: try again");
+        let busy = |_| {
+            Failure::new(Reason::Overloaded, "other consoles are reading the ledger: try again")
+        };
         let mut turn = timeout_at(deadline, wait).await.map_err(busy)?;
         // The read keeps the turn, so its pause follows even if the caller has gone away.
         let paced = move || {

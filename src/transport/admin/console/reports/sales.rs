@@ -18,7 +18,9 @@ use super::tally::{Sum, Sums, Tally};
 use crate::domain::portal::PortalName;
 use crate::domain::{LedgerView as _, Totals};
 use crate::limits;
-use crate::proto::admin::{GetSalesRequest, GetSalesResponse, Sales, SalesOfDay, SalesOfPortal, SalesReport};
+use crate::proto::admin::{
+    GetSalesRequest, GetSalesResponse, Sales, SalesOfDay, SalesOfPortal, SalesReport,
+};
 use crate::proto::v1::ReadMark;
 use crate::storage::{LedgerStore as _, StorageError};
 use crate::transport::errors::Failure;
@@ -64,7 +66,10 @@ impl SalesCounter {
         let read = move || {
             let mut count = counter.count.lock();
             let progress = counter.step(&mut count)?;
-            Ok(GetSalesResponse { report: count.complete.as_ref().map(|it| it.report(&days, portal)), ..progress })
+            Ok(GetSalesResponse {
+                report: count.complete.as_ref().map(|it| it.report(&days, portal)),
+                ..progress
+            })
         };
         let response = self.pacer.read(deadline, read).await?;
         if response.counting
@@ -84,7 +89,8 @@ impl SalesCounter {
         while !*self.stop.borrow() {
             let counter = self.clone();
             let deadline = Instant::now() + limits::CALL_DEADLINE_MAX;
-            let step = self.pacer.read(deadline, move || counter.step(&mut counter.count.lock())).await;
+            let step =
+                self.pacer.read(deadline, move || counter.step(&mut counter.count.lock())).await;
             if !step.is_ok_and(|progress| progress.counting) {
                 return;
             }
@@ -100,7 +106,11 @@ impl SalesCounter {
         let orders = totals.orders();
         let orders_read = tally.orders_read;
         if is_complete {
-            count.complete = Some(Complete { sums: tally.sums.clone(), log_index: view.index().unwrap_or(0), totals });
+            count.complete = Some(Complete {
+                sums: tally.sums.clone(),
+                log_index: view.index().unwrap_or(0),
+                totals,
+            });
         }
         count.tally = Some(tally);
         Ok(GetSalesResponse { counting: !is_complete, orders_read, orders, report: None })
@@ -127,13 +137,17 @@ impl Complete {
                 portals.entry(*portal).or_default().add(sum);
             }
         }
-        let of_day = |(day, sum): (Day, Sum)| SalesOfDay { day: day.to_string(), sales: to_wire(sum) };
+        let of_day =
+            |(day, sum): (Day, Sum)| SalesOfDay { day: day.to_string(), sales: to_wire(sum) };
         let of_portal = |(portal, sum): (Option<PortalName>, Sum)| SalesOfPortal {
             portal: portal.map(|name| name.to_string()).unwrap_or_default(),
             sales: to_wire(sum),
         };
         SalesReport {
-            mark: Some(ReadMark { read_index: self.log_index, ledger_time_ms: wire::ms(self.totals.ledger_time.0) }),
+            mark: Some(ReadMark {
+                read_index: self.log_index,
+                ledger_time_ms: wire::ms(self.totals.ledger_time.0),
+            }),
             today: Some(of_day((today, of_today))),
             period: to_wire(of_period),
             days: days.into_iter().map(of_day).collect(),

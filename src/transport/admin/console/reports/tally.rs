@@ -94,7 +94,11 @@ impl Tally {
         Ok(self.scan.is_none() && view.index() < Some(self.next_index))
     }
 
-    fn count_command(&mut self, view: &RocksView, command: &trail::Executed<'_>) -> Result<(), StorageError> {
+    fn count_command(
+        &mut self,
+        view: &RocksView,
+        command: &trail::Executed<'_>,
+    ) -> Result<(), StorageError> {
         if let Some((_, id, true)) = command.recorded() {
             view.order(id)?.iter().for_each(|order| self.count_sale(order));
         } else if let Some(id) = command.affected_order(view)? {
@@ -125,6 +129,9 @@ impl Tally {
         if self.portals.len() < limits::CONSOLE_SALES_PORTALS_MAX {
             self.portals.insert(portal);
         }
-        self.sums.entry((Day::of(issue.at), self.portals.get(&portal).copied())).or_default().add(more);
+        self.sums
+            .entry((Day::of(issue.at), self.portals.get(&portal).copied()))
+            .or_default()
+            .add(more);
     }
 }

@@ -5,7 +5,10 @@ use std::ops::ControlFlow;
 use crate::domain::ledger::payment_ids;
 use crate::domain::payment::refund_command::RefundCommand;
 use crate::domain::recovery::{RecoveryCommand, RecoveryOutcome};
-use crate::domain::{Command, LedgerTime, LedgerView as _, OrderId, Outcome, Payment, PaymentName, PaymentOutcome, Place};
+use crate::domain::{
+    Command, LedgerTime, LedgerView as _, OrderId, Outcome, Payment, PaymentName, PaymentOutcome,
+    Place,
+};
 use crate::limits;
 use crate::storage::audit::AuditRecord;
 use crate::storage::{RocksView, StorageError};
@@ -24,8 +27,14 @@ pub(super) fn executed(record: &AuditRecord) -> impl DoubleEndedIterator<Item = 
     record.body.commands().iter().filter_map(|audited| {
         let (drill, command) = audited.command.in_ledger();
         let reply = &audited.reply;
-        let has_effect = drill.is_none() && !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_));
-        has_effect.then_some(Executed { command, outcome: &reply.outcome, place: reply.place, at: record.ledger_time })
+        let has_effect =
+            drill.is_none() && !reply.replayed && !matches!(reply.outcome, Outcome::Refused(_));
+        has_effect.then_some(Executed {
+            command,
+            outcome: &reply.outcome,
+            place: reply.place,
+            at: record.ledger_time,
+        })
     })
 }
 
@@ -51,7 +60,8 @@ impl Executed<'_> {
     pub(super) fn recorded(&self) -> Option<(&PaymentName, OrderId, bool)> {
         let (name, order, outcome) = match (self.command, self.outcome) {
             (
-                Command::RecordPayment { payment, order, .. } | Command::RecordDetailedPayment { payment, order, .. },
+                Command::RecordPayment { payment, order, .. }
+                | Command::RecordDetailedPayment { payment, order, .. },
                 Outcome::PaymentRecorded(outcome),
             ) => (payment, *order, outcome),
             (_, Outcome::Recovery(outcome)) => {
@@ -65,19 +75,29 @@ impl Executed<'_> {
     }
 
     /// The payment whose money it may have returned or made due, as the ledger has it now.
-    pub(super) fn affected_payment(&self, view: &RocksView) -> Result<Option<Payment>, StorageError> {
+    pub(super) fn affected_payment(
+        &self,
+        view: &RocksView,
+    ) -> Result<Option<Payment>, StorageError> {
         let name = match self.command {
             Command::VoidOrder { order } | Command::VoidForSellerFault { order } => {
                 let order = view.order(*order)?;
-                return order.as_ref().and_then(|it| it.issue()).map_or(Ok(None), |issue| view.payment(&issue.paid_by));
+                return order
+                    .as_ref()
+                    .and_then(|it| it.issue())
+                    .map_or(Ok(None), |issue| view.payment(&issue.paid_by));
             }
-            Command::SettleRefund { payment, .. } | Command::ReversePayment { payment, .. } => payment,
+            Command::SettleRefund { payment, .. } | Command::ReversePayment { payment, .. } => {
+                payment
+            }
             Command::Refund(command) => {
                 let RefundCommand::Of(payment, _) = &**command else { return Ok(None) };
                 payment
             }
             Command::Recovery(command) => {
-                let RecoveryCommand::RecordLostPayout { payment, .. } = &**command else { return Ok(None) };
+                let RecoveryCommand::RecordLostPayout { payment, .. } = &**command else {
+                    return Ok(None);
+                };
                 payment
             }
             _ => return Ok(None),
@@ -89,7 +109,9 @@ impl Executed<'_> {
     pub(super) fn affected_order(&self, view: &RocksView) -> Result<Option<OrderId>, StorageError> {
         // A payment may have been corrected since, so what the record itself says comes first.
         match (self.command, self.outcome) {
-            (Command::VoidOrder { order } | Command::VoidForSellerFault { order }, _) => Ok(Some(*order)),
+            (Command::VoidOrder { order } | Command::VoidForSellerFault { order }, _) => {
+                Ok(Some(*order))
+            }
             (_, Outcome::PaymentReversed(reversed)) => Ok(Some(reversed.order)),
             (_, Outcome::EntryCorrected(correction)) => Ok(Some(correction.order)),
             _ => Ok(self.affected_payment(view)?.map(|payment| payment.order)),
@@ -102,7 +124,9 @@ pub(super) type Next = Option<(Place, LedgerTime)>;
 
 /// Returns the fields `next_page_token` and `next_at_ms`.
 pub(super) fn to_wire(next: Next) -> (String, i64) {
-    let fields = |(place, at): (Place, LedgerTime)| (format!("{}.{}", place.log_index, place.offset), wire::ms(at.0));
+    let fields = |(place, at): (Place, LedgerTime)| {
+        (format!("{}.{}", place.log_index, place.offset), wire::ms(at.0))
+    };
     next.map(fields).unwrap_or_default()
 }
 
