@@ -13,10 +13,11 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Instant;
 
+use stampede_chaos_checks::verdict::{CheckDurations, Ruling};
+use stampede_chaos_history::RunFolder;
+use stampede_chaos_run::recheck::recheck;
+
 use fixtures::{Shape, write_clean};
-use stampede_chaos::checks::verdict::{CheckDurations, Ruling};
-use stampede_chaos::history::RunFolder;
-use stampede_chaos::run::recheck::recheck;
 
 /// The same allocator as the tool.
 #[global_allocator]

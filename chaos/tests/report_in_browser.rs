@@ -13,10 +13,11 @@ mod fixtures;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use fixtures::{Run, clean};
 use serde_json::Value;
-use stampede_chaos::history::{Outcome, Record};
-use stampede_chaos::run::recheck::recheck;
+use stampede_chaos_history::{Outcome, Record};
+use stampede_chaos_run::recheck::recheck;
+
+use fixtures::{Run, clean};
 
 const PROGRAMS: [&str; 4] =
     ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];

@@ -5,13 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{Evidence, Finding, Invariant};
-use crate::history::{FaultStage, Phase, Purpose, RequiredFault, StatusSample, Text};
-use crate::scenario::{FaultKind, Required};
-use crate::util::hash::Set;
+use stampede_chaos_history::{FaultStage, Phase, Purpose, RequiredFault, StatusSample, Text};
+use stampede_chaos_scenario::{FaultKind, Required};
+use stampede_chaos_util::hash::Set;
 
-#[doc(hidden)]
-pub use crate::aliases::checks_coverage::*;
+use super::{Evidence, Finding, Invariant};
 
 #[must_use]
 pub fn faults_took_effect(evidence: &Evidence) -> Finding {
@@ -129,8 +127,9 @@ pub fn faults_by_kind(evidence: &Evidence) -> BTreeMap<String, u64> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::{Appended, FaultEvent, NodeRole};
+
     use super::*;
-    use crate::history::{Appended, FaultEvent, NodeRole};
 
     #[test]
     fn condition_that_fired_too_rarely_is_inconclusive() {
@@ -264,8 +263,8 @@ mod tests {
 
     #[test]
     fn rest_must_be_acknowledged_if_the_scenario_asks_for_it() {
-        use crate::checks::evidence::{CallSummary, Known};
-        use crate::checks::fixtures::{call, place, unknown};
+        use crate::evidence::{CallSummary, Known};
+        use crate::fixtures::{call, place, unknown};
         let reasons = |requires_rest, through_rest, known| {
             let summaries = vec![CallSummary {
                 through_rest,
@@ -288,11 +287,11 @@ mod tests {
 
     #[test]
     fn fresh_write_must_be_tried_after_the_heal() {
-        use crate::checks::fixtures::{call, place, unknown};
+        use crate::fixtures::{call, place, unknown};
         let reasons = |phase, purpose| {
             let mut op = call(1, [1, 2], place(3), unknown());
             op.invoke.purpose = purpose;
-            let summaries = vec![crate::checks::evidence::CallSummary::of(&op)];
+            let summaries = vec![crate::evidence::CallSummary::of(&op)];
             faults_took_effect(&Evidence {
                 phases: vec![(1, phase)],
                 moments: summaries,

@@ -9,22 +9,19 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
+use stampede_chaos_history::{
+    Digest, OrderId, OrderSeen, Outcome, PaymentName, PaymentOutcome, Purpose, Request, WriteAnswer,
+};
+use stampede_chaos_model::{Answer, order_text};
+use stampede_chaos_scenario::FailureOf2024;
+use stampede_chaos_util::hash::Map;
+use stampede_chaos_util::stats::MS;
 
 use super::case::NaturalId;
 use super::liveness::harness_lag;
 use super::liveness::timeline::{self, Acknowledged};
 use super::{Case, Evidence, Finding, Invariant, ObjectiveResults, Replay, Violation};
-use crate::checks::evidence::{CallSummary, Command, Known, OutcomeKind, RequestKind, ScanRecords};
-use crate::history::{
-    Digest, OrderId, OrderSeen, Outcome, PaymentName, PaymentOutcome, Purpose, Request, WriteAnswer,
-};
-use crate::model::{Answer, order_text};
-use crate::scenario::FailureOf2024;
-use crate::util::hash::Map;
-use crate::util::stats::MS;
-
-#[doc(hidden)]
-pub use crate::aliases::checks_failures_2024::*;
+use crate::evidence::{CallSummary, Command, Known, OutcomeKind, RequestKind, ScanRecords};
 
 /// The number of calls of a kind that must have failed before the service counts as unreachable.
 const TRIED_MIN: usize = 20;
@@ -239,7 +236,7 @@ fn text(name: &PaymentName) -> String {
 }
 
 /// Whether the payment has all the stamps that were ordered, or a refund.
-pub(super) fn has_stamps_or_money(records: &ScanRecords, name: &PaymentName) -> bool {
+pub(crate) fn has_stamps_or_money(records: &ScanRecords, name: &PaymentName) -> bool {
     let Some(payment) = records.payments.get(name) else { return false };
     let is_served = |order: &OrderSeen| {
         order.paid_by.as_ref() == Some(name)

@@ -90,7 +90,7 @@ impl Finding {
     }
 
     /// Records why safety cannot be confirmed.
-    pub(crate) fn mark_inconclusive(&mut self, why: impl Into<String>) {
+    pub fn mark_inconclusive(&mut self, why: impl Into<String>) {
         if self.inconclusive.len() - self.objectives.inconclusive.len() < SHOWN_MAX {
             self.inconclusive.push(why.into());
         }
@@ -106,7 +106,7 @@ impl Finding {
     }
 
     /// Records a bound that was exceeded: missed, unless the tool or the machine gives an `excuse`.
-    pub(super) fn missed_unless(&mut self, excuse: Option<String>, ops: &[u64], why: String) {
+    pub(crate) fn missed_unless(&mut self, excuse: Option<String>, ops: &[u64], why: String) {
         match excuse {
             Some(excuse) => self.unmeasured(format!("{why}; but {excuse}")),
             None => self.missed(ops, why),

@@ -2,36 +2,36 @@
 //! them.
 
 use smallvec::smallvec;
-
-use super::case::{CommitProgress, log_is_short};
-use super::{Case, Evidence, Finding};
-use crate::checks::evidence::{Answered, Op, Scan, ScanRecords, Shard};
-use crate::history::{
+use stampede_chaos_history::{
     Invoke, OpId, OrderId, OrderSeen, OrderState, Outcome, PaymentName, PaymentOutcome,
     PaymentSeen, Place, Purpose, Read, ReadAnswer, Receipt, RefundReason, RefundSeen, Request,
     SerialsSeen, SeriesCode, SettlementSeen, WriteAnswer, Written,
 };
-use crate::model::serial_code::SerialCodes;
-use crate::model::{Answer, Ledger, LoggedCommand};
-use crate::proto::admin::ScanHeader;
+use stampede_chaos_model::serial_code::SerialCodes;
+use stampede_chaos_model::{Answer, Ledger, LoggedCommand};
+use stampede_chaos_proto::admin::ScanHeader;
 
-pub(super) const KEY: [u8; 32] = [0; 32];
-pub(super) const SERIES: SeriesCode = *b"A24";
-pub(super) const ORDER: OrderId = [1; 16];
-pub(super) const OTHER_ORDER: OrderId = [2; 16];
-pub(super) const QUANTITY: u32 = 3;
-pub(super) const FIRST_NUMBER: u64 = 1_000;
-pub(super) const AMOUNT_IDR: i64 = 30_000;
+use super::case::{CommitProgress, log_is_short};
+use super::{Case, Evidence, Finding};
+use crate::evidence::{Answered, Op, Scan, ScanRecords, Shard};
 
-pub(super) fn at(log_index: u64) -> Place {
+pub(crate) const KEY: [u8; 32] = [0; 32];
+pub(crate) const SERIES: SeriesCode = *b"A24";
+pub(crate) const ORDER: OrderId = [1; 16];
+pub(crate) const OTHER_ORDER: OrderId = [2; 16];
+pub(crate) const QUANTITY: u32 = 3;
+pub(crate) const FIRST_NUMBER: u64 = 1_000;
+pub(crate) const AMOUNT_IDR: i64 = 30_000;
+
+pub(crate) fn at(log_index: u64) -> Place {
     Place { log_index, offset: 0 }
 }
 
-pub(super) fn name(payment_id: &str) -> PaymentName {
+pub(crate) fn name(payment_id: &str) -> PaymentName {
     PaymentName { gateway: "midtrans".into(), payment_id: payment_id.into() }
 }
 
-pub(super) fn serials() -> SerialsSeen {
+pub(crate) fn serials() -> SerialsSeen {
     SerialsSeen {
         series: SERIES,
         first_number: FIRST_NUMBER,
@@ -41,7 +41,7 @@ pub(super) fn serials() -> SerialsSeen {
 }
 
 /// An order in the given state. If it was ever issued, then for the payment "one", at index 5.
-pub(super) fn order(state: OrderState) -> OrderSeen {
+pub(crate) fn order(state: OrderState) -> OrderSeen {
     let was_issued = matches!(state, OrderState::Issued | OrderState::Voided);
     let is_settled = state != OrderState::AwaitingPayment;
     OrderSeen {
@@ -65,7 +65,7 @@ pub(super) fn order(state: OrderState) -> OrderSeen {
 }
 
 /// The payment "one".
-pub(super) fn payment(outcome: PaymentOutcome) -> PaymentSeen {
+pub(crate) fn payment(outcome: PaymentOutcome) -> PaymentSeen {
     let payment = name("one");
     let recorded = at(5);
     PaymentSeen {
@@ -88,7 +88,7 @@ pub(super) fn payment(outcome: PaymentOutcome) -> PaymentSeen {
 }
 
 /// A full refund of the payment "one", still due.
-pub(super) fn refund(reason: RefundReason) -> RefundSeen {
+pub(crate) fn refund(reason: RefundReason) -> RefundSeen {
     RefundSeen {
         payment: name("one"),
         order: ORDER,
@@ -104,7 +104,7 @@ pub(super) fn refund(reason: RefundReason) -> RefundSeen {
 
 /// The ledger's second order. It belongs to another account, was issued for the payment "three",
 /// and is voided.
-pub(super) fn voided_order() -> OrderSeen {
+pub(crate) fn voided_order() -> OrderSeen {
     OrderSeen {
         order: OTHER_ORDER,
         account: "other".into(),
@@ -124,7 +124,7 @@ pub(super) fn voided_order() -> OrderSeen {
 }
 
 /// The second payment for the first order.
-pub(super) fn second_payment() -> PaymentSeen {
+pub(crate) fn second_payment() -> PaymentSeen {
     PaymentSeen {
         payment: name("two"),
         recorded: at(6),
@@ -134,7 +134,7 @@ pub(super) fn second_payment() -> PaymentSeen {
 }
 
 /// The refund due for the second payment.
-pub(super) fn second_payment_refund() -> RefundSeen {
+pub(crate) fn second_payment_refund() -> RefundSeen {
     RefundSeen {
         payment: name("two"),
         due: at(6),
@@ -144,7 +144,7 @@ pub(super) fn second_payment_refund() -> RefundSeen {
 }
 
 /// The payment of the voided order, three quarters of which were refunded.
-pub(super) fn refunded_payment() -> PaymentSeen {
+pub(crate) fn refunded_payment() -> PaymentSeen {
     let settled = SettlementSeen { reference: "back".into(), place: at(9), settled_at_ms: 90 };
     let refund = RefundSeen {
         payment: name("three"),
@@ -167,7 +167,7 @@ pub(super) fn refunded_payment() -> PaymentSeen {
 
 /// The checker's model with all these records. Each entry's time in milliseconds is ten times its
 /// index.
-pub(super) fn ledger() -> Ledger {
+pub(crate) fn ledger() -> Ledger {
     let capacity = 100;
     let face_value_idr = AMOUNT_IDR / i64::from(QUANTITY);
     let payment_window_ms = 60_000;
@@ -212,7 +212,7 @@ pub(super) fn ledger() -> Ledger {
     ledger
 }
 
-pub(super) fn records(
+pub(crate) fn records(
     orders: &[OrderSeen],
     payments: &[PaymentSeen],
     refunds: &[RefundSeen],
@@ -229,7 +229,7 @@ pub(super) fn records(
 }
 
 /// A scan of a node, with a fingerprint that differs from every other node's.
-pub(super) fn scan(node: u16, applied_index: u64) -> Scan {
+pub(crate) fn scan(node: u16, applied_index: u64) -> Scan {
     let header = ScanHeader { node_id: node.into(), applied_index, ..ScanHeader::default() };
     Scan {
         header,
@@ -241,7 +241,7 @@ pub(super) fn scan(node: u16, applied_index: u64) -> Scan {
 }
 
 /// Runs a check on one shard.
-pub(super) fn run_check(
+pub(crate) fn run_check(
     evidence: &Evidence,
     shard: &Shard,
     check: impl Fn(&Case) -> Finding,
@@ -249,19 +249,19 @@ pub(super) fn run_check(
     with_case(evidence, shard, check).conclude()
 }
 
-pub(super) fn with_case<T>(evidence: &Evidence, shard: &Shard, look: impl Fn(&Case) -> T) -> T {
+pub(crate) fn with_case<T>(evidence: &Evidence, shard: &Shard, look: impl Fn(&Case) -> T) -> T {
     let reach = CommitProgress::of(&evidence.shown);
     let codes = SerialCodes::new(KEY);
     look(&Case::new(evidence, &reach, log_is_short(evidence), &codes, shard))
 }
 
-pub(super) fn shard_with(ops: Vec<Op>) -> Shard {
+pub(crate) fn shard_with(ops: Vec<Op>) -> Shard {
     let mut shard = Shard::default();
     shard.ops = ops;
     shard
 }
 
-pub(super) fn pay(payment_id: &str) -> Request {
+pub(crate) fn pay(payment_id: &str) -> Request {
     Request::RecordPayment {
         payment: name(payment_id),
         order: ORDER,
@@ -270,11 +270,11 @@ pub(super) fn pay(payment_id: &str) -> Request {
     }
 }
 
-pub(super) fn place(quantity: u32) -> Request {
+pub(crate) fn place(quantity: u32) -> Request {
     Request::PlaceOrder { order: ORDER, account: "buyer".into(), series: SERIES, quantity }
 }
 
-pub(super) fn call(op: u64, [at_ns, ended_ns]: [u64; 2], request: Request, outcome: Outcome) -> Op {
+pub(crate) fn call(op: u64, [at_ns, ended_ns]: [u64; 2], request: Request, outcome: Outcome) -> Op {
     let purpose = Purpose::Traffic;
     let invoke = Invoke {
         op: OpId(op),
@@ -292,21 +292,21 @@ pub(super) fn call(op: u64, [at_ns, ended_ns]: [u64; 2], request: Request, outco
 }
 
 /// The response to a first execution at `log_index`, in term 1.
-pub(super) fn written(log_index: u64, answer: WriteAnswer) -> Outcome {
+pub(crate) fn written(log_index: u64, answer: WriteAnswer) -> Outcome {
     Outcome::Written(Written {
         receipt: Receipt { place: at(log_index), replayed: false, term: 1 },
         answer,
     })
 }
 
-pub(super) fn read(answer: ReadAnswer) -> Outcome {
+pub(crate) fn read(answer: ReadAnswer) -> Outcome {
     Outcome::Read(Read { read_index: Some(9), ledger_time_ms: 90, answer })
 }
 
-pub(super) fn refused(reason: &str) -> Outcome {
+pub(crate) fn refused(reason: &str) -> Outcome {
     Outcome::Refused { reason: reason.into(), field: "".into(), place: Some(at(9)), term: 1 }
 }
 
-pub(super) fn unknown() -> Outcome {
+pub(crate) fn unknown() -> Outcome {
     Outcome::Unknown { why: "deadline".into() }
 }

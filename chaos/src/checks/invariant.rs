@@ -243,7 +243,7 @@ impl Invariant {
 mod tests {
     use super::*;
 
-    const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/drills/invariants.md");
+    const PAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/drills/invariants.md");
     const BEGIN: &str = "<!-- invariants: generated from chaos/src/checks/invariant.rs -->";
     const END: &str = "<!-- /invariants -->";
 

@@ -7,9 +7,9 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use stampede_chaos_history::{EarlierRun, LedgerTotals, RealTotals, Retried};
 
 use super::{Evidence, Finding, Invariant};
-use crate::history::{EarlierRun, LedgerTotals, RealTotals, Retried};
 
 /// A limit of a live drill's checks.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,24 +4,21 @@ use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
+use stampede_chaos_model::serial_code::SerialCodes;
 
-use super::case::{self, CommitProgress};
+use super::case::{self, Case, CommitProgress};
 use super::consistency::{idempotence, linearizability, no_effect, sessions, unknowns};
 use super::failures_2024::OrderFailures;
-use super::ledger::serials::Claim;
+use super::ledger::serials::{self, Claim};
 use super::ledger::{
     accounting, durability, expiry, issued_or_refunded, lost_notices, money, reconciliation,
-    serials,
 };
 use super::liveness::bulk::BulkIssues;
 use super::liveness::timeline;
 use super::replication::raft;
 use super::{Evidence, Finding, portals};
-use crate::checks::evidence::shards::CONCURRENT_GROUPS;
-use crate::checks::evidence::{CallSummary, Shards};
-use crate::model::serial_code::SerialCodes;
-
-use super::case::Case;
+use crate::evidence::shards::CONCURRENT_GROUPS;
+use crate::evidence::{CallSummary, Shards};
 
 /// The merged results of the per-order checks.
 #[derive(Debug, Default)]

@@ -3,11 +3,9 @@
 use std::path::PathBuf;
 
 use anyhow::Context;
-use clap::{CommandFactory, Subcommand};
+use clap::Subcommand;
 use clap_complete::Shell;
 use clap_mangen::Man;
-
-use super::Cli;
 
 #[derive(Subcommand)]
 pub(crate) enum Generate {
@@ -25,22 +23,23 @@ pub(crate) enum Generate {
 }
 
 /// Returns the text for standard output.
-pub(crate) fn run(what: &Generate) -> anyhow::Result<String> {
+pub(crate) fn run(what: &Generate, mut command: clap::Command) -> anyhow::Result<String> {
     let mut text = Vec::new();
     match what {
         Generate::Completion { shell } => {
-            clap_complete::generate(*shell, &mut Cli::command(), "stampede-chaos", &mut text)
+            clap_complete::generate(*shell, &mut command, "stampede-chaos", &mut text)
         }
         Generate::Man { dir: None } => {
-            Man::new(Cli::command()).render(&mut text).context("rendering the manual")?
+            Man::new(command).render(&mut text).context("rendering the manual")?
         }
-        Generate::Man { dir: Some(dir) } => clap_mangen::generate_to(Cli::command(), dir)
-            .with_context(|| {
+        Generate::Man { dir: Some(dir) } => {
+            clap_mangen::generate_to(command, dir).with_context(|| {
                 format!(
                     "cannot write to {}; --dir must name an existing, writable folder",
                     dir.display()
                 )
-            })?,
+            })?
+        }
     }
     Ok(String::from_utf8(text)?)
 }

@@ -1,6 +1,6 @@
 //! The sections that follow the flags in a command's help: examples and exit codes.
 
-pub(super) const EXAMPLES: &str = "Examples:
+pub(crate) const EXAMPLES: &str = "Examples:
   # Run a short drill on three local nodes, and look at the result
   stampede-chaos run smoke
   stampede-chaos show
@@ -8,7 +8,7 @@ pub(super) const EXAMPLES: &str = "Examples:
   # See what else can run
   stampede-chaos scenarios";
 
-pub(super) const RUN_EXAMPLES: &str = "Examples:
+pub(crate) const RUN_EXAMPLES: &str = "Examples:
   # Run a built-in scenario; only a safety violation fails it
   stampede-chaos run smoke --fail-on safety
 
@@ -18,14 +18,14 @@ pub(super) const RUN_EXAMPLES: &str = "Examples:
   # Drill a cluster that runs under Docker Compose
   stampede-chaos run weekly --target compose --confirm stampede";
 
-pub(super) const SHOW_EXAMPLES: &str = "Examples:
+pub(crate) const SHOW_EXAMPLES: &str = "Examples:
   # Show the newest run
   stampede-chaos show
 
   # Print the results of another run for a script
   stampede-chaos show runs/monday --output json";
 
-pub(super) const EXPORT: &str = "Each call has its client, request, response, start, end and \
+pub(crate) const EXPORT: &str = "Each call has its client, request, response, start, end and \
                                  outcome: ok, failed
 (it had no effect) or unknown (it may take effect, even after its end). The last
 line says whether the history is complete. See docs/drills/export.md.
@@ -40,25 +40,25 @@ Exit codes:
   3    the run cannot be read, or the output cannot be written
   64   usage error";
 
-pub(super) const SHRINK_EXAMPLES: &str = "Examples:
+pub(crate) const SHRINK_EXAMPLES: &str = "Examples:
   # Spend at most half an hour on a failed run
   stampede-chaos shrink runs/monday --time-max 30min";
 
-pub(super) const PLAN_EXAMPLES: &str = "Examples:
+pub(crate) const PLAN_EXAMPLES: &str = "Examples:
   # Validate a scenario file, and print its schedule
   stampede-chaos plan my-pause.toml
 
   # Print when the faults of a built-in scenario fire with another seed
   stampede-chaos plan swarm --seed 7";
 
-pub(super) const SUITE_EXAMPLES: &str = "Examples:
+pub(crate) const SUITE_EXAMPLES: &str = "Examples:
   # Run the built-in scenarios once each
   stampede-chaos suite --seeds 1
 
   # Run two scenarios with the seeds 11 to 20
   stampede-chaos suite leader-kill bridge --first-seed 11 --seeds 10";
 
-pub(super) const HEAL_EXAMPLES: &str = "Examples:
+pub(crate) const HEAL_EXAMPLES: &str = "Examples:
   # Clean up after every killed run in target/drills
   stampede-chaos heal
 
@@ -79,7 +79,7 @@ const EXIT_CODES: &str = "Exit codes:
 With --fail-on safety, a missed or inconclusive objective (recovery time, latency, goodput) does \
                           not affect the exit code.";
 
-pub(super) const SHRINK_EXIT_CODES: &str = "Exit codes:
+pub(crate) const SHRINK_EXIT_CODES: &str = "Exit codes:
   0    the smallest scenario was written
   2    the failure did not recur, or this machine cannot run the scenario
   3    the tool or its environment failed
@@ -88,16 +88,16 @@ pub(super) const SHRINK_EXIT_CODES: &str = "Exit codes:
   130  interrupted; the smallest scenario so far is kept";
 
 /// Appends the exit codes of a drill to a command's examples.
-pub(super) fn with_exit_codes(examples: &str) -> String {
+pub(crate) fn with_exit_codes(examples: &str) -> String {
     format!("{examples}\n\n{EXIT_CODES}")
 }
 
 #[cfg(test)]
 mod tests {
     use clap::{CommandFactory, Parser};
-    use stampede_chaos::scenario::Scenario;
+    use stampede_chaos_scenario::Scenario;
 
-    use crate::cli::{Cli, Command};
+    use crate::arguments::{Cli, Command};
 
     fn all_commands() -> Vec<clap::Command> {
         let mut root = Cli::command().term_width(80);

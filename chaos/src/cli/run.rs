@@ -3,24 +3,22 @@
 use std::path::Path;
 use std::time::{Instant, UNIX_EPOCH};
 
-use stampede_chaos::checks::verdict::Exit;
-use stampede_chaos::cluster::target::Discovered;
-use stampede_chaos::cluster::{
-    Binaries, ClusterFile, Health, Nodes, find_node_binary, remove_data,
-};
-use stampede_chaos::commands::{doctor, plan};
-use stampede_chaos::history::RunFacts;
-use stampede_chaos::run::drill::drill_watching;
-use stampede_chaos::run::interrupt::Interrupt;
-use stampede_chaos::run::monitoring::push_result;
-use stampede_chaos::run::production::NotStarted;
-use stampede_chaos::run::progress::ProgressMode;
-use stampede_chaos::run::{self, Options, tui};
-use stampede_chaos::scenario::{Scenario, Share};
-use stampede_chaos::testing::plan_on_test_cluster;
-use stampede_chaos::{say, say_aside};
+use stampede_chaos_checks::verdict::Exit;
+use stampede_chaos_cluster::target::Discovered;
+use stampede_chaos_cluster::{Binaries, ClusterFile, Health, Nodes, find_node_binary, remove_data};
+use stampede_chaos_commands::external::plan_on_test_cluster;
+use stampede_chaos_commands::{doctor, plan};
+use stampede_chaos_history::RunFacts;
+use stampede_chaos_run::drill::drill_watching;
+use stampede_chaos_run::interrupt::Interrupt;
+use stampede_chaos_run::monitoring::push_result;
+use stampede_chaos_run::production::NotStarted;
+use stampede_chaos_run::progress::ProgressMode;
+use stampede_chaos_run::{self as run, Options, tui};
+use stampede_chaos_scenario::{Scenario, Share};
+use stampede_chaos_util::{say, say_aside};
 
-use super::RunArguments;
+use crate::arguments::RunArguments;
 
 /// What is pushed besides the exit code. It is filled in as far as the run gets.
 struct Summary {
@@ -29,7 +27,7 @@ struct Summary {
     findings: usize,
 }
 
-pub(crate) fn run(arguments: &RunArguments) -> anyhow::Result<Exit> {
+pub(crate) fn run(arguments: &RunArguments, revision: &str) -> anyhow::Result<Exit> {
     let scenario = Path::new(&arguments.scenario)
         .file_stem()
         .unwrap_or_default()
@@ -38,13 +36,14 @@ pub(crate) fn run(arguments: &RunArguments) -> anyhow::Result<Exit> {
     let cluster = arguments.consent.confirm.clone().unwrap_or_else(|| "unnamed".to_owned());
     let started = Instant::now();
     let mut summary = Summary { cluster, scenario, findings: 0 };
-    let exit = drill(arguments, &mut summary).unwrap_or_else(|NotStarted { exit, reason }| {
-        match exit {
-            Exit::Usage | Exit::ToolFailed => say_aside!("error: {reason}"),
-            _ => say!("{reason}"),
-        }
-        exit
-    });
+    let exit =
+        drill(arguments, &mut summary, revision).unwrap_or_else(|NotStarted { exit, reason }| {
+            match exit {
+                Exit::Usage | Exit::ToolFailed => say_aside!("error: {reason}"),
+                _ => say!("{reason}"),
+            }
+            exit
+        });
     let Some(gateway) = &arguments.monitoring.pushgateway else { return Ok(exit) };
     let Summary { cluster, scenario, findings } = &summary;
     match block_on(push_result(gateway, (cluster, scenario), exit, *findings, started.elapsed()))? {
@@ -60,7 +59,11 @@ fn block_on<T>(work: impl Future<Output = T>) -> anyhow::Result<T> {
     Ok(tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(work))
 }
 
-fn drill(arguments: &RunArguments, summary: &mut Summary) -> Result<Exit, NotStarted> {
+fn drill(
+    arguments: &RunArguments,
+    summary: &mut Summary,
+    revision: &str,
+) -> Result<Exit, NotStarted> {
     let loaded = Scenario::load(&arguments.scenario);
     let loaded =
         if arguments.tls { loaded.and_then(|(_, text)| Scenario::with_tls(&text)) } else { loaded };
@@ -113,8 +116,13 @@ fn drill(arguments: &RunArguments, summary: &mut Summary) -> Result<Exit, NotSta
         metrics: arguments.metrics,
         command,
     };
-    let (folder, result) =
-        drill_watching(alerts.as_ref(), arguments.gate.fail_on, &options, &Interrupt::listen()?)?;
+    let (folder, result) = drill_watching(
+        alerts.as_ref(),
+        arguments.gate.fail_on,
+        &options,
+        &Interrupt::listen()?,
+        revision,
+    )?;
     summary.findings = result.violated.len();
     if result.exit == Exit::Held && !arguments.keep_data {
         remove_data(&folder)?;

@@ -1,8 +1,8 @@
 //! The `scenarios` command: lists the built-in scenarios, each with its hypothesis.
 
 use serde::Serialize;
-use stampede_chaos::commands::runs::Format;
-use stampede_chaos::scenario::{BUILT_IN, Scenario};
+use stampede_chaos_commands::runs::Format;
+use stampede_chaos_scenario::{BUILT_IN, Scenario};
 
 #[derive(Serialize)]
 struct Row<'a> {

@@ -3,62 +3,66 @@
 //! Unlike on a stream, a command has no task, channel or timer here. A batch outwaits the node's
 //! own deadline, so the client does not listen for a late response.
 
+use futures_util::future::BoxFuture;
+use stampede_chaos_history::{HistoryClosed, Invoke, OpId, Outcome, Purpose, Record, Request};
+use stampede_chaos_proto::v1::SubmitBatchRequest;
+
 use super::stream::outcome;
 use super::{CallResult, Client, SentCall, convert, outcome_of_status};
-use crate::history::{HistoryClosed, Invoke, OpId, Outcome, Purpose, Record, Request};
 use crate::limits;
-use crate::proto::v1::SubmitBatchRequest;
 
 /// Like [`super::Call`], for many requests.
-pub(crate) struct BatchCall<'a> {
-    pub(crate) session: u32,
-    pub(crate) intended_ns: u64,
-    pub(crate) node: u16,
-    pub(crate) purpose: Purpose,
+pub struct BatchCall<'a> {
+    pub session: u32,
+    pub intended_ns: u64,
+    pub node: u16,
+    pub purpose: Purpose,
     /// Only payments, or none: they need another role than orders.
-    pub(crate) requests: &'a [Request],
+    pub requests: &'a [Request],
 }
 
 impl Client {
     /// Sends once, and returns the op and outcome of each request. `beside` may add a record to
     /// each call, given its op and time.
-    pub(crate) async fn send_batch(
-        &self,
-        call: BatchCall<'_>,
-        beside: impl Fn(&Request, OpId, u64) -> Option<Record>,
-    ) -> Result<Vec<(OpId, Outcome)>, HistoryClosed> {
-        let BatchCall { session, intended_ns, node, purpose, requests } = call;
-        let recorder = &self.recorder;
-        let at_ns = self.recorder.now_ns();
-        let mut sent: Vec<SentCall> = Vec::with_capacity(requests.len());
-        for request in requests {
-            let op = recorder.next_op();
-            // The first op numbers the batch. The numbers of streams are above every op.
-            let batch = sent.first().map_or(op, |first| first.op).0;
-            recorder.record(Record::Invoke(Invoke {
-                op,
-                at_ns,
-                intended_ns,
-                session,
-                node,
-                purpose,
-                through_rest: false,
-                batch,
-                request: request.clone(),
-            }))?;
-            sent.push(SentCall { op, recorder, is_settled: false });
-            beside(request, op, at_ns).map_or(Ok(()), |record| recorder.record(record))?;
-        }
-        let Some(first) = sent.first() else { return Ok(Vec::new()) };
-        let outcomes = self.submit(node, first.op.0, requests).await;
-        let at_ns = recorder.now_ns();
-        let settle = |(sent, outcome): (SentCall, Outcome)| {
-            let op = sent.op;
-            sent.settle(at_ns, outcome.clone())?;
-            self.note_failure(node, at_ns, &CallResult::Sent(op, outcome.clone()));
-            Ok((op, outcome))
-        };
-        sent.into_iter().zip(outcomes).map(settle).collect()
+    pub fn send_batch<'a>(
+        &'a self,
+        call: BatchCall<'a>,
+        beside: &'a (dyn Fn(&Request, OpId, u64) -> Option<Record> + Sync),
+    ) -> BoxFuture<'a, Result<Vec<(OpId, Outcome)>, HistoryClosed>> {
+        Box::pin(async move {
+            let BatchCall { session, intended_ns, node, purpose, requests } = call;
+            let recorder = &self.recorder;
+            let at_ns = self.recorder.now_ns();
+            let mut sent: Vec<SentCall> = Vec::with_capacity(requests.len());
+            for request in requests {
+                let op = recorder.next_op();
+                // The first op numbers the batch. The numbers of streams are above every op.
+                let batch = sent.first().map_or(op, |first| first.op).0;
+                recorder.record(Record::Invoke(Invoke {
+                    op,
+                    at_ns,
+                    intended_ns,
+                    session,
+                    node,
+                    purpose,
+                    through_rest: false,
+                    batch,
+                    request: request.clone(),
+                }))?;
+                sent.push(SentCall { op, recorder, is_settled: false });
+                beside(request, op, at_ns).map_or(Ok(()), |record| recorder.record(record))?;
+            }
+            let Some(first) = sent.first() else { return Ok(Vec::new()) };
+            let outcomes = self.submit(node, first.op.0, requests).await;
+            let at_ns = recorder.now_ns();
+            let settle = |(sent, outcome): (SentCall, Outcome)| {
+                let op = sent.op;
+                sent.settle(at_ns, outcome.clone())?;
+                self.note_failure(node, at_ns, &CallResult::Sent(op, outcome.clone()));
+                Ok((op, outcome))
+            };
+            sent.into_iter().zip(outcomes).map(settle).collect()
+        })
     }
 
     /// Returns one outcome for each request, of which there is at least one.

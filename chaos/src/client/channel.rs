@@ -5,15 +5,15 @@ use std::task::{Context, Poll};
 
 use hyper::Request;
 use hyper::header::AUTHORIZATION;
+use stampede_chaos_network::{Connector, Dialer, External};
 use tonic::body::Body;
 use tonic::transport::{self, Endpoint};
 use tower_service::Service;
 
-use crate::host::network::{Connector, Dialer, External};
 use crate::limits;
 
 /// The metadata that selects a drill's ledger (`drill_ledger.proto`).
-pub(super) const DRILL_KEY: &str = "stampede-drill";
+pub(crate) const DRILL_KEY: &str = "stampede-drill";
 
 #[derive(Debug, Clone)]
 pub struct Channel {
@@ -22,14 +22,14 @@ pub struct Channel {
 }
 
 /// A channel that connects when it is first used, and again after a break.
-pub(crate) fn channel(address: &str, dialer: &Dialer) -> Channel {
+pub fn channel(address: &str, dialer: &Dialer) -> Channel {
     Channel {
         inner: channel_without_metadata(address, dialer),
         external: dialer.external.clone().unwrap_or_default(),
     }
 }
 
-pub(crate) fn channel_without_metadata(address: &str, dialer: &Dialer) -> transport::Channel {
+pub fn channel_without_metadata(address: &str, dialer: &Dialer) -> transport::Channel {
     let mut endpoint = Endpoint::from_shared(format!("http://{address}"))
         .expect("addresses are checked when they are read");
     if dialer.external.is_some() {

@@ -9,11 +9,10 @@ use std::error::Error;
 use std::io;
 use std::str::FromStr;
 
+use stampede_chaos_history::{Outcome, Place, Read, ReadAnswer, wire};
+use stampede_chaos_proto::v1::{CommandError, Effect};
 use tonic::Status;
 use tonic_types::StatusExt;
-
-use crate::history::{Outcome, Place, Read, ReadAnswer, wire};
-use crate::proto::v1::{CommandError, Effect};
 
 /// Classifies the error of a unary call. For a read, an unknown id is a result, not a refusal.
 #[must_use]
@@ -25,7 +24,7 @@ pub fn outcome_of_status(status: &Status, is_read: bool) -> Outcome {
 }
 
 /// Classifies the reason and metadata of a unary call's error, from gRPC or REST.
-pub(super) fn outcome_of_error(reason: &str, metadata: &Metadata, is_read: bool) -> Outcome {
+pub(crate) fn outcome_of_error(reason: &str, metadata: &Metadata, is_read: bool) -> Outcome {
     if is_read && matches!(reason, "ORDER_UNKNOWN" | "PAYMENT_UNKNOWN") {
         let read_index = number(metadata, "read_index");
         let ledger_time_ms = number(metadata, "ledger_time_ms").unwrap_or_default();
@@ -41,7 +40,7 @@ fn number<T: FromStr>(metadata: &Metadata, key: &str) -> Option<T> {
 }
 
 /// Classifies the reason and metadata of an `ErrorInfo`, from gRPC or a webhook.
-pub(super) fn outcome_of_info(reason: &str, metadata: &Metadata) -> Outcome {
+pub(crate) fn outcome_of_info(reason: &str, metadata: &Metadata) -> Outcome {
     let place = number(metadata, "log_index").map(|log_index| Place {
         log_index,
         offset: number(metadata, "offset").unwrap_or_default(),
@@ -67,7 +66,7 @@ fn outcome_without_info(status: &Status) -> Outcome {
 }
 
 /// The kernel reports a refusal only while connecting, so no byte of the request was sent.
-pub(super) fn was_never_sent(error: &dyn Error) -> bool {
+pub(crate) fn was_never_sent(error: &dyn Error) -> bool {
     let mut cause = error.source();
     while let Some(error) = cause {
         if error
@@ -82,7 +81,7 @@ pub(super) fn was_never_sent(error: &dyn Error) -> bool {
 }
 
 /// Classifies the error of one command in a batch.
-pub(super) fn outcome_of_command(error: &CommandError) -> Outcome {
+pub(crate) fn outcome_of_command(error: &CommandError) -> Outcome {
     let receipt = error.receipt.unwrap_or_default();
     let place = receipt.position.map(wire::place);
     match error.effect() {
@@ -101,11 +100,11 @@ pub(super) fn outcome_of_command(error: &CommandError) -> Outcome {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_network::Dialer;
     use tonic::Code;
     use tonic_types::ErrorDetails;
 
     use super::*;
-    use crate::host::network::Dialer;
 
     fn status(code: Code, reason: &str, metadata: &[(&str, &str)]) -> Status {
         let metadata: HashMap<String, String> =
@@ -191,11 +190,13 @@ mod tests {
 
     #[tokio::test]
     async fn refused_connection_is_not_done() {
-        let channel = crate::client::channel("127.0.0.1:1", &Dialer::default());
+        let channel = crate::channel("127.0.0.1:1", &Dialer::default());
         let mut client =
-            crate::proto::v1::issuance_service_client::IssuanceServiceClient::new(channel);
-        let status =
-            client.cancel_order(crate::proto::v1::CancelOrderRequest::default()).await.unwrap_err();
+            stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient::new(channel);
+        let status = client
+            .cancel_order(stampede_chaos_proto::v1::CancelOrderRequest::default())
+            .await
+            .unwrap_err();
         assert!(matches!(outcome_of_status(&status, false), Outcome::NotDone { .. }), "{status:?}");
     }
 
@@ -208,11 +209,14 @@ mod tests {
                 drop(connection);
             }
         });
-        let mut client = crate::proto::v1::issuance_service_client::IssuanceServiceClient::new(
-            crate::client::channel(&address.to_string(), &Dialer::default()),
-        );
-        let status =
-            client.cancel_order(crate::proto::v1::CancelOrderRequest::default()).await.unwrap_err();
+        let mut client =
+            stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient::new(
+                crate::channel(&address.to_string(), &Dialer::default()),
+            );
+        let status = client
+            .cancel_order(stampede_chaos_proto::v1::CancelOrderRequest::default())
+            .await
+            .unwrap_err();
         assert!(matches!(outcome_of_status(&status, false), Outcome::Unknown { .. }), "{status:?}");
     }
 }

@@ -2,14 +2,14 @@
 //!
 //! A response that lacks a required field has an unknown outcome, whose reason names the call.
 
-use crate::history::{
+use stampede_chaos_history::{
     Consistency, Digest, OrderId, OrderList, OrderState, Outcome, PaymentList, PaymentName,
-    PaymentState, Read, ReadAnswer, Request, WriteAnswer, Written, wire,
+    PaymentState, Read, ReadAnswer, Request, WriteAnswer, Written, read_requests, wire,
 };
-use crate::model::{order_id, order_text, series_code, series_text};
-use crate::proto::{admin, v1};
+use stampede_chaos_model::{order_id, order_text, series_code, series_text};
+use stampede_chaos_proto::{admin, v1};
 
-pub(super) fn command(request: &Request) -> v1::Command {
+pub(crate) fn command(request: &Request) -> v1::Command {
     let command = match request {
         Request::PlaceOrder { .. } => v1::command::Command::PlaceOrder(place_order(request)),
         Request::RecordPayment { .. } => {
@@ -23,12 +23,23 @@ pub(super) fn command(request: &Request) -> v1::Command {
         Request::Document(call) => {
             v1::command::Command::StampFromAccount(super::accounts::stamp_from_account(call))
         }
-        other => unreachable!("not a batch command: {other:?}"),
+        other @ (Request::OpenSeries { .. }
+        | Request::OpenSeriesWithFloor { .. }
+        | Request::ReversePayment { .. }
+        | Request::CorrectEntry { .. }
+        | Request::VoidForSellerFault { .. }
+        | Request::SettleRefund { .. }
+        | Request::SetPolicy { .. }
+        | Request::SetRefundPolicy(_)
+        | Request::Refund { .. }
+        | Request::RedeemReceipt { .. }
+        | Request::RotateSerialKey { .. }
+        | read_requests!()) => unreachable!("not a batch command: {other:?}"),
     };
     v1::Command { command: Some(command) }
 }
 
-pub(super) fn place_order(request: &Request) -> v1::PlaceOrderRequest {
+pub(crate) fn place_order(request: &Request) -> v1::PlaceOrderRequest {
     let Request::PlaceOrder { order, account, series, quantity } = request else {
         unreachable!("matched by the caller")
     };
@@ -40,23 +51,23 @@ pub(super) fn place_order(request: &Request) -> v1::PlaceOrderRequest {
     }
 }
 
-pub(super) fn record_payment(request: &Request) -> v1::RecordPaymentRequest {
+pub(crate) fn record_payment(request: &Request) -> v1::RecordPaymentRequest {
     wire::record_payment_request(request).expect("matched by the caller")
 }
 
-pub(super) fn cancel_order(request: &Request) -> v1::CancelOrderRequest {
+pub(crate) fn cancel_order(request: &Request) -> v1::CancelOrderRequest {
     let Request::CancelOrder { order } = request else { unreachable!("matched by the caller") };
     v1::CancelOrderRequest { order_id: order_text(*order) }
 }
 
-pub(super) fn void_order(request: &Request) -> v1::VoidOrderRequest {
+pub(crate) fn void_order(request: &Request) -> v1::VoidOrderRequest {
     let (Request::VoidOrder { order } | Request::VoidForSellerFault { order }) = request else {
         unreachable!("matched by the caller")
     };
     v1::VoidOrderRequest { order_id: order_text(*order) }
 }
 
-pub(super) fn stamp_document(request: &Request) -> v1::StampDocumentRequest {
+pub(crate) fn stamp_document(request: &Request) -> v1::StampDocumentRequest {
     let Request::StampDocument { order, document } = request else {
         unreachable!("matched by the caller")
     };
@@ -67,18 +78,18 @@ pub(super) fn stamp_document(request: &Request) -> v1::StampDocumentRequest {
     }
 }
 
-pub(super) fn wire_consistency(consistency: Consistency) -> i32 {
+pub(crate) fn wire_consistency(consistency: Consistency) -> i32 {
     match consistency {
         Consistency::Linearizable => v1::ReadConsistency::Linearizable.into(),
         Consistency::Stale => v1::ReadConsistency::Stale.into(),
     }
 }
 
-pub(super) fn get_order(order: &OrderId, consistency: Consistency) -> v1::GetOrderRequest {
+pub(crate) fn get_order(order: &OrderId, consistency: Consistency) -> v1::GetOrderRequest {
     v1::GetOrderRequest { order_id: order_text(*order), consistency: wire_consistency(consistency) }
 }
 
-pub(super) fn get_payment(
+pub(crate) fn get_payment(
     payment: &PaymentName,
     consistency: Consistency,
 ) -> v1::GetPaymentRequest {
@@ -89,7 +100,7 @@ pub(super) fn get_payment(
     }
 }
 
-pub(super) fn verify_serial(
+pub(crate) fn verify_serial(
     code: &str,
     consistency: Consistency,
     document: Option<&Digest>,
@@ -102,7 +113,7 @@ pub(super) fn verify_serial(
     }
 }
 
-pub(super) const fn wire_order_state(state: OrderState) -> v1::OrderState {
+pub(crate) const fn wire_order_state(state: OrderState) -> v1::OrderState {
     match state {
         OrderState::AwaitingPayment => v1::OrderState::AwaitingPayment,
         OrderState::Issued => v1::OrderState::Issued,
@@ -121,7 +132,7 @@ const fn wire_payment_state(state: PaymentState) -> admin::PaymentState {
     }
 }
 
-pub(super) fn list_orders(list: OrderList) -> admin::ListOrdersRequest {
+pub(crate) fn list_orders(list: OrderList) -> admin::ListOrdersRequest {
     admin::ListOrdersRequest {
         page_size: list.page_size,
         page_token: list.page_token.into(),
@@ -132,7 +143,7 @@ pub(super) fn list_orders(list: OrderList) -> admin::ListOrdersRequest {
     }
 }
 
-pub(super) fn list_payments(list: PaymentList) -> admin::ListPaymentsRequest {
+pub(crate) fn list_payments(list: PaymentList) -> admin::ListPaymentsRequest {
     admin::ListPaymentsRequest {
         page_size: list.page_size,
         page_token: list.page_token.into(),
@@ -146,17 +157,17 @@ pub(super) fn list_payments(list: PaymentList) -> admin::ListPaymentsRequest {
 }
 
 /// Turns `None`, a response that lacks a required field, into an unknown outcome.
-pub(super) fn or_unknown(outcome: Option<Outcome>, what: &str) -> Outcome {
+pub(crate) fn or_unknown(outcome: Option<Outcome>, what: &str) -> Outcome {
     outcome.unwrap_or_else(|| Outcome::Unknown {
         why: format!("{what} was answered without a part that it must have").into(),
     })
 }
 
-pub(super) fn written(of: Option<v1::Receipt>, answer: WriteAnswer) -> Option<Outcome> {
+pub(crate) fn written(of: Option<v1::Receipt>, answer: WriteAnswer) -> Option<Outcome> {
     Some(Outcome::Written(Written { receipt: wire::receipt(of)?, answer }))
 }
 
-pub(super) fn placed(response: v1::PlaceOrderResponse) -> Outcome {
+pub(crate) fn placed(response: v1::PlaceOrderResponse) -> Outcome {
     let answer = WriteAnswer::Placed {
         amount_idr: response.amount_idr,
         expires_at_ms: response.expires_at_ms,
@@ -164,7 +175,7 @@ pub(super) fn placed(response: v1::PlaceOrderResponse) -> Outcome {
     or_unknown(written(response.receipt, answer), "PlaceOrder")
 }
 
-pub(super) fn recorded(response: v1::RecordPaymentResponse) -> Outcome {
+pub(crate) fn recorded(response: v1::RecordPaymentResponse) -> Outcome {
     let serials = match &response.serials {
         Some(range) => wire::serials(range).map(Some),
         None => Some(None),
@@ -174,16 +185,16 @@ pub(super) fn recorded(response: v1::RecordPaymentResponse) -> Outcome {
     or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "RecordPayment")
 }
 
-pub(super) fn cancelled(response: v1::CancelOrderResponse) -> Outcome {
+pub(crate) fn cancelled(response: v1::CancelOrderResponse) -> Outcome {
     or_unknown(written(response.receipt, WriteAnswer::Cancelled), "CancelOrder")
 }
 
-pub(super) fn voided(response: v1::VoidOrderResponse) -> Outcome {
+pub(crate) fn voided(response: v1::VoidOrderResponse) -> Outcome {
     let answer = WriteAnswer::Voided { refund_idr: response.refund_idr };
     or_unknown(written(response.receipt, answer), "VoidOrder")
 }
 
-pub(super) fn stamped(response: v1::StampDocumentResponse) -> Outcome {
+pub(crate) fn stamped(response: v1::StampDocumentResponse) -> Outcome {
     let number = response.number;
     let code = response.code.into();
     let answer = series_code(&response.series_code).map(|series| WriteAnswer::Stamped {
@@ -194,19 +205,19 @@ pub(super) fn stamped(response: v1::StampDocumentResponse) -> Outcome {
     or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "StampDocument")
 }
 
-pub(super) fn redeemed(response: v1::RedeemReceiptResponse) -> Outcome {
+pub(crate) fn redeemed(response: v1::RedeemReceiptResponse) -> Outcome {
     let answer = order_id(&response.order_id)
         .map(|order| WriteAnswer::Redeemed { order, code: response.code.into() });
     or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "RedeemReceipt")
 }
 
-pub(super) fn read(mark: Option<v1::ReadMark>, answer: ReadAnswer) -> Outcome {
+pub(crate) fn read(mark: Option<v1::ReadMark>, answer: ReadAnswer) -> Outcome {
     // A missing mark is recorded as missing: the checker knows which responses may lack it.
     let ledger_time_ms = mark.map(|mark| mark.ledger_time_ms).unwrap_or_default();
     Outcome::Read(Read { read_index: mark.map(|mark| mark.read_index), ledger_time_ms, answer })
 }
 
-pub(super) fn order_read(response: v1::GetOrderResponse) -> Outcome {
+pub(crate) fn order_read(response: v1::GetOrderResponse) -> Outcome {
     let order = response
         .order
         .as_ref()
@@ -215,7 +226,7 @@ pub(super) fn order_read(response: v1::GetOrderResponse) -> Outcome {
     or_unknown(order.map(|order| read(response.mark, order)), "GetOrder")
 }
 
-pub(super) fn payment_read(response: v1::GetPaymentResponse) -> Outcome {
+pub(crate) fn payment_read(response: v1::GetPaymentResponse) -> Outcome {
     let payment = response
         .payment
         .as_ref()
@@ -224,7 +235,7 @@ pub(super) fn payment_read(response: v1::GetPaymentResponse) -> Outcome {
     or_unknown(payment.map(|payment| read(response.mark, payment)), "GetPayment")
 }
 
-pub(super) fn serial_read(response: v1::VerifySerialResponse) -> Outcome {
+pub(crate) fn serial_read(response: v1::VerifySerialResponse) -> Outcome {
     let v1::VerifySerialResponse {
         issued_at_ms,
         stamped_at_ms,

@@ -4,22 +4,22 @@
 //! was not done, ended unknown, or was denied, even if a retry then succeeded.
 
 use parking_lot::Mutex;
+use stampede_chaos_history::Outcome;
 
 use super::CallResult;
-use crate::history::Outcome;
 use crate::limits;
 
 /// The reasons with which a node denies access (`issuance.proto`).
 const DENIALS: [&str; 3] = ["TLS_REQUIRED", "CREDENTIALS_INVALID", "NOT_PERMITTED"];
 
 /// The reason of a denial. The tool stays within its roles, so it should get none.
-pub(super) fn denial(result: &CallResult) -> Option<&str> {
+pub(crate) fn denial(result: &CallResult) -> Option<&str> {
     let CallResult::Sent(_, Outcome::Refused { reason, .. }) = result else { return None };
     Some(reason.as_str()).filter(|reason| DENIALS.contains(reason))
 }
 
 #[derive(Default)]
-pub(crate) struct FailedCalls(Mutex<Tally>);
+pub struct FailedCalls(Mutex<Tally>);
 
 #[derive(Default)]
 struct Tally {
@@ -29,7 +29,7 @@ struct Tally {
 }
 
 impl FailedCalls {
-    pub(super) fn note(&self, node: u16, at_ns: u64, result: &CallResult) {
+    pub(crate) fn note(&self, node: u16, at_ns: u64, result: &CallResult) {
         let why = match result {
             CallResult::NotSent => Some("its stream was down or full"),
             CallResult::Sent(_, Outcome::Unknown { why }) => Some(why.as_str()),
@@ -44,12 +44,12 @@ impl FailedCalls {
         }
     }
 
-    pub(crate) fn reset(&self) {
+    pub fn reset(&self) {
         *self.0.lock() = Tally::default();
     }
 
     /// Describes the failures, if there are more than `allowed`.
-    pub(crate) fn above(&self, allowed: u64) -> Option<String> {
+    pub fn above(&self, allowed: u64) -> Option<String> {
         let Tally { count, first } = &*self.0.lock();
         (*count > allowed).then(|| {
             format!(
@@ -62,8 +62,9 @@ impl FailedCalls {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::OpId;
+
     use super::*;
-    use crate::history::OpId;
 
     #[test]
     fn every_result_but_a_response_of_the_ledger_is_a_failure() {

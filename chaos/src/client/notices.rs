@@ -2,9 +2,11 @@
 
 use serde_json::{Value, json};
 use sha2::{Digest, Sha512};
+use stampede_chaos_history::{
+    OrderId, PaymentDetails, Purpose, Request, ReversedAmount, order_text,
+};
 
 use super::{Call, Transport};
-use crate::history::{OrderId, PaymentDetails, Purpose, Request, ReversedAmount, order_text};
 
 /// What a notification of a reversal says about its charge.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -19,7 +21,7 @@ fn decimal(idr: i64) -> String {
     format!("{idr}.00")
 }
 
-pub(super) fn midtrans(call: &Call, server_key: &str) -> Value {
+pub(crate) fn midtrans(call: &Call, server_key: &str) -> Value {
     match (&call.request, call.way) {
         (Request::RecordPayment { payment, amount_idr, details, .. }, _) => midtrans_charge(
             &payment.payment_id,
@@ -66,7 +68,7 @@ fn midtrans_charge(order_id: &str, amount_idr: i64, fee_idr: i64, server_key: &s
     body
 }
 
-pub(super) fn xendit(call: &Call) -> Value {
+pub(crate) fn xendit(call: &Call) -> Value {
     match (&call.request, call.way) {
         (Request::RecordPayment { payment, order, amount_idr, details }, _) => {
             // Xendit reports an invoice as paid, and again as settled.

@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
+use stampede_chaos_history::{Outcome, ReadAnswer, Request, WriteAnswer, wire};
+use stampede_chaos_proto::admin;
+use stampede_chaos_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_chaos_proto::admin::payment_service_client::PaymentServiceClient;
+
 use super::convert::{self, or_unknown, read, written};
 use super::{Channel, Receipts, call};
-use crate::history::{Outcome, ReadAnswer, Request, WriteAnswer, wire};
-use crate::proto::admin;
-use crate::proto::admin::admin_service_client::AdminServiceClient;
-use crate::proto::admin::payment_service_client::PaymentServiceClient;
 
-pub(super) async fn call_admin(
+pub(crate) async fn call_admin(
     mut client: AdminServiceClient<Channel>,
     request: Request,
     deadline: Option<Duration>,
@@ -76,11 +77,26 @@ pub(super) async fn call_admin(
                 payments_listed
             )
         }
-        other => unreachable!("not an admin request: {other:?}"),
+        other @ (Request::PlaceOrder { .. }
+        | Request::RecordPayment { .. }
+        | Request::ReversePayment { .. }
+        | Request::CorrectEntry { .. }
+        | Request::VoidForSellerFault { .. }
+        | Request::CancelOrder { .. }
+        | Request::VoidOrder { .. }
+        | Request::StampDocument { .. }
+        | Request::SetRefundPolicy(_)
+        | Request::Refund { .. }
+        | Request::RedeemReceipt { .. }
+        | Request::GetOrder { .. }
+        | Request::GetPayment { .. }
+        | Request::VerifySerial { .. }
+        | Request::Document(_)
+        | Request::Query(_)) => unreachable!("not an admin request: {other:?}"),
     }
 }
 
-pub(super) async fn call_payments(
+pub(crate) async fn call_payments(
     mut client: PaymentServiceClient<Channel>,
     request: Request,
     deadline: Option<Duration>,

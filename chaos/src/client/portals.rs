@@ -4,20 +4,16 @@
 //! new orders by these keys. Every other call is anonymous, and so may touch any portal's orders.
 
 use hyper::header::HeaderValue;
+use stampede_chaos_history::Request;
+use stampede_chaos_model::portal_of;
+use stampede_chaos_network::External;
 
 use super::unary::Unary;
 use super::{Channel, Client, NodeAddress, NodeClient, channel};
-use crate::history::Request;
-use crate::host::network::External;
-use crate::model::portal_of;
 
 impl Client {
     /// `keys` has each portal's name and the value of its `authorization` header.
-    pub(crate) fn connect_portals(
-        &mut self,
-        addresses: &[NodeAddress],
-        keys: &[(String, HeaderValue)],
-    ) {
+    pub fn connect_portals(&mut self, addresses: &[NodeAddress], keys: &[(String, HeaderValue)]) {
         for (node, address) in self.nodes.iter_mut().zip(addresses) {
             let connect = |(name, key): &(String, HeaderValue)| {
                 let mut dialer = address.door.clone();
@@ -30,14 +26,14 @@ impl Client {
     }
 
     /// A portal's connection to each node.
-    pub(crate) fn channels_of(&self, portal: &str) -> Vec<Channel> {
+    pub fn channels_of(&self, portal: &str) -> Vec<Channel> {
         self.nodes.iter().filter_map(|node| node.portals.get(portal).cloned()).collect()
     }
 }
 
 impl NodeClient {
     /// The clients for this request: a new order goes through its portal's connection, if any.
-    pub(super) fn unary_for(&self, request: &Request) -> Unary {
+    pub(crate) fn unary_for(&self, request: &Request) -> Unary {
         let Request::PlaceOrder { account, .. } = request else { return self.unary.get() };
         match self.portals.get(portal_of(account)) {
             Some(channel) => self.unary.get().through(channel.clone()),

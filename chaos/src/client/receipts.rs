@@ -6,13 +6,13 @@ use std::mem::take;
 use std::sync::OnceLock;
 
 use parking_lot::Mutex;
-
-use super::{accounts, convert};
-use crate::history::{
+use stampede_chaos_history::{
     Outcome, Place, Read, ReadAnswer, Record, Recorder, SeriesCode, Text, WriteAnswer, Written,
 };
-use crate::proto::v1;
-use crate::util::hash::Map;
+use stampede_chaos_proto::v1;
+use stampede_chaos_util::hash::Map;
+
+use super::{accounts, convert};
 
 #[derive(PartialEq, Eq, Hash)]
 enum Subject {
@@ -43,7 +43,7 @@ impl Subject {
 }
 
 #[derive(Default)]
-pub(crate) struct Receipts {
+pub struct Receipts {
     /// Unset by default, because only a scenario with a disaster has a use for them.
     kept: OnceLock<Mutex<Map<Subject, Text>>>,
     /// Those of the few calls about documents, by the position of their first execution.
@@ -52,12 +52,12 @@ pub(crate) struct Receipts {
 }
 
 impl Receipts {
-    pub(super) fn recording_to(recorder: &Recorder) -> Self {
+    pub(crate) fn recording_to(recorder: &Recorder) -> Self {
         Self { recorder: Some(recorder.clone()), ..Self::default() }
     }
 
     /// Records the present state that came with `outcome`, if that is a replay. Returns `outcome`.
-    pub(super) fn with_state(&self, state: Option<v1::PresentState>, outcome: Outcome) -> Outcome {
+    pub(crate) fn with_state(&self, state: Option<v1::PresentState>, outcome: Outcome) -> Outcome {
         if let (Some(recorder), Some(state), Outcome::Written(Written { receipt, .. })) =
             (&self.recorder, state, &outcome)
             && receipt.replayed
@@ -72,28 +72,28 @@ impl Receipts {
         outcome
     }
 
-    pub(super) fn placed(&self, response: v1::PlaceOrderResponse) -> Outcome {
+    pub(crate) fn placed(&self, response: v1::PlaceOrderResponse) -> Outcome {
         self.with_state(response.present, convert::placed(response))
     }
 
-    pub(super) fn cancelled(&self, response: v1::CancelOrderResponse) -> Outcome {
+    pub(crate) fn cancelled(&self, response: v1::CancelOrderResponse) -> Outcome {
         self.with_state(response.present, convert::cancelled(response))
     }
 
-    pub(super) fn voided(&self, response: v1::VoidOrderResponse) -> Outcome {
+    pub(crate) fn voided(&self, response: v1::VoidOrderResponse) -> Outcome {
         self.with_state(response.present, convert::voided(response))
     }
 
-    pub(crate) fn start_keeping(&self) {
+    pub fn start_keeping(&self) {
         self.kept.get_or_init(Mutex::default);
     }
 
-    pub(super) fn are_kept(&self) -> bool {
+    pub(crate) fn are_kept(&self) -> bool {
         self.kept.get().is_some()
     }
 
     /// Keeps the receipt that came with `outcome`, which it returns.
-    pub(super) fn keep(&self, receipt: &str, outcome: Outcome) -> Outcome {
+    pub(crate) fn keep(&self, receipt: &str, outcome: Outcome) -> Outcome {
         if let Outcome::Written(Written {
             receipt: at,
             answer: WriteAnswer::StampUsed { .. } | WriteAnswer::SealRecorded,
@@ -107,28 +107,28 @@ impl Receipts {
         outcome
     }
 
-    pub(super) fn recorded(&self, mut response: v1::RecordPaymentResponse) -> Outcome {
+    pub(crate) fn recorded(&self, mut response: v1::RecordPaymentResponse) -> Outcome {
         self.keep(
             &take(&mut response.recovery_receipt),
             self.with_state(response.present, convert::recorded(response)),
         )
     }
 
-    pub(super) fn stamped(&self, mut response: v1::StampDocumentResponse) -> Outcome {
+    pub(crate) fn stamped(&self, mut response: v1::StampDocumentResponse) -> Outcome {
         self.keep(
             &take(&mut response.recovery_receipt),
             self.with_state(response.present, convert::stamped(response)),
         )
     }
 
-    pub(super) fn stamp_used(&self, mut response: v1::StampFromAccountResponse) -> Outcome {
+    pub(crate) fn stamp_used(&self, mut response: v1::StampFromAccountResponse) -> Outcome {
         self.keep(
             &take(&mut response.recovery_receipt),
             self.with_state(response.present, accounts::stamp_used(response)),
         )
     }
 
-    pub(super) fn sealed(&self, response: v1::RecordSealResponse) -> Outcome {
+    pub(crate) fn sealed(&self, response: v1::RecordSealResponse) -> Outcome {
         let outcome = convert::or_unknown(
             convert::written(response.receipt, WriteAnswer::SealRecorded),
             "RecordSeal",
@@ -137,16 +137,16 @@ impl Receipts {
     }
 
     /// The receipt of the stamping or the seal at this position.
-    pub(crate) fn of_document(&self, place: Place) -> Option<Text> {
+    pub fn of_document(&self, place: Place) -> Option<Text> {
         self.of_documents.lock().get(&place).cloned()
     }
 
-    pub(super) fn order_read(&self, mut response: v1::GetOrderResponse) -> Outcome {
+    pub(crate) fn order_read(&self, mut response: v1::GetOrderResponse) -> Outcome {
         self.keep(&take(&mut response.recovery_receipt), convert::order_read(response))
     }
 
     /// The latest receipt of the sale or the stamping that a response shows.
-    pub(crate) fn of(&self, outcome: &Outcome) -> Option<Text> {
+    pub fn of(&self, outcome: &Outcome) -> Option<Text> {
         self.kept.get()?.lock().get(&Subject::of(outcome)?).cloned()
     }
 }

@@ -4,32 +4,32 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use stampede_chaos_history::{Outcome, RefundStep, Request, WriteAnswer, wire};
+use stampede_chaos_proto::admin::refund_service_client::RefundServiceClient;
+use stampede_chaos_proto::{admin, v1};
 
 use super::convert::{or_unknown, written};
 use super::{Channel, Client, NodeClient, call};
-use crate::history::{Outcome, RefundStep, Request, WriteAnswer, wire};
-use crate::proto::admin::refund_service_client::RefundServiceClient;
-use crate::proto::{admin, v1};
 
 /// The feature level that brought the refund service.
 const LEVEL: u32 = 2;
 
 /// One client for each caller.
 #[derive(Clone)]
-pub(super) struct RefundClients {
+pub(crate) struct RefundClients {
     admin: RefundServiceClient<Channel>,
     clerk: RefundServiceClient<Channel>,
     second_clerk: RefundServiceClient<Channel>,
 }
 
 impl RefundClients {
-    pub(super) fn new(admin: Channel, clerk: Channel, second_clerk: Channel) -> Self {
+    pub(crate) fn new(admin: Channel, clerk: Channel, second_clerk: Channel) -> Self {
         let [admin, clerk, second_clerk] =
             [admin, clerk, second_clerk].map(RefundServiceClient::new);
         Self { admin, clerk, second_clerk }
     }
 
-    pub(super) async fn call(self, request: Request, deadline: Option<Duration>) -> Outcome {
+    pub(crate) async fn call(self, request: Request, deadline: Option<Duration>) -> Outcome {
         let Self { admin: mut operator, mut clerk, mut second_clerk } = self;
         let admin::RefundCommand { payment, command } =
             wire::refund_command_message(&request).expect("matched by the caller");
@@ -80,7 +80,7 @@ impl RefundClients {
 impl Client {
     /// Whether the refund service takes writes. Until every node has said so, it asks them again,
     /// because an upgrade raises the level during a run. The history has no record of that.
-    pub(crate) async fn finds_refund_service(&self) -> bool {
+    pub async fn finds_refund_service(&self) -> bool {
         if !self.has_refund_service.load(Ordering::Relaxed) {
             let has_level = async |node: &NodeClient| {
                 let mut client = node.unary.get().operators;

@@ -5,6 +5,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use http_body_util::{BodyExt, Full, Limited};
 use hyper::StatusCode;
 use hyper::body::Bytes;
@@ -14,16 +15,16 @@ use hyper_util::client::legacy;
 use hyper_util::rt::TokioExecutor;
 use parking_lot::Mutex;
 use serde_json::Value;
+use stampede_chaos_history::wire::uploads::{CONNECTION_BROKEN, Response, Upload};
+use stampede_chaos_network::{Connector, Dialer};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::CONNECTION_REFUSED;
 use super::classify::was_never_sent;
-use crate::history::wire::uploads::{CONNECTION_BROKEN, Response, Upload};
-use crate::host::network::{Connector, Dialer};
 use crate::limits;
 
-pub(crate) struct SealerClient {
+pub struct SealerClient {
     address: String,
     http: legacy::Client<Connector, Full<Bytes>>,
     /// Has one receiver for each upload in flight, and signals each new one.
@@ -34,7 +35,7 @@ pub(crate) struct SealerClient {
 }
 
 impl SealerClient {
-    pub(crate) fn new(address: String) -> Self {
+    pub fn new(address: String) -> Self {
         let http = legacy::Client::builder(TokioExecutor::new())
             .pool_max_idle_per_host(0)
             .build(Connector(Dialer::default()));
@@ -47,23 +48,23 @@ impl SealerClient {
         }
     }
 
-    pub(crate) fn address(&self) -> &str {
+    pub fn address(&self) -> &str {
         &self.address
     }
 
     /// Whether the readiness probe at the address `metrics` succeeds.
-    pub(crate) async fn is_ready(&self, metrics: &str) -> bool {
+    pub async fn is_ready(&self, metrics: &str) -> bool {
         let uri = format!("http://{metrics}/readyz").parse().expect("the tool chose the address");
         matches!(timeout(limits::ADMIN_DEADLINE, self.http.get(uri)).await, Ok(Ok(response)) if response.status().is_success())
     }
 
     /// The number of uploads whose connection has broken.
-    pub(crate) fn broken(&self) -> u64 {
+    pub fn broken(&self) -> u64 {
         self.broken.load(Ordering::Relaxed)
     }
 
     /// Returns when an upload is in flight, about `percent` of the way to its response.
-    pub(crate) async fn wait_mid_request(&self, percent: u32) {
+    pub async fn wait_mid_request(&self, percent: u32) {
         let mut started = self.uploads.subscribe();
         // One of the receivers is this function's.
         let is_busy = || self.uploads.receiver_count() > 1;
@@ -81,18 +82,24 @@ impl SealerClient {
     }
 
     /// Sends the request once. `key` is the value of `Authorization`.
-    pub(crate) async fn send(&self, upload: &Upload, key: Option<&HeaderValue>) -> Response {
-        let _in_flight = self.uploads.subscribe();
-        let began = Instant::now();
-        self.uploads.send_replace(());
-        let late = || Response { reason: "NO_RESPONSE".to_owned(), ..Response::default() };
-        let response = timeout(limits::UPLOAD_DEADLINE, self.exchange(upload, key))
-            .await
-            .unwrap_or_else(|_| late());
-        if response.status == u32::from(StatusCode::OK.as_u16()) {
-            *self.latency.lock() = began.elapsed();
-        }
-        response
+    pub fn send<'a>(
+        &'a self,
+        upload: &'a Upload,
+        key: Option<&'a HeaderValue>,
+    ) -> BoxFuture<'a, Response> {
+        Box::pin(async move {
+            let _in_flight = self.uploads.subscribe();
+            let began = Instant::now();
+            self.uploads.send_replace(());
+            let late = || Response { reason: "NO_RESPONSE".to_owned(), ..Response::default() };
+            let response = timeout(limits::UPLOAD_DEADLINE, self.exchange(upload, key))
+                .await
+                .unwrap_or_else(|_| late());
+            if response.status == u32::from(StatusCode::OK.as_u16()) {
+                *self.latency.lock() = began.elapsed();
+            }
+            response
+        })
     }
 
     async fn exchange(&self, upload: &Upload, key: Option<&HeaderValue>) -> Response {

@@ -1,16 +1,16 @@
 //! Guard of a call in flight.
 
-use crate::history::{HistoryClosed, OpId, Outcome, Record, Recorder, Return};
+use stampede_chaos_history::{HistoryClosed, OpId, Outcome, Record, Recorder, Return};
 
 /// Ensures that each recorded call gets an outcome, even if its caller is cancelled.
-pub(crate) struct SentCall<'a> {
-    pub(super) op: OpId,
-    pub(super) recorder: &'a Recorder,
-    pub(super) is_settled: bool,
+pub struct SentCall<'a> {
+    pub(crate) op: OpId,
+    pub(crate) recorder: &'a Recorder,
+    pub(crate) is_settled: bool,
 }
 
 impl SentCall<'_> {
-    pub(super) fn settle(mut self, at_ns: u64, outcome: Outcome) -> Result<(), HistoryClosed> {
+    pub(crate) fn settle(mut self, at_ns: u64, outcome: Outcome) -> Result<(), HistoryClosed> {
         self.is_settled = true;
         self.recorder.record(Record::Return(Return { op: self.op, at_ns, outcome }))
     }

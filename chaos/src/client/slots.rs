@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
+use stampede_chaos_history::Request;
 use tokio::sync::Semaphore;
 
 use super::unary::{of_clerks, of_operators, of_refunds};
 use super::{Call, Transport, rest};
-use crate::history::Request;
 use crate::limits;
 
 /// One limit for each gRPC connection, and for each pool of HTTP/1.1 connections. A call holds its
 /// slot until the response, even if its caller no longer waits.
-pub(super) struct ConnectionSlots {
+pub(crate) struct ConnectionSlots {
     public: Arc<Semaphore>,
     gateways: Arc<Semaphore>,
     operators: Arc<Semaphore>,
@@ -21,7 +21,7 @@ pub(super) struct ConnectionSlots {
 }
 
 impl ConnectionSlots {
-    pub(super) fn new(connection_calls_max: u32) -> Self {
+    pub(crate) fn new(connection_calls_max: u32) -> Self {
         let slots = |count: u32| Arc::new(Semaphore::new(count as usize));
         let [public, gateways, operators] = [connection_calls_max; 3].map(slots);
         let [rest_portal, rest_clerk] =
@@ -37,7 +37,7 @@ impl ConnectionSlots {
     }
 
     /// The limit of the connection that carries this call.
-    pub(super) fn for_call(&self, call: &Call) -> &Arc<Semaphore> {
+    pub(crate) fn for_call(&self, call: &Call) -> &Arc<Semaphore> {
         match (call.way, &call.request) {
             (Transport::Webhook(_) | Transport::ReversalWebhook(..), _) => &self.webhook,
             (Transport::Rest { .. }, request) if rest::is_about_payment(request) => {

@@ -9,6 +9,12 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use stampede_chaos_history::{HistoryClosed, OpId, Outcome, Record, Recorder, Return};
+use stampede_chaos_network::Renewal;
+use stampede_chaos_network::limits::CONNECT_DEADLINE;
+use stampede_chaos_proto::v1::{
+    CommandResult, SubmitBatchRequest, SubmitBatchResponse, command_result,
+};
 use tokio::sync::{OwnedSemaphorePermit, mpsc, oneshot};
 use tokio::time::Instant;
 use tokio_stream::wrappers::ReceiverStream;
@@ -18,10 +24,7 @@ use super::{
     Call, CallResult, ExtraRecord, LateResponses, NodeAddress, Receipts, classify, convert,
     issuance_client, record_invoke,
 };
-use crate::history::{HistoryClosed, OpId, Outcome, Record, Recorder, Return};
-use crate::host::network::Renewal;
 use crate::limits;
-use crate::proto::v1::{CommandResult, SubmitBatchRequest, SubmitBatchResponse, command_result};
 
 /// Batches queued for the server.
 const OUTBOUND_BATCHES_MAX: usize = 256;
@@ -40,13 +43,13 @@ struct PendingCommand {
     answer: oneshot::Sender<Result<CallResult, HistoryClosed>>,
 }
 
-pub(super) struct Stream {
+pub(crate) struct Stream {
     queue: mpsc::Sender<Submission>,
 }
 
 impl Stream {
     /// `nth` numbers the streams to this node, from 0.
-    pub(super) fn open(
+    pub(crate) fn open(
         address: &NodeAddress,
         nth: u64,
         recorder: Recorder,
@@ -68,7 +71,7 @@ impl Stream {
         Self { queue }
     }
 
-    pub(super) async fn submit(
+    pub(crate) async fn submit(
         &self,
         call: Call,
         beside: Option<ExtraRecord>,
@@ -98,7 +101,7 @@ async fn run(address: NodeAddress, mut items: mpsc::Receiver<Submission>, mut se
             if std::mem::take(&mut is_renewed) { sender.attempt_deadline } else { Duration::ZERO };
         let (outbound, batches) = mpsc::channel(OUTBOUND_BATCHES_MAX);
         let opening = client.submit_stream(ReceiverStream::new(batches));
-        let opened = tokio::time::timeout(deadline.max(limits::CONNECT_DEADLINE), opening).await;
+        let opened = tokio::time::timeout(deadline.max(CONNECT_DEADLINE), opening).await;
         if let Ok(Ok(inbound)) = opened {
             match serve(&mut items, outbound, inbound.into_inner(), &mut sender, &mut renewal).await
             {
@@ -353,7 +356,7 @@ impl SentBatches {
     }
 }
 
-pub(super) fn outcome(result: Option<CommandResult>, receipts: &Receipts) -> Outcome {
+pub(crate) fn outcome(result: Option<CommandResult>, receipts: &Receipts) -> Outcome {
     match result.and_then(|result| result.result) {
         Some(command_result::Result::PlaceOrder(response)) => receipts.placed(response),
         Some(command_result::Result::RecordPayment(response)) => receipts.recorded(response),
@@ -372,11 +375,11 @@ pub(super) fn outcome(result: Option<CommandResult>, receipts: &Receipts) -> Out
 mod tests {
 
     use parking_lot::Mutex;
+    use stampede_chaos_history::{HistoryReader, HistoryWriter, Purpose, Request, RunClock};
+    use stampede_chaos_util::task_group::TaskGroup;
 
     use super::*;
-    use crate::client::Transport;
-    use crate::history::{HistoryReader, HistoryWriter, Purpose, Request, RunClock};
-    use crate::util::task_group::TaskGroup;
+    use crate::Transport;
 
     /// A stream that sent one batch of two commands, and its history.
     struct Fixture {

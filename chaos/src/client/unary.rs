@@ -3,17 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use stampede_chaos_history::{Outcome, Request};
+use stampede_chaos_network::Role;
+use stampede_chaos_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_chaos_proto::admin::payment_service_client::PaymentServiceClient;
+use stampede_chaos_proto::v1::RedeemReceiptRequest;
+use stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_chaos_proto::v1::receipt_service_client::ReceiptServiceClient;
+
 use super::accounts::AccountClients;
 use super::refunds::RefundClients;
 use super::{Channel, NodeAddress, Receipts, call, channel, convert, issuance_client, operators};
-use crate::history::{Outcome, Request};
-use crate::host::network::Role;
 use crate::limits;
-use crate::proto::admin::admin_service_client::AdminServiceClient;
-use crate::proto::admin::payment_service_client::PaymentServiceClient;
-use crate::proto::v1::RedeemReceiptRequest;
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
-use crate::proto::v1::receipt_service_client::ReceiptServiceClient;
 
 /// Matches the requests that go to the admin port.
 macro_rules! of_operators {
@@ -29,7 +30,7 @@ macro_rules! of_operators {
             | Request::ListPayments(_)
     };
 }
-pub(super) use of_operators;
+pub(crate) use of_operators;
 
 /// Matches the requests that go to the admin port's refund service.
 macro_rules! of_refunds {
@@ -37,7 +38,7 @@ macro_rules! of_refunds {
         Request::Refund { .. } | Request::SetRefundPolicy(_)
     };
 }
-pub(super) use of_refunds;
+pub(crate) use of_refunds;
 
 /// Matches the requests that go to the admin port's payment service.
 macro_rules! of_clerks {
@@ -47,11 +48,11 @@ macro_rules! of_clerks {
             | Request::VoidForSellerFault { .. }
     };
 }
-pub(super) use of_clerks;
+pub(crate) use of_clerks;
 
 /// Clients for unary calls, one for each connection.
 #[derive(Clone)]
-pub(super) struct Unary {
+pub(crate) struct Unary {
     public: IssuanceServiceClient<Channel>,
     /// Payments do not come from the portal. They have their own connection, so that none queues
     /// behind a rush of orders in the tool.
@@ -59,14 +60,14 @@ pub(super) struct Unary {
     /// With roles, a portal would not see a payment for an unknown order, so a clerk looks it up.
     payment_reads: IssuanceServiceClient<Channel>,
     redemptions: ReceiptServiceClient<Channel>,
-    pub(super) operators: AdminServiceClient<Channel>,
+    pub(crate) operators: AdminServiceClient<Channel>,
     clerks: PaymentServiceClient<Channel>,
     refunds: RefundClients,
     accounts: AccountClients,
 }
 
 impl Unary {
-    pub(super) fn new(NodeAddress { client, admin, door: dialer, .. }: &NodeAddress) -> Self {
+    pub(crate) fn new(NodeAddress { client, admin, door: dialer, .. }: &NodeAddress) -> Self {
         let portal = channel(client, &dialer.in_role(Role::Portal));
         let public = IssuanceServiceClient::new(portal.clone())
             .max_decoding_message_size(limits::MESSAGE_BYTES_MAX);
@@ -90,17 +91,17 @@ impl Unary {
     }
 
     /// The same clients, with another connection for the portal's calls.
-    pub(super) fn through(self, portal: Channel) -> Self {
+    pub(crate) fn through(self, portal: Channel) -> Self {
         Self { public: IssuanceServiceClient::new(portal), ..self }
     }
 
     /// The client whose role allows this command of a batch.
-    pub(super) fn for_command(self, request: &Request) -> IssuanceServiceClient<Channel> {
+    pub(crate) fn for_command(self, request: &Request) -> IssuanceServiceClient<Channel> {
         if matches!(request, Request::RecordPayment { .. }) { self.gateways } else { self.public }
     }
 }
 
-pub(super) async fn call_unary(
+pub(crate) async fn call_unary(
     client: Unary,
     request: Request,
     deadline: Option<Duration>,

@@ -13,16 +13,16 @@ use hyper::{Method, StatusCode};
 use hyper_util::client::legacy;
 use hyper_util::rt::TokioExecutor;
 use serde::Deserialize;
-
-use super::classify::{outcome_of_info, was_never_sent};
-use super::{Call, notices};
-use crate::history::{
+use stampede_chaos_history::{
     Outcome, PaymentOutcome, Place, Purpose, Receipt, ReversalEffect, ReversalKind, WriteAnswer,
     Written, wire,
 };
-use crate::host::network::{Connector, Dialer};
+use stampede_chaos_network::{Connector, Dialer};
+use stampede_chaos_proto::v1;
+
+use super::classify::{outcome_of_info, was_never_sent};
+use super::{Call, notices};
 use crate::limits;
-use crate::proto::v1;
 
 /// The secrets that the gateways share with the nodes.
 #[derive(Debug, Clone)]
@@ -63,7 +63,7 @@ impl Gateway {
 
 /// The webhook client of one node.
 #[derive(Clone)]
-pub(super) struct Webhook {
+pub(crate) struct Webhook {
     /// The URL of the routes, up to the gateway's name.
     routes: String,
     secrets: Arc<GatewaySecrets>,
@@ -71,7 +71,7 @@ pub(super) struct Webhook {
 }
 
 impl Webhook {
-    pub(super) fn new(address: &str, dialer: &Dialer, secrets: &Arc<GatewaySecrets>) -> Self {
+    pub(crate) fn new(address: &str, dialer: &Dialer, secrets: &Arc<GatewaySecrets>) -> Self {
         // Each notification is one call in the history, so the HTTP client must not retry it.
         let http = legacy::Client::builder(TokioExecutor::new())
             .retry_canceled_requests(false)
@@ -83,7 +83,7 @@ impl Webhook {
     }
 
     /// Posts a `RecordPayment` or a `ReversePayment` as the gateway would.
-    pub(super) async fn post(self, gateway: Gateway, call: Call) -> Outcome {
+    pub(crate) async fn post(self, gateway: Gateway, call: Call) -> Outcome {
         let unknown = |why: &dyn Display| Outcome::Unknown {
             why: format!("{} webhook: {why}", gateway.name()).into(),
         };

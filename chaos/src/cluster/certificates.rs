@@ -14,22 +14,22 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow};
 use parking_lot::Mutex;
+use stampede_chaos_host::undo::Journal;
+use stampede_chaos_network::{Configs, Identity, Role, client_config};
+use stampede_chaos_scenario::{CALLER_NAME, Scenario};
 use tempfile::TempDir;
 use tokio::process::Command;
 use tokio::sync::watch;
 use toml::Table;
 
 use super::member_commands::run_command;
-use crate::host::network::{Configs, Identity, Role, client_config};
-use crate::host::undo::Journal;
 use crate::limits;
-use crate::scenario::{CALLER_NAME, Scenario};
 
 const AUTHORITIES: &str = "ca.crt";
 
 /// A CA, with a certificate for each node and each role.
 #[derive(Clone)]
-pub(crate) struct Authority {
+pub struct Authority {
     folder: PathBuf,
     /// Its own certificate.
     pem: String,
@@ -47,7 +47,7 @@ impl Authority {
     }
 
     /// An admin of this CA, which trusts the servers of the `trusted` ones. It is never renewed.
-    pub(crate) fn admin(&self, trusted: &[&Self]) -> anyhow::Result<Identity> {
+    pub fn admin(&self, trusted: &[&Self]) -> anyhow::Result<Identity> {
         Ok(Identity::local_admin(watch::channel(self.configs(trusted)?).1))
     }
 }
@@ -101,7 +101,7 @@ fn node_name(node: u16) -> String {
     format!("node-{node}")
 }
 
-pub(crate) struct Certificates {
+pub struct Certificates {
     issuer: Issuer,
     folder: TempDir,
     /// The CA of the clients' certificates.
@@ -111,7 +111,7 @@ pub(crate) struct Certificates {
 
 impl Certificates {
     /// Creates a CA and installs its certificates, if the scenario has TLS.
-    pub(super) async fn for_scenario(
+    pub(crate) async fn for_scenario(
         scenario: &Scenario,
         program: &Path,
         cluster_name: &str,
@@ -149,7 +149,7 @@ impl Certificates {
     }
 
     /// The settings that turn on TLS and roles for a node.
-    pub(super) fn node_settings(&self, node: u16) -> anyhow::Result<Table> {
+    pub(crate) fn node_settings(&self, node: u16) -> anyhow::Result<Table> {
         let folder = self.folder.path().join(node_name(node));
         let folder = folder.to_str().context("the temporary folder's name is not valid UTF-8")?;
         // The path of a socket in the data directory could exceed the kernel's limit.
@@ -164,44 +164,44 @@ impl Certificates {
     }
 
     /// The tool as an admin, with its current certificates.
-    pub(super) fn identity(&self) -> Identity {
+    pub(crate) fn identity(&self) -> Identity {
         Identity::local_admin(self.configs.subscribe())
     }
 
-    pub(super) fn admin_folder(&self) -> PathBuf {
+    pub(crate) fn admin_folder(&self) -> PathBuf {
         self.folder.path().join(Role::Admin.name())
     }
 
     /// Issues a certificate with the role `sealer`, and returns its `--tls-dir`.
-    pub(super) async fn issue_to_sealers(&self) -> anyhow::Result<PathBuf> {
+    pub(crate) async fn issue_to_sealers(&self) -> anyhow::Result<PathBuf> {
         let Authority { folder, .. } = self.current();
         self.issuer.cert(&folder, &["create-client", "sealer", CALLER_NAME]).await?;
         Ok(folder.join(format!("sealer-{CALLER_NAME}")))
     }
 
-    pub(crate) fn current(&self) -> Authority {
+    pub fn current(&self) -> Authority {
         self.current.lock().clone()
     }
 
     /// Creates another CA with its certificates, and installs none of them.
-    pub(crate) async fn create_authority(&self) -> anyhow::Result<Authority> {
+    pub async fn create_authority(&self) -> anyhow::Result<Authority> {
         self.issuer.create_authority(self.folder.path()).await
     }
 
-    pub(crate) fn set_trust_of_nodes(&self, trusted: &[&Authority]) -> anyhow::Result<()> {
+    pub fn set_trust_of_nodes(&self, trusted: &[&Authority]) -> anyhow::Result<()> {
         self.issuer.node_names().try_for_each(|name| {
             replace(&self.folder.path().join(name), AUTHORITIES, &bundle(trusted))
         })
     }
 
-    pub(crate) fn install_on_nodes(&self, authority: &Authority) -> anyhow::Result<()> {
+    pub fn install_on_nodes(&self, authority: &Authority) -> anyhow::Result<()> {
         self.issuer.node_names().try_for_each(|name| {
             copy_pair(&authority.folder.join(&name), &self.folder.path().join(name))
         })
     }
 
     /// Makes the tool's clients reconnect with the certificates of `authority`.
-    pub(crate) fn install_on_clients(
+    pub fn install_on_clients(
         &self,
         authority: &Authority,
         trusted: &[&Authority],

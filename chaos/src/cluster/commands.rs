@@ -13,13 +13,14 @@ use std::time::Duration;
 use anyhow::{Context, bail, ensure};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
+use stampede_chaos_host::limits::COMMAND_DEADLINE;
+use stampede_chaos_host::undo::{Journal, Undo, UndoCommand};
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 
 use super::file::{ExternalNode, UndoableCommand};
 use super::process_state::{Exit, ProcessState};
 use super::{Node, fetch_status};
-use crate::host::undo::{Journal, Undo, UndoCommand};
 use crate::limits;
 
 /// How often to check whether a killed node still responds.
@@ -29,9 +30,9 @@ const QUOTED_CHARS_MAX: usize = 2_000;
 
 /// Runs commands, possibly concurrently, and appends their output to one file in the run folder.
 #[derive(Clone)]
-pub(super) struct Runner {
-    pub(super) output_path: PathBuf,
-    pub(super) journal: Journal,
+pub(crate) struct Runner {
+    pub(crate) output_path: PathBuf,
+    pub(crate) journal: Journal,
 }
 
 /// Ends the children of a command that was abandoned, so that its fault cannot take effect after
@@ -46,12 +47,12 @@ impl Drop for KilledGroup {
 }
 
 impl Runner {
-    /// Runs a command for at most [`limits::COMMAND_DEADLINE`]. Processes that it leaves running
+    /// Runs a command for at most [`COMMAND_DEADLINE`]. Processes that it leaves running
     /// may keep writing to the file.
     ///
     /// # Errors
     /// The command cannot be started, times out, or exits with a code other than 0.
-    pub(super) async fn run(&self, line: &[String]) -> anyhow::Result<()> {
+    pub(crate) async fn run(&self, line: &[String]) -> anyhow::Result<()> {
         let shown = line.join(" ");
         let [program, arguments @ ..] = line else { bail!("the command is empty") };
         let printed = File::options()
@@ -72,9 +73,9 @@ impl Runner {
             .with_context(|| format!("starting the command `{shown}`"))?;
         let mut unfinished =
             KilledGroup(child.id().and_then(|pid| i32::try_from(pid).ok()).map(Pid::from_raw));
-        let ended = tokio::time::timeout(limits::COMMAND_DEADLINE, child.wait()).await;
+        let ended = tokio::time::timeout(COMMAND_DEADLINE, child.wait()).await;
         unfinished.0.take_if(|_| ended.is_ok());
-        let limit_s = limits::COMMAND_DEADLINE.as_secs();
+        let limit_s = COMMAND_DEADLINE.as_secs();
         let log = self.output_path.display();
         let see = || format!("see {log}{}", self.last_line_after(start));
         let status = ended.with_context(|| {
@@ -98,7 +99,7 @@ impl Runner {
 
     /// # Errors
     /// As [`Self::run`], or the undo journal cannot be written.
-    pub(super) async fn run_with_undo(
+    pub(crate) async fn run_with_undo(
         &self,
         line: &[String],
         recall: &UndoCommand,
@@ -109,23 +110,23 @@ impl Runner {
 
     /// # Errors
     /// As [`Self::run`], or the undo journal cannot be written.
-    pub(super) async fn undo(&self, recall: &UndoCommand) -> anyhow::Result<()> {
+    pub(crate) async fn undo(&self, recall: &UndoCommand) -> anyhow::Result<()> {
         self.run(&recall.command).await?;
         self.mark_undone(recall)
     }
 
-    pub(super) fn mark_pending(&self, recall: &UndoCommand) -> anyhow::Result<()> {
+    pub(crate) fn mark_pending(&self, recall: &UndoCommand) -> anyhow::Result<()> {
         self.journal.will(&Undo::Recall(recall.clone())).context("writing the undo journal")
     }
 
-    pub(super) fn mark_undone(&self, recall: &UndoCommand) -> anyhow::Result<()> {
+    pub(crate) fn mark_undone(&self, recall: &UndoCommand) -> anyhow::Result<()> {
         self.journal.done(&Undo::Recall(recall.clone())).context("writing the undo journal")
     }
 }
 
 /// The commands of one node. A pair is missing only if the scenario does not need it.
-pub(super) struct Commands {
-    pub(super) runner: Runner,
+pub struct Commands {
+    pub(crate) runner: Runner,
     /// `kill`, and `start` to undo it.
     kill: Option<UndoableCommand>,
     /// `stop`, and the same `start`.
@@ -137,18 +138,18 @@ pub(super) struct Commands {
 }
 
 impl Commands {
-    pub(super) fn new(runner: Runner, node: &ExternalNode) -> Self {
+    pub(crate) fn new(runner: Runner, node: &ExternalNode) -> Self {
         let ExternalNode { kill, stop, pause, .. } = node.clone();
         Self { runner, kill, stop, pause, is_paused: AtomicBool::new(false) }
     }
 
-    pub(super) async fn start(&self, life: &ProcessState) -> anyhow::Result<()> {
+    pub(crate) async fn start(&self, life: &ProcessState) -> anyhow::Result<()> {
         let (_, start) = self.kill.as_ref().context("the cluster file has no command for start")?;
         self.runner.undo(start).await?;
         life.record_start(0)
     }
 
-    pub(super) async fn kill(&self, life: &ProcessState) -> anyhow::Result<bool> {
+    pub(crate) async fn kill(&self, life: &ProcessState) -> anyhow::Result<bool> {
         self.terminate(life, "kill", self.kill.as_ref()).await
     }
 
@@ -178,7 +179,7 @@ impl Commands {
         Ok(true)
     }
 
-    pub(super) async fn pause(&self, life: &ProcessState) -> anyhow::Result<bool> {
+    pub(crate) async fn pause(&self, life: &ProcessState) -> anyhow::Result<bool> {
         if !life.is_running() {
             return Ok(false);
         }
@@ -189,7 +190,7 @@ impl Commands {
         Ok(true)
     }
 
-    pub(super) async fn resume(&self) -> anyhow::Result<()> {
+    pub(crate) async fn resume(&self) -> anyhow::Result<()> {
         if self.swap_paused(false)
             && let Some((_, resume)) = &self.pause
         {
@@ -205,7 +206,7 @@ impl Commands {
 
 impl Node {
     /// Sends SIGTERM, or runs the `stop` command. Returns whether the node was running.
-    pub(crate) async fn stop_gracefully(&self) -> anyhow::Result<bool> {
+    pub async fn stop_gracefully(&self) -> anyhow::Result<bool> {
         match self.commands() {
             Some(commands) => {
                 commands.terminate(self.state(), "stop", commands.stop.as_ref()).await
@@ -233,8 +234,9 @@ async fn wait_for_exit(life: ProcessState, begun: Instant) {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_host::undo;
+
     use super::*;
-    use crate::host::undo;
 
     fn line(words: &[&str]) -> Vec<String> {
         words.iter().map(|word| (*word).to_owned()).collect()

@@ -4,43 +4,43 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use stampede_chaos_client::{GatewaySecrets, NodeAddress};
+use stampede_chaos_network::Dialer;
+use stampede_chaos_scenario::merge;
 use toml::{Table, Value};
 
 use super::ports::Ports;
-use crate::client::{GatewaySecrets, NodeAddress};
-use crate::host::network::Dialer;
 use crate::limits;
-use crate::scenario::merge;
 
 /// Relative to the node's directory, or to its own disk.
-pub(super) const DATA_DIRECTORY: &str = "data";
+pub(crate) const DATA_DIRECTORY: &str = "data";
 /// The name of the backup target in its storage folder.
-pub(super) const TARGET: &str = "target";
+pub(crate) const TARGET: &str = "target";
 /// The name of a survivor's data directory once it is moved aside.
-pub(super) const SURVIVOR: &str = "survivor";
+pub(crate) const SURVIVOR: &str = "survivor";
 
 /// All nodes stop together at the end, so the last leader has no successor and need not wait long
 /// for one.
 const SHUTDOWN_TIMEOUT: &str = "3s";
 
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Member {
-    pub(super) id: u16,
+pub(crate) struct Member {
+    pub(crate) id: u16,
     /// The address of the peer listener. All other listeners are on loopback.
-    pub(super) host: Ipv4Addr,
-    pub(super) ports: Ports,
+    pub(crate) host: Ipv4Addr,
+    pub(crate) ports: Ports,
 }
 
 impl Member {
-    pub(super) fn peer(&self) -> SocketAddr {
+    pub(crate) fn peer(&self) -> SocketAddr {
         (self.host, self.ports.peer).into()
     }
 
-    pub(super) fn metrics(&self) -> String {
+    pub(crate) fn metrics(&self) -> String {
         loopback(self.ports.metrics)
     }
 
-    pub(super) fn address(&self, dialer: Dialer) -> NodeAddress {
+    pub(crate) fn address(&self, dialer: Dialer) -> NodeAddress {
         let Ports { client, admin, webhook, .. } = self.ports;
         let client = loopback(client);
         let admin = loopback(admin);
@@ -49,26 +49,26 @@ impl Member {
     }
 }
 
-pub(super) fn loopback(port: u16) -> String {
+pub(crate) fn loopback(port: u16) -> String {
     SocketAddr::from((Ipv4Addr::LOCALHOST, port)).to_string()
 }
 
 /// Derives 64 hexadecimal digits from the seed. The key is not secret, because this cluster sells
 /// nothing.
-pub(super) fn serial_key(seed: u64) -> String {
+pub(crate) fn serial_key(seed: u64) -> String {
     blake3::hash(format!("stampede drill {seed}").as_bytes()).to_hex().to_string()
 }
 
 /// The secret files, which all nodes share.
 #[derive(Debug, Clone)]
-pub(super) struct SecretFiles {
+pub(crate) struct SecretFiles {
     serial_key: PathBuf,
     midtrans_keys: PathBuf,
     xendit_tokens: PathBuf,
 }
 
 impl SecretFiles {
-    pub(super) fn write(folder: &Path, serial_key: &str) -> anyhow::Result<Self> {
+    pub(crate) fn write(folder: &Path, serial_key: &str) -> anyhow::Result<Self> {
         let write = |name: &str, secret: &str| {
             let path = folder.join(name);
             std::fs::write(&path, format!("{secret}\n"))
@@ -85,7 +85,7 @@ impl SecretFiles {
 }
 
 /// The settings with which the nodes call the provider at `address` in place of both gateways.
-pub(super) fn provider_settings(folder: &Path, address: SocketAddr) -> anyhow::Result<Table> {
+pub(crate) fn provider_settings(folder: &Path, address: SocketAddr) -> anyhow::Result<Table> {
     let key_file = folder.join("xendit.key");
     std::fs::write(&key_file, "drill-api-key\n")
         .with_context(|| format!("writing {}", key_file.display()))?;
@@ -102,7 +102,7 @@ pub(super) fn provider_settings(folder: &Path, address: SocketAddr) -> anyhow::R
 
 /// Renders a node's configuration. `overrides` win key by key. `dial` returns the address at which
 /// this node calls a peer, if that differs from the peer's own. `data` is the data directory.
-pub(super) fn node_file(
+pub(crate) fn node_file(
     member: &Member,
     members: &[Member],
     dial: &dyn Fn(u16) -> Option<SocketAddr>,
@@ -148,7 +148,7 @@ pub(super) fn node_file(
 }
 
 /// The settings that say where a node listens, and where it finds its peers.
-pub(super) fn addresses(
+pub(crate) fn addresses(
     member: &Member,
     members: &[Member],
     dial: &dyn Fn(u16) -> Option<SocketAddr>,
@@ -173,7 +173,7 @@ pub(super) fn addresses(
 
 /// Removes `node.id`. The id then comes from the data directory, or from the leader that admits the
 /// node.
-pub(super) fn without_id(file: &str) -> anyhow::Result<String> {
+pub(crate) fn without_id(file: &str) -> anyhow::Result<String> {
     let mut file: Table = toml::from_str(file).context("reading a node's configuration")?;
     if let Some(node) = file.get_mut("node").and_then(Value::as_table_mut) {
         node.remove("id");

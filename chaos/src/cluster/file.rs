@@ -17,21 +17,21 @@ use hyper::http::uri::Authority;
 use rustls::ClientConfig;
 use rustls::pki_types::ServerName;
 use serde::Deserialize;
+use stampede_chaos_client::{GatewaySecrets, NodeAddress};
+use stampede_chaos_host::undo::{ConfirmedCommands, UndoCommand};
+use stampede_chaos_model::serial_code::SerialCodes;
+use stampede_chaos_network::{Dialer, External, Identity, client_config};
+use stampede_chaos_scenario::{FaultEffect, FaultKind, Scenario, Share};
 
 use super::links::LinkCommands;
 use super::live::drain;
-use crate::client::{GatewaySecrets, NodeAddress};
-use crate::host::network::{Dialer, External, Identity, client_config};
-use crate::host::undo::{ConfirmedCommands, UndoCommand};
-use crate::model::serial_code::SerialCodes;
-use crate::scenario::{FaultEffect, FaultKind, Scenario, Share};
 
 /// A command line, and the command that undoes it.
-pub(super) type UndoableCommand = (Vec<String>, UndoCommand);
+pub(crate) type UndoableCommand = (Vec<String>, UndoCommand);
 
 /// The placeholders of `impair`, which stay until a fault fires.
-pub(super) const NETEM: &str = "{netem}";
-pub(super) const SECONDS: &str = "{seconds}";
+pub(crate) const NETEM: &str = "{netem}";
+pub(crate) const SECONDS: &str = "{seconds}";
 
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -87,24 +87,24 @@ type Template = Vec<String>;
 #[derive(Debug, Clone)]
 pub struct ClusterFile {
     /// The text, with absolute paths to the credentials, so that a copy works in any folder.
-    pub(super) text: String,
-    pub(super) name: String,
+    pub text: String,
+    pub name: String,
     /// Only a cluster without drill ledgers needs it, and `gateways` too.
-    pub(super) serial_key: Option<String>,
-    pub(super) gateways: Option<GatewaySecrets>,
+    pub serial_key: Option<String>,
+    pub gateways: Option<GatewaySecrets>,
     /// False if the client addresses pass only gRPC, as behind some proxies.
-    pub(super) has_rest: bool,
-    pub(super) nodes: Vec<ExternalNode>,
-    pub(super) cuts: LinkCommands,
-    pub(super) impairments: LinkCommands,
+    pub(crate) has_rest: bool,
+    pub nodes: Vec<ExternalNode>,
+    pub cuts: LinkCommands,
+    pub(crate) impairments: LinkCommands,
 }
 
 #[derive(Debug, Clone)]
-pub(super) struct ExternalNode {
-    pub(super) address: NodeAddress,
-    pub(super) kill: Option<UndoableCommand>,
-    pub(super) stop: Option<UndoableCommand>,
-    pub(super) pause: Option<UndoableCommand>,
+pub struct ExternalNode {
+    pub(crate) address: NodeAddress,
+    pub(crate) kill: Option<UndoableCommand>,
+    pub(crate) stop: Option<UndoableCommand>,
+    pub(crate) pause: Option<UndoableCommand>,
 }
 
 impl ClusterFile {
@@ -184,7 +184,7 @@ impl ClusterFile {
 
     /// As [`Self::load`], without the secrets. Most of a clean-up needs no credentials either, so
     /// any that cannot be read are left out.
-    pub(crate) fn load_for_clean_up(path: &Path) -> anyhow::Result<Self> {
+    pub fn load_for_clean_up(path: &Path) -> anyhow::Result<Self> {
         let read = || {
             Self::parse_for_clean_up(
                 std::fs::read_to_string(path)?,
@@ -194,7 +194,7 @@ impl ClusterFile {
         read().with_context(|| format!("cluster file {}", path.display()))
     }
 
-    pub(crate) fn parse_for_clean_up(text: String, folder: &Path) -> anyhow::Result<Self> {
+    pub fn parse_for_clean_up(text: String, folder: &Path) -> anyhow::Result<Self> {
         let file = toml::from_str(&text)?;
         let credentials = Credentials::read(&file, folder).unwrap_or_default();
         Self::without_secrets(text, file, &credentials)

@@ -7,15 +7,15 @@ use std::time::Duration;
 use anyhow::Context;
 use futures_util::future::try_join_all;
 use parking_lot::Mutex;
+use stampede_chaos_host::limits::COMMAND_DEADLINE;
+use stampede_chaos_host::undo::UndoCommand;
+use stampede_chaos_network::switch::sidecar::to_netem;
+use stampede_chaos_network::{Direction, Impairment};
 
 use super::commands::Runner;
 use super::file::{NETEM, SECONDS, UndoableCommand};
-use crate::host::network::switch::sidecar::to_netem;
-use crate::host::network::{Direction, Impairment};
-use crate::host::undo::UndoCommand;
-use crate::limits;
 
-pub(super) type LinkCommands = BTreeMap<Direction, UndoableCommand>;
+pub(crate) type LinkCommands = BTreeMap<Direction, UndoableCommand>;
 
 pub struct Links {
     runner: Runner,
@@ -28,7 +28,7 @@ pub struct Links {
 }
 
 impl Links {
-    pub(super) fn new(runner: Runner, cuts: LinkCommands, impairments: LinkCommands) -> Self {
+    pub(crate) fn new(runner: Runner, cuts: LinkCommands, impairments: LinkCommands) -> Self {
         Self { runner, cuts, impairments, faulty: Mutex::default() }
     }
 
@@ -41,14 +41,14 @@ impl Links {
     }
 
     /// Impairs links, concurrently, for a fault that `lasts` so long once all commands have ended.
-    pub(crate) async fn impair(
+    pub async fn impair(
         &self,
         directions: &[Direction],
         impairment: &Impairment,
         lasts: Duration,
     ) -> anyhow::Result<()> {
         let netem = to_netem(impairment);
-        let seconds = (lasts + limits::COMMAND_DEADLINE).as_secs().to_string();
+        let seconds = (lasts + COMMAND_DEADLINE).as_secs().to_string();
         self.inject(&self.impairments, directions, |word| {
             word.replace(NETEM, &netem).replace(SECONDS, &seconds)
         })
@@ -87,8 +87,9 @@ impl Links {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_host::undo::{Journal, pending};
+
     use super::*;
-    use crate::host::undo::{Journal, pending};
 
     #[tokio::test]
     async fn link_is_cut_once_and_all_cuts_are_healed() {

@@ -11,56 +11,56 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use anyhow::Context;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
+use stampede_chaos_history::RunFolder;
+use stampede_chaos_host::disk::Disk;
+use stampede_chaos_host::resources::ControlGroup;
+use stampede_chaos_host::undo::{Journal, ProcessIdentity, Undo};
+use stampede_chaos_network::Namespace;
 use tokio::process::{Child, Command};
 use tokio::runtime::Handle;
 
 use super::ports::Hold;
 use super::process_state::{Exit, ProcessState};
 use super::{Binaries, config};
-use crate::history::RunFolder;
-use crate::host::disk::Disk;
-use crate::host::network::Namespace;
-use crate::host::resources::ControlGroup;
-use crate::host::undo::{Journal, ProcessIdentity, Undo};
 
 /// A node's files and its metrics address.
-pub(super) struct Files {
+pub(crate) struct Files {
     /// The working directory, which also holds the node's output.
-    pub(super) directory: PathBuf,
-    pub(super) config: PathBuf,
-    pub(super) data: PathBuf,
+    pub directory: PathBuf,
+    pub config: PathBuf,
+    pub data: PathBuf,
     /// Where it serves its metrics.
-    pub(super) metrics: String,
+    pub metrics: String,
     /// With TLS, the `--tls-dir` of commands that call it.
-    pub(super) admin_tls_dir: Option<PathBuf>,
+    pub(crate) admin_tls_dir: Option<PathBuf>,
 }
 
 /// Resources that the tool created for this node, if the scenario needs them.
-pub(super) struct NodeResources {
-    pub(super) disk: Option<Disk>,
+pub(crate) struct NodeResources {
+    pub(crate) disk: Option<Disk>,
     /// The network namespace, if the node is not in the host's network.
-    pub(super) namespace: Option<Namespace>,
+    pub(crate) namespace: Option<Namespace>,
     /// The control group that limits its resources.
-    pub(super) group: Option<ControlGroup>,
+    pub(crate) group: Option<ControlGroup>,
 }
 
-pub(super) struct LocalProcess {
-    pub(super) binaries: Binaries,
-    pub(super) files: Files,
-    pub(super) resources: NodeResources,
-    pub(super) journal: Journal,
+pub struct LocalProcess {
+    pub(crate) binaries: Binaries,
+    pub(crate) files: Files,
+    pub(crate) resources: NodeResources,
+    pub(crate) journal: Journal,
     /// The node starts with the program from which an upgrade starts.
-    pub(super) has_previous_program: AtomicBool,
-    pub(super) ports: Hold,
+    pub(crate) has_previous_program: AtomicBool,
+    pub(crate) ports: Hold,
 }
 
 impl LocalProcess {
     /// The path of the node's standard error.
-    pub(super) fn stderr_path(&self) -> PathBuf {
+    pub(crate) fn stderr_path(&self) -> PathBuf {
         self.files.directory.join("stderr.log")
     }
 
-    pub(super) fn start(
+    pub(crate) fn start(
         &self,
         life: &ProcessState,
         environment: &[(&str, &str)],
@@ -71,7 +71,7 @@ impl LocalProcess {
     }
 
     /// Starts a process that is expected to exit, possibly at once.
-    pub(super) fn start_expecting_exit(
+    pub(crate) fn start_expecting_exit(
         &self,
         life: &ProcessState,
         environment: &[(&str, &str)],
@@ -146,7 +146,7 @@ fn listen_addresses(config: &Path) -> Option<Vec<SocketAddr>> {
 }
 
 /// What one process adds to a file of standard error.
-pub(super) struct Output {
+pub(crate) struct Output {
     path: PathBuf,
     from_byte: u64,
 }
@@ -154,12 +154,12 @@ pub(super) struct Output {
 impl Output {
     const TAIL_BYTES: u64 = 16 << 10;
 
-    pub(super) fn from_now(path: PathBuf) -> Self {
+    pub(crate) fn from_now(path: PathBuf) -> Self {
         Self { from_byte: std::fs::metadata(&path).map_or(0, |file| file.len()), path }
     }
 
     /// The last error or panic that it printed, as one line.
-    pub(super) fn fatal_message(&self) -> Option<String> {
+    pub(crate) fn fatal_message(&self) -> Option<String> {
         let mut file = File::open(&self.path).ok()?;
         let mut tail = Vec::new();
         let from_byte =
@@ -182,7 +182,7 @@ impl Output {
 ///
 /// # Errors
 /// As [`send_signal`].
-pub(super) fn terminate(life: &ProcessState, signal: Signal) -> anyhow::Result<()> {
+pub(crate) fn terminate(life: &ProcessState, signal: Signal) -> anyhow::Result<()> {
     let was_expected = life.expect_exit(true);
     let sent = send_signal(life, signal);
     if sent.is_err() {
@@ -193,7 +193,7 @@ pub(super) fn terminate(life: &ProcessState, signal: Signal) -> anyhow::Result<(
 
 /// # Errors
 /// The process is not running.
-pub(super) fn send_signal(life: &ProcessState, signal: Signal) -> anyhow::Result<()> {
+pub(crate) fn send_signal(life: &ProcessState, signal: Signal) -> anyhow::Result<()> {
     let pid = life.pid().with_context(|| format!("node {} is not running", life.node()))?;
     let pid = Pid::from_raw(i32::try_from(pid).context("the process id exceeds 31 bits")?);
     nix::sys::signal::kill(pid, signal)
@@ -209,7 +209,7 @@ fn spawn(command: &mut Command, namespace: Option<&Namespace>) -> io::Result<Chi
     })?
 }
 
-pub(super) fn append_to(path: &Path) -> anyhow::Result<Stdio> {
+pub(crate) fn append_to(path: &Path) -> anyhow::Result<Stdio> {
     let file = File::options()
         .create(true)
         .append(true)

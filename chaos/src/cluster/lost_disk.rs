@@ -4,9 +4,9 @@
 //! whose id is stored only in its new data directory.
 
 use anyhow::{Context, ensure};
+use stampede_chaos_host::undo;
 
 use super::{Node, config};
-use crate::host::undo;
 
 impl Node {
     /// Empties the node's data directory.

@@ -9,16 +9,18 @@ use std::time::Duration;
 use anyhow::{Context, anyhow};
 use hyper::header::HeaderValue;
 use serde::Deserialize;
+use stampede_chaos_client::NodeAddress;
+use stampede_chaos_client::limits::FORM_DEADLINE;
+use stampede_chaos_host::undo::{Journal, ProcessIdentity, Undo};
+use stampede_chaos_proto::admin::GetStatusResponse;
+use stampede_chaos_scenario::limits::FEE_IDR_MAX;
 use tokio::process::Command;
 use tokio::time::{sleep, timeout};
 
 use super::config::{Member, loopback};
 use super::local::LocalProcess;
 use super::{Certificates, Cluster, NodeUnavailable};
-use crate::client::NodeAddress;
-use crate::host::undo::{Journal, ProcessIdentity, Undo};
 use crate::limits;
-use crate::proto::admin::GetStatusResponse;
 
 /// How often to ask whether the nodes have applied an entry.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -45,7 +47,7 @@ struct Added {
 }
 
 impl MemberCommands {
-    pub(super) fn new(
+    pub(crate) fn new(
         program: &Path,
         members: &[Member],
         cluster_name: &str,
@@ -60,7 +62,7 @@ impl MemberCommands {
         Self { program, admins: admins.join(","), tls_dir: None, cluster_name, folder, journal }
     }
 
-    pub(super) fn with_tls_dir(self, tls_dir: Option<PathBuf>) -> Self {
+    pub(crate) fn with_tls_dir(self, tls_dir: Option<PathBuf>) -> Self {
         Self { tls_dir, ..self }
     }
 
@@ -99,7 +101,7 @@ impl MemberCommands {
     }
 
     /// Runs `reconcile --apply` on a statement from Midtrans, whatever its exit code.
-    pub(crate) async fn reconcile(
+    pub async fn reconcile(
         &self,
         statement: &Path,
         nodes: &[NodeAddress],
@@ -107,7 +109,7 @@ impl MemberCommands {
         let servers = nodes.iter().map(|node| node.client.as_str()).collect::<Vec<_>>().join(",");
         let mut command = Command::new(&self.program);
         command.args(["reconcile", "--gateway", "midtrans"]).arg(statement);
-        command.args(["--apply", "--yes", "--fee-max-idr", &limits::FEE_IDR_MAX.to_string()]);
+        command.args(["--apply", "--yes", "--fee-max-idr", &FEE_IDR_MAX.to_string()]);
         command.args(["--server", &servers, "--admin", &self.admins]).current_dir(&self.folder);
         command.args(tls_arguments(self.tls_dir.as_deref()));
         run_to_end(&mut command, "stampede reconcile", &self.journal, limits::RECONCILE_DEADLINE)
@@ -115,7 +117,7 @@ impl MemberCommands {
     }
 
     /// Runs a `recover` subcommand against a restored cluster, whatever its exit code.
-    pub(crate) async fn recover(&self, arguments: &[&str]) -> anyhow::Result<Output> {
+    pub async fn recover(&self, arguments: &[&str]) -> anyhow::Result<Output> {
         let shown = format!("stampede recover {}", arguments.join(" "));
         let mut command = Command::new(&self.program);
         command.arg("recover").args(arguments).args([
@@ -149,7 +151,7 @@ impl MemberCommands {
     }
 }
 
-pub(super) fn tls_arguments(tls_dir: Option<&Path>) -> impl Iterator<Item = &OsStr> {
+pub(crate) fn tls_arguments(tls_dir: Option<&Path>) -> impl Iterator<Item = &OsStr> {
     tls_dir.into_iter().flat_map(|folder| ["--tls-dir".as_ref(), folder.as_os_str()])
 }
 
@@ -157,7 +159,7 @@ pub(super) fn tls_arguments(tls_dir: Option<&Path>) -> impl Iterator<Item = &OsS
 ///
 /// # Errors
 /// [`NodeUnavailable`] if the command failed. Any other error means that it could not be run.
-pub(super) async fn run_command(
+pub(crate) async fn run_command(
     command: &mut Command,
     shown: &str,
     journal: &Journal,
@@ -175,7 +177,7 @@ pub(super) async fn run_command(
 }
 
 /// As [`run_command`], but whatever its exit code.
-pub(super) async fn run_to_end(
+pub(crate) async fn run_to_end(
     command: &mut Command,
     shown: &str,
     journal: &Journal,
@@ -211,7 +213,7 @@ pub(super) async fn run_to_end(
 impl Cluster {
     /// Waits until a new cluster has raised its level, so that every order counts against its
     /// quotas. Returns each name with the `Authorization` of its new key.
-    pub(crate) async fn admit_portals(
+    pub async fn admit_portals(
         &self,
         names: Vec<String>,
     ) -> anyhow::Result<Vec<(String, HeaderValue)>> {
@@ -228,7 +230,7 @@ impl Cluster {
     }
 
     /// Returns its `Authorization`. The key is never in the run's folder.
-    pub(super) async fn create_portal_key(&self, name: &str) -> anyhow::Result<HeaderValue> {
+    pub(crate) async fn create_portal_key(&self, name: &str) -> anyhow::Result<HeaderValue> {
         let folder = tempfile::Builder::new().prefix("stampede-drill-").tempdir()?;
         let file = folder.path().join("portal.key");
         let admins = self.joined_addresses(|address| address.admin);
@@ -264,15 +266,15 @@ impl Cluster {
                 sleep(POLL_INTERVAL).await;
             }
         };
-        Ok(timeout(limits::FORM_DEADLINE, polling).await?)
+        Ok(timeout(FORM_DEADLINE, polling).await?)
     }
 
-    pub(super) fn joined_addresses(&self, of: fn(NodeAddress) -> String) -> String {
+    pub(crate) fn joined_addresses(&self, of: fn(NodeAddress) -> String) -> String {
         self.addresses().into_iter().map(of).collect::<Vec<_>>().join(",")
     }
 
     /// Runs an operator's command. It precedes the traffic, so its failure is the tool's.
-    pub(super) async fn operate(
+    pub(crate) async fn operate(
         &self,
         words: &[&str],
         add_flags: impl FnOnce(&mut Command) -> &mut Command,
@@ -290,8 +292,9 @@ impl Cluster {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_host::undo::pending;
+
     use super::*;
-    use crate::host::undo::pending;
 
     /// Commands whose program runs `script`: the shell takes `member` for a script in its working
     /// directory.

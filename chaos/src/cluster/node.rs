@@ -14,22 +14,23 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use nix::sys::signal::Signal;
+use stampede_chaos_client::limits::ADMIN_DEADLINE;
+use stampede_chaos_client::{NodeAddress, Renewing, channel};
+use stampede_chaos_history::{Footprint, Recorder};
+use stampede_chaos_host::disk::Disk;
+use stampede_chaos_host::resources::{ControlGroup, descriptors, footprint};
+use stampede_chaos_proto::admin::{GetStatusRequest, GetStatusResponse, TriggerSnapshotRequest};
+use stampede_chaos_proto::drill::{ArmCrashPointRequest, SetClockRequest};
+use stampede_chaos_proto::v1::VerifySerialRequest;
+use stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_chaos_scenario::CrashPoint;
 use tonic::{Code, Status};
 
 use super::commands::Commands;
 use super::local::{self, LocalProcess};
 use super::process_state::{Exit, ProcessState, UnexpectedExit};
 use super::{AdminApi, DrillClient, admin_client, drill_client, fetch_status};
-use crate::client::{NodeAddress, Renewing, channel};
-use crate::history::{Footprint, Recorder};
-use crate::host::disk::Disk;
-use crate::host::resources::{ControlGroup, descriptors, footprint};
 use crate::limits;
-use crate::proto::admin::{GetStatusRequest, GetStatusResponse, TriggerSnapshotRequest};
-use crate::proto::drill::{ArmCrashPointRequest, SetClockRequest};
-use crate::proto::v1::VerifySerialRequest;
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
-use crate::scenario::CrashPoint;
 
 /// The environment variable that arms a crash point at start-up.
 const CRASH_POINT: &str = "STAMPEDE_CRASH_POINT";
@@ -53,7 +54,7 @@ impl Clock {
 pub struct NodeUnavailable(pub String);
 
 /// The way in which a node's process is started, killed and paused.
-pub(super) enum Control {
+pub enum Control {
     Local(LocalProcess),
     Commands(Commands),
 }
@@ -64,12 +65,12 @@ pub struct Node {
     control: Control,
     state: ProcessState,
     /// Held from the request of a status until it is in the history.
-    pub(super) sampling: tokio::sync::Mutex<()>,
+    pub sampling: tokio::sync::Mutex<()>,
 }
 
 impl Node {
     /// Without a `recorder`, the node's starts and exits are not in the history.
-    pub(super) fn new(
+    pub fn new(
         address: NodeAddress,
         control: Control,
         recorder: impl Into<Option<Recorder>>,
@@ -99,14 +100,14 @@ impl Node {
         self.local().ok().map(|local| local.files.metrics.as_str())
     }
 
-    pub(super) fn local(&self) -> anyhow::Result<&LocalProcess> {
+    pub(crate) fn local(&self) -> anyhow::Result<&LocalProcess> {
         match &self.control {
             Control::Local(local) => Ok(local),
             Control::Commands(_) => bail!("node {} was not started by this tool", self.id()),
         }
     }
 
-    pub(super) fn commands(&self) -> Option<&Commands> {
+    pub fn commands(&self) -> Option<&Commands> {
         if let Control::Commands(commands) = &self.control { Some(commands) } else { None }
     }
 
@@ -142,12 +143,12 @@ impl Node {
         self.state.admin()
     }
 
-    pub(super) fn state(&self) -> &ProcessState {
+    pub fn state(&self) -> &ProcessState {
         &self.state
     }
 
     /// The id of the running process.
-    pub(crate) fn pid(&self) -> Option<u32> {
+    pub fn pid(&self) -> Option<u32> {
         self.state.pid()
     }
 
@@ -156,12 +157,10 @@ impl Node {
     }
 
     /// As [`Self::status`], but it waits for a slow node.
-    pub(crate) async fn status_patiently(&self) -> Option<GetStatusResponse> {
-        let answer = tokio::time::timeout(
-            limits::ADMIN_DEADLINE,
-            self.admin_api().get_status(GetStatusRequest {}),
-        )
-        .await;
+    pub async fn status_patiently(&self) -> Option<GetStatusResponse> {
+        let answer =
+            tokio::time::timeout(ADMIN_DEADLINE, self.admin_api().get_status(GetStatusRequest {}))
+                .await;
         answer.ok()?.ok().map(tonic::Response::into_inner)
     }
 
@@ -175,13 +174,13 @@ impl Node {
         self.state.unexpected_exits().into_iter().map(|(exit, _)| exit).collect()
     }
 
-    pub(crate) fn unexpected_exit_reports(&self) -> Vec<String> {
+    pub fn unexpected_exit_reports(&self) -> Vec<String> {
         let report = |(_, how)| format!("node {} exited unexpectedly: {how}", self.id());
         self.state.unexpected_exits().into_iter().map(report).collect()
     }
 
     /// Describes the node's last exit, with its fatal message.
-    pub(crate) fn describe(&self, exit: Exit) -> String {
+    pub fn describe(&self, exit: Exit) -> String {
         self.state.describe(exit)
     }
 
@@ -195,12 +194,12 @@ impl Node {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub(super) fn mark_running(&self) -> anyhow::Result<()> {
+    pub(crate) fn mark_running(&self) -> anyhow::Result<()> {
         self.state.record_start(0)
     }
 
     /// Whether a process with this uptime was started by something other than the tool.
-    pub(super) fn was_restarted_externally(&self, uptime_ms: u64) -> bool {
+    pub(crate) fn was_restarted_externally(&self, uptime_ms: u64) -> bool {
         self.state.was_restarted_externally(uptime_ms)
     }
 
@@ -257,7 +256,7 @@ impl Node {
     }
 
     /// How long the node may take to respond after a fault has ended its process.
-    pub(crate) fn restart_deadline(&self) -> Duration {
+    pub fn restart_deadline(&self) -> Duration {
         if self.address().door.drill_id().is_some() {
             limits::LIVE_RESTART_DEADLINE
         } else {
@@ -386,7 +385,7 @@ impl Node {
 
     /// Whether the node is expected to exit, and so not to respond.
     #[must_use]
-    pub(crate) fn is_exit_expected(&self) -> bool {
+    pub fn is_exit_expected(&self) -> bool {
         self.state.is_exit_expected()
     }
 
@@ -422,7 +421,7 @@ impl Node {
     pub async fn trigger_snapshot(&self) -> anyhow::Result<()> {
         let mut admin = self.admin_api();
         let triggered = admin.trigger_snapshot(TriggerSnapshotRequest {});
-        tokio::time::timeout(limits::ADMIN_DEADLINE, triggered)
+        tokio::time::timeout(ADMIN_DEADLINE, triggered)
             .await?
             .with_context(|| format!("triggering a snapshot on node {}", self.id()))?;
         Ok(())
@@ -461,7 +460,7 @@ impl Node {
     }
 
     /// How often the node's processes have logged this event.
-    pub(crate) fn times_logged(&self, event: &str) -> anyhow::Result<usize> {
+    pub fn times_logged(&self, event: &str) -> anyhow::Result<usize> {
         let path = self.local()?.stderr_path();
         let log = std::fs::read(&path).with_context(|| format!("reading {}", path.display()))?;
         Ok(String::from_utf8_lossy(&log).matches(event).count())

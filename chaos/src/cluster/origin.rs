@@ -2,8 +2,9 @@
 
 use std::path::PathBuf;
 
+use stampede_chaos_host::undo::ConfirmedCommands;
+
 use super::{Binaries, Cluster, ClusterFile, node_version};
-use crate::host::undo::ConfirmedCommands;
 
 /// The nodes of a run.
 #[derive(Debug, Clone)]

@@ -10,9 +10,8 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use parking_lot::Mutex;
+use stampede_chaos_scenario::limits::NODES_MAX;
 use tokio::net::TcpSocket;
-
-use crate::limits::NODES_MAX;
 
 const FIRST_PORT: u16 = 20_000;
 const LAST_PORT: u16 = 32_000;
@@ -22,29 +21,29 @@ const PER_BLOCK: u16 = 1 + NODES_MAX * PER_NODE;
 const BLOCKS: u16 = (LAST_PORT - FIRST_PORT) / PER_BLOCK;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Ports {
-    pub(super) client: u16,
-    pub(super) peer: u16,
-    pub(super) admin: u16,
-    pub(super) metrics: u16,
-    pub(super) webhook: u16,
+pub(crate) struct Ports {
+    pub(crate) client: u16,
+    pub(crate) peer: u16,
+    pub(crate) admin: u16,
+    pub(crate) metrics: u16,
+    pub(crate) webhook: u16,
 }
 
 /// Reserves a block until it is dropped.
-pub(super) struct Claim {
-    pub(super) ports: Vec<Ports>,
+pub(crate) struct Claim {
+    pub(crate) ports: Vec<Ports>,
     /// The provider serves its refund APIs here, if the scenario has them.
-    pub(super) first: TcpListener,
+    pub(crate) first: TcpListener,
 }
 
 /// Holds the ports of a process while it is down. The sockets do not listen, so a connection is
 /// refused as if the port were free.
 #[derive(Clone, Default)]
-pub(super) struct Hold(Arc<Mutex<Vec<TcpSocket>>>);
+pub(crate) struct Hold(Arc<Mutex<Vec<TcpSocket>>>);
 
 impl Hold {
     /// Skips a port that is taken already. The next start then fails, and says so.
-    pub(super) fn take(&self, addresses: impl IntoIterator<Item = SocketAddr>) {
+    pub(crate) fn take(&self, addresses: impl IntoIterator<Item = SocketAddr>) {
         let hold = |address| {
             // The connections of the last process linger, so binding needs the option. Without it
             // afterwards, no other socket can listen there.
@@ -59,7 +58,7 @@ impl Hold {
         self.0.lock().extend(addresses.into_iter().filter_map(hold));
     }
 
-    pub(super) fn release(&self) {
+    pub(crate) fn release(&self) {
         for socket in self.0.lock().drain(..) {
             // A process that is being started has a copy of each socket until its `exec`.
             drop(socket.set_reuseaddr(true));
@@ -71,7 +70,7 @@ impl Hold {
 ///
 /// # Errors
 /// No block is free.
-pub(super) fn claim(nodes: u16) -> anyhow::Result<Claim> {
+pub(crate) fn claim(nodes: u16) -> anyhow::Result<Claim> {
     let start = std::process::id() % u32::from(BLOCKS);
     let blocks = (0..BLOCKS).cycle().skip(start as usize).take(usize::from(BLOCKS));
     let mut claims = blocks.filter_map(|block| claim_block(FIRST_PORT + block * PER_BLOCK, nodes));

@@ -8,13 +8,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use stampede_chaos_client::Renewing;
+use stampede_chaos_history::{HistoryClosed, ProcessEvent, ProcessStep, Record, Recorder};
+use stampede_chaos_scenario::limits::CLOCK_SLACK_MS;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::{AdminApi, fetch_status};
-use crate::client::Renewing;
-use crate::history::{HistoryClosed, ProcessEvent, ProcessStep, Record, Recorder};
-use crate::limits;
 
 /// The exit status of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,7 +25,7 @@ pub struct Exit {
 
 impl Exit {
     /// The exit of an external process, whose status the tool cannot see.
-    pub(super) const UNKNOWN: Self = Self { code: None, signal: None };
+    pub(crate) const UNKNOWN: Self = Self { code: None, signal: None };
 
     #[must_use]
     pub fn is_success(&self) -> bool {
@@ -51,7 +51,7 @@ pub struct UnexpectedExit {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Process {
+pub(crate) enum Process {
     /// `None`: not started yet.
     Down(Option<Exit>),
     Up {
@@ -65,7 +65,7 @@ pub(super) enum Process {
 
 /// A shared handle to a node's process state. Clones are cheap.
 #[derive(Clone)]
-pub(super) struct ProcessState {
+pub struct ProcessState {
     node: u16,
     admin: Arc<Renewing<AdminApi>>,
     /// `None` for a spare node, which is no part of the history.
@@ -88,7 +88,7 @@ struct Shared {
 }
 
 impl ProcessState {
-    pub(super) fn new(node: u16, admin: Renewing<AdminApi>, recorder: Option<Recorder>) -> Self {
+    pub(crate) fn new(node: u16, admin: Renewing<AdminApi>, recorder: Option<Recorder>) -> Self {
         let shared = Shared {
             process: watch::Sender::new(Process::Down(None)),
             exit_expected: AtomicBool::new(false),
@@ -100,50 +100,50 @@ impl ProcessState {
         Self { node, admin: Arc::new(admin), recorder, shared: Arc::new(shared) }
     }
 
-    pub(super) fn node(&self) -> u16 {
+    pub(crate) fn node(&self) -> u16 {
         self.node
     }
 
-    pub(super) fn admin(&self) -> AdminApi {
+    pub(crate) fn admin(&self) -> AdminApi {
         self.admin.get()
     }
 
-    pub(super) fn process(&self) -> Process {
+    pub(crate) fn process(&self) -> Process {
         *self.shared.process.borrow()
     }
 
-    pub(super) fn is_running(&self) -> bool {
+    pub(crate) fn is_running(&self) -> bool {
         !matches!(self.process(), Process::Down(_))
     }
 
     /// The id of the running process.
-    pub(super) fn pid(&self) -> Option<u32> {
+    pub(crate) fn pid(&self) -> Option<u32> {
         if let Process::Up { pid, .. } = self.process() { Some(pid) } else { None }
     }
 
-    pub(super) fn is_exit_expected(&self) -> bool {
+    pub(crate) fn is_exit_expected(&self) -> bool {
         self.shared.exit_expected.load(Ordering::SeqCst)
     }
 
     /// Sets whether an exit is expected, and returns the previous value.
-    pub(super) fn expect_exit(&self, is_expected: bool) -> bool {
+    pub(crate) fn expect_exit(&self, is_expected: bool) -> bool {
         self.shared.exit_expected.swap(is_expected, Ordering::SeqCst)
     }
 
-    pub(super) fn exited_unexpectedly(&self) -> bool {
+    pub(crate) fn exited_unexpectedly(&self) -> bool {
         !self.is_running() && self.shared.exited_unexpectedly.load(Ordering::SeqCst)
     }
 
-    pub(super) fn unexpected_exits(&self) -> Vec<(UnexpectedExit, String)> {
+    pub(crate) fn unexpected_exits(&self) -> Vec<(UnexpectedExit, String)> {
         self.shared.unexpected.lock().clone()
     }
 
-    pub(super) fn set_fatal_message(&self, message: Option<String>) {
+    pub(crate) fn set_fatal_message(&self, message: Option<String>) {
         *self.shared.fatal_message.lock() = message;
     }
 
     /// Describes the exit of the last process, with its own message if it printed one.
-    pub(super) fn describe(&self, exit: Exit) -> String {
+    pub(crate) fn describe(&self, exit: Exit) -> String {
         self.shared
             .fatal_message
             .lock()
@@ -155,7 +155,7 @@ impl ProcessState {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub(super) fn record_start(&self, pid: u32) -> anyhow::Result<()> {
+    pub(crate) fn record_start(&self, pid: u32) -> anyhow::Result<()> {
         self.expect_exit(false);
         self.set_first_response(None);
         self.shared.exited_unexpectedly.store(false, Ordering::SeqCst);
@@ -167,7 +167,7 @@ impl ProcessState {
 
     /// Whether a process with this uptime is newer than the one that the tool last started or
     /// found, so that something else must have started it.
-    pub(super) fn was_restarted_externally(&self, uptime_ms: u64) -> bool {
+    pub(crate) fn was_restarted_externally(&self, uptime_ms: u64) -> bool {
         let answered = *self.shared.first_response.lock();
         answered.is_some_and(|answered| is_younger(uptime_ms, answered.elapsed()))
     }
@@ -178,13 +178,13 @@ impl ProcessState {
 
     /// Call this before anything slow: a signal to the old process id could now hit another
     /// process.
-    pub(super) fn mark_gone(&self) {
+    pub(crate) fn mark_gone(&self) {
         self.shared.process.send_replace(Process::Gone);
     }
 
     /// Records an exit, then calls `and_then` for related bookkeeping. The node can be restarted
     /// when this returns.
-    pub(super) fn record_exit(&self, exit: Exit, and_then: impl FnOnce()) {
+    pub(crate) fn record_exit(&self, exit: Exit, and_then: impl FnOnce()) {
         let Exit { code, signal } = exit;
         // A closed history ends the run elsewhere.
         let _closed = self.record(ProcessStep::Exited { code, signal });
@@ -198,7 +198,7 @@ impl ProcessState {
     }
 
     /// Waits for the process to exit. Returns `None` if it does not within `deadline`.
-    pub(super) async fn wait_down(&self, deadline: Duration) -> Option<Exit> {
+    pub(crate) async fn wait_down(&self, deadline: Duration) -> Option<Exit> {
         let mut process = self.shared.process.subscribe();
         let down = process.wait_for(|process| matches!(process, Process::Down(Some(_))));
         match *tokio::time::timeout(deadline, down).await.ok()?.ok()? {
@@ -209,7 +209,7 @@ impl ProcessState {
 
     /// Returns true once the process responds, false if it exits, and `None` if neither happens
     /// within `deadline`.
-    pub(super) async fn wait_ready(&self, deadline: Duration) -> Option<bool> {
+    pub(crate) async fn wait_ready(&self, deadline: Duration) -> Option<bool> {
         let mut process = self.shared.process.subscribe();
         let settled = process.wait_for(|process| {
             matches!(process, Process::Down(_) | Process::Up { ready: true, .. })
@@ -252,7 +252,7 @@ impl ProcessState {
 /// Whether a process with this uptime started after the first response, which was `answered_for`
 /// ago.
 fn is_younger(uptime_ms: u64, answered_for: Duration) -> bool {
-    u128::from(uptime_ms + limits::CLOCK_SLACK_MS) < answered_for.as_millis()
+    u128::from(uptime_ms + CLOCK_SLACK_MS) < answered_for.as_millis()
 }
 
 #[cfg(test)]

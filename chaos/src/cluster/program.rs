@@ -5,9 +5,8 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use anyhow::{Context, bail};
+use stampede_chaos_client::limits::ADMIN_DEADLINE;
 use tokio::process::Command;
-
-use crate::limits;
 
 /// The environment variable that selects a planted bug, in a build with `planted-bugs`.
 pub const PLANTED_BUG_VARIABLE: &str = "STAMPEDE_PLANTED_BUG";
@@ -54,12 +53,12 @@ impl Binaries {
     }
 
     /// A command that runs the node binary.
-    pub(super) fn node_command(&self) -> Command {
+    pub(crate) fn node_command(&self) -> Command {
         self.command_of(&self.node)
     }
 
     /// A command that runs the program from which an upgrade starts.
-    pub(super) fn previous_command(&self) -> Command {
+    pub(crate) fn previous_command(&self) -> Command {
         let mut command = self.command_of(self.previous.as_ref().unwrap_or(&self.node));
         command.envs(self.previous.is_none().then_some(("STAMPEDE_LEVEL_CAP", "0")));
         // A node of release 0.1.0 does not start with a variable that it does not know.
@@ -90,7 +89,7 @@ pub const DRILL_CONTROLS: &str = "DRILL-CONTROLS";
 pub async fn node_version(binaries: &Binaries) -> String {
     let asked =
         binaries.node_command().arg("version").stdin(Stdio::null()).kill_on_drop(true).output();
-    match tokio::time::timeout(limits::ADMIN_DEADLINE, asked).await {
+    match tokio::time::timeout(ADMIN_DEADLINE, asked).await {
         Ok(Ok(output)) if output.status.success() => {
             String::from_utf8_lossy(&output.stdout).split_whitespace().collect::<Vec<_>>().join(" ")
         }

@@ -9,6 +9,15 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
+use stampede_chaos_client::NodeAddress;
+use stampede_chaos_client::limits::FORM_DEADLINE;
+use stampede_chaos_history::{Recorder, RunFolder};
+use stampede_chaos_host::undo::Journal;
+use stampede_chaos_host::watchdog::Watchdog;
+use stampede_chaos_proto::admin::{
+    GetStatusResponse, InitRequest, ListSeriesRequest, NodeRole as WireRole,
+};
+use stampede_chaos_scenario::{FaultEffect, Scenario};
 
 use super::commands::{Commands, Runner};
 use super::file::{ClusterFile, ExternalNode};
@@ -16,15 +25,7 @@ use super::links::Links;
 use super::live::{self, DrillLedger};
 use super::node::Control;
 use super::{Cluster, Node};
-use crate::client::NodeAddress;
-use crate::history::{Recorder, RunFolder};
-use crate::host::undo::Journal;
-use crate::host::watchdog::Watchdog;
 use crate::limits;
-use crate::proto::admin::{
-    GetStatusResponse, InitRequest, ListSeriesRequest, NodeRole as WireRole,
-};
-use crate::scenario::{FaultEffect, Scenario};
 
 impl Cluster {
     /// Asks the nodes whether they support a live drill, and creates handles to them. It writes
@@ -104,7 +105,7 @@ impl Cluster {
     /// # Errors
     /// A node does not respond or has a different id, the cluster has other members, the drill
     /// could not undo its drains, or it needs the real ledger and that has already been used.
-    pub(super) async fn form_external(&self, scenario: &Scenario) -> anyhow::Result<()> {
+    pub(crate) async fn form_external(&self, scenario: &Scenario) -> anyhow::Result<()> {
         for node in &self.nodes {
             node.mark_running()?;
         }
@@ -134,9 +135,9 @@ impl Cluster {
                 first.admin_api().init(InitRequest { cluster_name: self.name.clone() }).await;
             init.with_context(|| format!("calling Init on node {}", first.id()))?;
         }
-        let led = tokio::time::timeout(limits::FORM_DEADLINE, self.wait_leader()).await;
+        let led = tokio::time::timeout(FORM_DEADLINE, self.wait_leader()).await;
         let (leader, _) =
-            led.with_context(|| format!("no leader within {} s", limits::FORM_DEADLINE.as_secs()))?;
+            led.with_context(|| format!("no leader within {} s", FORM_DEADLINE.as_secs()))?;
         let leader = self.node(leader);
         let status = leader
             .status()
@@ -167,7 +168,7 @@ impl Cluster {
     }
 }
 
-pub(super) fn ensure_id(id: u16, status: &GetStatusResponse) -> anyhow::Result<()> {
+pub(crate) fn ensure_id(id: u16, status: &GetStatusResponse) -> anyhow::Result<()> {
     ensure!(
         status.node_id == u64::from(id),
         "the node at the admin address of node {id} reports id {}",
@@ -177,7 +178,7 @@ pub(super) fn ensure_id(id: u16, status: &GetStatusResponse) -> anyhow::Result<(
 }
 
 /// A member that the tool does not know would never be scanned.
-pub(super) fn ensure_members(
+pub(crate) fn ensure_members(
     status: &GetStatusResponse,
     listed: &BTreeSet<u64>,
 ) -> anyhow::Result<()> {
@@ -221,8 +222,9 @@ fn ensure_unused(
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_proto::admin::{Member, Totals};
+
     use super::*;
-    use crate::proto::admin::{Member, Totals};
 
     #[test]
     fn used_cluster_is_rejected_with_reason() {

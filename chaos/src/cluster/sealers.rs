@@ -18,6 +18,11 @@ use hyper::header::HeaderValue;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use parking_lot::Mutex;
+use stampede_chaos_client::SealerClient;
+use stampede_chaos_history::RunFolder;
+use stampede_chaos_host::limits::KILL_DEADLINE;
+use stampede_chaos_host::undo::{Journal, ProcessIdentity, Undo};
+use stampede_chaos_scenario::CALLER_NAME;
 use tempfile::TempDir;
 use tokio::process::Child;
 use tokio::time::{sleep, timeout};
@@ -26,28 +31,24 @@ use super::config::loopback;
 use super::local::{LocalProcess, append_to};
 use super::member_commands::tls_arguments;
 use super::{Binaries, Certificates, Cluster, NodeUnavailable, ports};
-use crate::client::SealerClient;
-use crate::history::RunFolder;
-use crate::host::undo::{Journal, ProcessIdentity, Undo};
 use crate::limits;
-use crate::scenario::CALLER_NAME;
 
 /// How often to ask whether a sealer is ready.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 /// The address in the labels. Nothing calls it.
 const PUBLIC_URL: &str = "https://stamps.example";
 
-pub(super) struct Sealers {
+pub(crate) struct Sealers {
     all: Vec<Sealer>,
     _secrets: TempDir,
     /// Keeps other drills off a sealer's ports while it is down.
     _ports: ports::Claim,
 }
 
-pub(crate) struct Sealer {
+pub struct Sealer {
     /// From 1.
     number: u16,
-    pub(crate) client: Arc<SealerClient>,
+    pub client: Arc<SealerClient>,
     metrics: String,
     binaries: Binaries,
     /// Those that all sealers share.
@@ -64,13 +65,13 @@ pub(crate) struct Sealer {
 
 impl Cluster {
     /// Empty unless the scenario has documents.
-    pub(crate) fn sealers(&self) -> &[Sealer] {
+    pub fn sealers(&self) -> &[Sealer] {
         self.sealers.get().map_or(&[], |sealers| &sealers.all)
     }
 
     /// Starts the sealers of a formed cluster, and waits until they are ready. With TLS, returns
     /// the `Authorization` of the portal.
-    pub(crate) async fn start_sealers(
+    pub async fn start_sealers(
         &self,
         count: u16,
         folder: &RunFolder,
@@ -138,18 +139,18 @@ impl Cluster {
     }
 
     /// Sends SIGTERM to the sealers. Returns a message for each unclean stop or unexpected exit.
-    pub(super) async fn stop_sealers(&self, deadline: Duration) -> Vec<String> {
+    pub(crate) async fn stop_sealers(&self, deadline: Duration) -> Vec<String> {
         join_all(self.sealers().iter().map(|sealer| sealer.stop(deadline))).await.concat()
     }
 
-    pub(super) async fn kill_sealers(&self) {
+    pub(crate) async fn kill_sealers(&self) {
         // One that survives is in the undo journal, so the final clean-up reports it.
         drop(join_all(self.sealers().iter().map(Sealer::kill)).await);
     }
 }
 
 impl Sealer {
-    pub(crate) fn start(&self) -> anyhow::Result<()> {
+    pub fn start(&self) -> anyhow::Result<()> {
         let mut command = self.binaries.node_command();
         command
             .args([
@@ -190,7 +191,7 @@ impl Sealer {
 
     /// # Errors
     /// [`NodeUnavailable`] if it exits, or is not ready in time.
-    pub(crate) async fn wait_ready(&self) -> anyhow::Result<()> {
+    pub async fn wait_ready(&self) -> anyhow::Result<()> {
         let settled = async {
             while self.is_running() && !self.client.is_ready(&self.metrics).await {
                 sleep(POLL_INTERVAL).await;
@@ -210,8 +211,8 @@ impl Sealer {
     }
 
     /// Sends SIGKILL, and waits for the exit. Returns whether it was running.
-    pub(crate) async fn kill(&self) -> anyhow::Result<bool> {
-        Ok(self.end(Signal::SIGKILL, limits::KILL_DEADLINE).await?.is_some())
+    pub async fn kill(&self) -> anyhow::Result<bool> {
+        Ok(self.end(Signal::SIGKILL, KILL_DEADLINE).await?.is_some())
     }
 
     async fn stop(&self, deadline: Duration) -> Vec<String> {

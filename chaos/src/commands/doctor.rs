@@ -4,15 +4,14 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, ensure};
-
-use crate::checks::verdict::Exit;
-use crate::cluster::DRILL_CONTROLS;
-use crate::history::folder::DRILLS;
-use crate::host::disk;
-use crate::host::network;
-use crate::host::resources::probe;
-use crate::say;
-use crate::scenario::{self, BUILT_IN, Scenario};
+use stampede_chaos_checks::verdict::Exit;
+use stampede_chaos_cluster::DRILL_CONTROLS;
+use stampede_chaos_history::folder::DRILLS;
+use stampede_chaos_host::disk;
+use stampede_chaos_host::resources::probe;
+use stampede_chaos_network as network;
+use stampede_chaos_scenario::{self as scenario, BUILT_IN, Scenario};
+use stampede_chaos_util::say;
 
 /// A mechanism for injecting faults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,14 +2,15 @@
 
 use std::path::Path;
 
+use stampede_chaos_checks::verdict::Exit;
+use stampede_chaos_cluster::live::lease;
+use stampede_chaos_cluster::target::{Discovered, Target, block_on};
+use stampede_chaos_cluster::{ClusterFile, Health};
+use stampede_chaos_scenario::Scenario;
+use stampede_chaos_util::say;
+
 use super::heal::heal_and_print;
 use super::plan::{self, Subject};
-use crate::checks::verdict::Exit;
-use crate::cluster::live::lease;
-use crate::cluster::target::{Discovered, Target, block_on};
-use crate::cluster::{ClusterFile, Health};
-use crate::say;
-use crate::scenario::Scenario;
 
 /// The plan of a run on a cluster without customers, which needs no confirmation.
 #[must_use]

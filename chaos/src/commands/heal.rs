@@ -6,12 +6,11 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-
-use crate::checks::verdict::Exit;
-use crate::history::folder::DRILLS;
-use crate::host::undo::{self, ConfirmedCommands, Healed};
-use crate::limits;
-use crate::say;
+use stampede_chaos_checks::verdict::Exit;
+use stampede_chaos_history::folder::DRILLS;
+use stampede_chaos_host::limits::ORPHAN_WAIT;
+use stampede_chaos_host::undo::{self, ConfirmedCommands, Healed};
+use stampede_chaos_util::say;
 
 /// Cleans up one run, or every run in a folder. Runs in progress are skipped, and a failure on one
 /// run does not stop the others. Only `confirmed` commands are executed.
@@ -53,7 +52,7 @@ fn heal_if_idle(run: &Path, confirmed: &ConfirmedCommands) -> anyhow::Result<Opt
     if undo::is_run_active(run)? {
         Ok(None)
     } else {
-        undo::heal(run, limits::ORPHAN_WAIT, confirmed).map(Some)
+        undo::heal(run, ORPHAN_WAIT, confirmed).map(Some)
     }
 }
 
@@ -84,8 +83,9 @@ fn entries(folder: &Path) -> anyhow::Result<Vec<PathBuf>> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_host::undo::{Journal, Undo};
+
     use super::*;
-    use crate::host::undo::{Journal, Undo};
 
     #[test]
     fn heal_finds_every_run_and_skips_active_ones() {

@@ -2,14 +2,15 @@
 
 use std::fmt::Write;
 
-use crate::commands::doctor;
-use crate::faults;
-use crate::faults::plan::PlannedFault;
-use crate::scenario::{BackEnd, Disaster, FaultEffect, Scenario};
+use stampede_chaos_faults as faults;
+use stampede_chaos_faults::plan::PlannedFault;
+use stampede_chaos_scenario::{BackEnd, Disaster, FaultEffect, Scenario};
+
+use crate::doctor;
 
 /// The cluster that a plan is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Subject<'a> {
+pub enum Subject<'a> {
     Local,
     /// An external cluster without customers.
     Test {
@@ -24,7 +25,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> String {
     render(scenario, seed, Subject::Local)
 }
 
-pub(super) fn render(scenario: &Scenario, seed: u64, subject: Subject<'_>) -> String {
+pub fn render(scenario: &Scenario, seed: u64, subject: Subject<'_>) -> String {
     let mut text = String::new();
     // Writing to a string cannot fail.
     let _infallible = write_plan(&mut text, scenario, seed, subject);
@@ -297,8 +298,9 @@ fn write_undo(text: &mut String, scenario: &Scenario, is_local: bool) -> std::fm
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_scenario::FaultKind;
+
     use super::*;
-    use crate::scenario::FaultKind;
 
     #[test]
     fn overlapping_faults_count_each_node_once() {

@@ -10,21 +10,17 @@ use std::thread;
 use std::time::Instant;
 
 use parking_lot::Mutex;
+use stampede_chaos_checks::verdict::{Exit, FailOn, Objectives};
+use stampede_chaos_cluster::{Binaries, Nodes, remove_data};
+use stampede_chaos_run as run;
+use stampede_chaos_run::drill::drill_watching;
+use stampede_chaos_run::interrupt::Interrupt;
+use stampede_chaos_run::outcome::RunResult;
+use stampede_chaos_run::progress::ProgressMode;
+use stampede_chaos_scenario::{BUILT_IN, Scenario};
+use stampede_chaos_util::say;
 
-use crate::checks::verdict::{Exit, FailOn, Objectives};
-use crate::cluster::{Binaries, Nodes, remove_data};
-use crate::commands::doctor;
-use crate::limits;
-use crate::run;
-use crate::run::drill::drill_watching;
-use crate::run::interrupt::Interrupt;
-use crate::run::outcome::RunResult;
-use crate::run::progress::ProgressMode;
-use crate::say;
-use crate::scenario::{BUILT_IN, Scenario};
-
-#[doc(hidden)]
-pub use crate::aliases::commands_suite::*;
+use crate::{doctor, limits};
 
 pub struct Options {
     pub binaries: Binaries,
@@ -101,6 +97,7 @@ pub fn run_failing_on(
     fail_on: FailOn,
     options: &Options,
     interrupt: &Interrupt,
+    revision: &str,
 ) -> anyhow::Result<Exit> {
     let start = Instant::now();
     let mut can_run = Vec::new();
@@ -122,7 +119,7 @@ pub fn run_failing_on(
     let all =
         can_run.iter().flat_map(|loaded| options.seeds().map(move |seed| Planned { loaded, seed }));
     let (alone, beside): (Vec<_>, Vec<_>) = all.partition(|one| one.loaded.scenario.alone);
-    let one_run = |one: Planned<'_>| one_run(&one, fail_on, options, interrupt);
+    let one_run = |one: Planned<'_>| one_run(&one, fail_on, options, interrupt, revision);
     let mut done = run_concurrently(beside, options.jobs, one_run);
     done.extend(run_concurrently(alone, 1, one_run));
     if done.iter().any(|one| one.exit == Exit::Interrupted) {
@@ -195,7 +192,13 @@ fn run_concurrently<T: Send>(
     done.into_inner()
 }
 
-fn one_run(one: &Planned<'_>, fail_on: FailOn, options: &Options, interrupt: &Interrupt) -> Done {
+fn one_run(
+    one: &Planned<'_>,
+    fail_on: FailOn,
+    options: &Options,
+    interrupt: &Interrupt,
+    revision: &str,
+) -> Done {
     let Loaded { source, scenario, text } = one.loaded;
     let name = &scenario.name;
     let seed = one.seed;
@@ -214,7 +217,7 @@ fn one_run(one: &Planned<'_>, fail_on: FailOn, options: &Options, interrupt: &In
         metrics: None,
         command,
     };
-    let result = drill_watching(None, fail_on, &options, interrupt);
+    let result = drill_watching(None, fail_on, &options, interrupt, revision);
     let objectives =
         result.as_ref().ok().and_then(|(_, checked)| checked.verdict.as_ref()?.objectives);
     let (exit, summary) = match result {

@@ -1,17 +1,18 @@
 //! Clock faults. A restarted process has the machine's clock again.
 
 use anyhow::ensure;
+use stampede_chaos_cluster::limits::READY_DEADLINE;
+use stampede_chaos_cluster::{Clock, Node, NodeUnavailable};
+use stampede_chaos_history::FaultStage;
+use stampede_chaos_scenario::{FaultKind, Span};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Injection, Target, poll_until};
-use crate::cluster::{Clock, Node, NodeUnavailable};
-use crate::history::FaultStage;
 use crate::limits;
-use crate::scenario::{FaultKind, Span};
 
 impl Injection<'_> {
     /// Takes effect when the node confirms the change.
-    pub(super) async fn skew_clocks(&self, targets: &[Target]) -> anyhow::Result<bool> {
+    pub(crate) async fn skew_clocks(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let wrong = self.skewed_clock();
         let mut hit = Vec::new();
         for target in targets {
@@ -34,7 +35,7 @@ impl Injection<'_> {
             let node = self.cluster.node(target.node);
             let is_right = || async { node.set_clock(Clock::RIGHT).await.is_ok() };
             ensure!(
-                poll_until(limits::READY_DEADLINE, is_right).await,
+                poll_until(READY_DEADLINE, is_right).await,
                 NodeUnavailable(format!("failed to reset the clock of node {}", node.id()))
             );
         }

@@ -1,20 +1,20 @@
 //! Link faults of an external cluster, made with the commands of its cluster file.
 
 use anyhow::Context;
+use stampede_chaos_cluster::Node;
+use stampede_chaos_history::FaultStage;
+use stampede_chaos_network::Direction;
+use stampede_chaos_proto::admin::GetStatusResponse;
+use stampede_chaos_scenario::FaultKind;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Injection, Target, partitions, poll_until, target};
-use crate::cluster::Node;
-use crate::history::FaultStage;
-use crate::host::network::Direction;
 use crate::limits;
-use crate::proto::admin::GetStatusResponse;
-use crate::scenario::FaultKind;
 
 impl Injection<'_> {
     /// The tool cannot see the traffic, so this takes effect when a node has lost its leader or the
     /// term has changed.
-    pub(super) async fn partition_by_commands(&self, targets: &[Target]) -> anyhow::Result<bool> {
+    pub(crate) async fn partition_by_commands(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let links = self
             .cluster
             .links()
@@ -60,7 +60,7 @@ impl Injection<'_> {
 
     /// A node reports nothing about a slow or lossy link, so this takes effect when the commands
     /// have succeeded.
-    pub(super) async fn impair_by_commands(&self, targets: &[Target]) -> anyhow::Result<bool> {
+    pub(crate) async fn impair_by_commands(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let links = self
             .cluster
             .links()

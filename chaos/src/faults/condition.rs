@@ -1,24 +1,24 @@
 //! Evaluation of a fault condition, with hysteresis.
 
-use crate::proto::admin::GetStatusResponse;
-use crate::scenario::State;
+use stampede_chaos_proto::admin::GetStatusResponse;
+use stampede_chaos_scenario::State;
 
 /// After the condition has fired, a measure with an `again_below` must drop below that value before
 /// the condition is true again, so a measure that hovers around its threshold fires once. Without
 /// `again_below`, the condition is true as long as its state lasts.
 #[derive(Debug)]
-pub(super) struct Condition<'a> {
+pub(crate) struct Condition<'a> {
     state: &'a State,
     is_armed: bool,
 }
 
 impl<'a> Condition<'a> {
-    pub(super) fn new(state: &'a State) -> Self {
+    pub(crate) fn new(state: &'a State) -> Self {
         Self { state, is_armed: true }
     }
 
     /// Evaluates the condition on the leader's current status.
-    pub(super) fn is_true(&mut self, leader: &GetStatusResponse) -> bool {
+    pub(crate) fn is_true(&mut self, leader: &GetStatusResponse) -> bool {
         let bounds =
             || self.state.0.iter().map(|(measure, threshold)| (measure.of(leader), threshold));
         self.is_armed |= bounds()
@@ -27,16 +27,17 @@ impl<'a> Condition<'a> {
     }
 
     /// Records that the condition's faults have fired.
-    pub(super) fn fire(&mut self) {
+    pub(crate) fn fire(&mut self) {
         self.is_armed = self.state.0.values().all(|threshold| threshold.again_below.is_none());
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_proto::admin::Totals;
+    use stampede_chaos_scenario::{Measure, Threshold};
+
     use super::*;
-    use crate::proto::admin::Totals;
-    use crate::scenario::{Measure, Threshold};
 
     fn leader(orders_awaiting_payment: u64, refunds_due: u64) -> GetStatusResponse {
         let totals = Totals { orders_awaiting_payment, refunds_due, ..Totals::default() };

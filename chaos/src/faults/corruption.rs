@@ -6,16 +6,17 @@
 use std::path::PathBuf;
 
 use anyhow::Context;
+use stampede_chaos_cluster::limits::READY_DEADLINE;
+use stampede_chaos_cluster::{Exit, Node};
+use stampede_chaos_collect as collect;
+use stampede_chaos_history::FaultStage;
+use stampede_chaos_history::cluster::repair::{ListedRepair, RepairSample};
+use stampede_chaos_host::bit_flip::{BitFlips, tear};
+use stampede_chaos_scenario::FaultKind;
 use tokio::time::{Instant, sleep};
 
 use super::{Injection, Target, kill};
-use crate::cluster::collect;
-use crate::cluster::{Exit, Node};
-use crate::history::FaultStage;
-use crate::history::cluster::repair::{ListedRepair, RepairSample};
-use crate::host::bit_flip::{BitFlips, tear};
 use crate::limits;
-use crate::scenario::FaultKind;
 
 /// The node's exit code for corrupt data on its disk (`docs/reference/cli.md`).
 const STORAGE_CORRUPT: i32 = 21;
@@ -23,7 +24,7 @@ const STORAGE_CORRUPT: i32 = 21;
 impl Injection<'_> {
     /// Kills the node, corrupts its files and restarts it. Takes effect when the node refuses the
     /// files, at start-up or on reading them. Corrupt bytes that are never read were not in use.
-    pub(super) async fn corrupt(
+    pub(crate) async fn corrupt(
         &self,
         targets: &[Target],
         problems: &mut Vec<String>,
@@ -80,7 +81,7 @@ impl Injection<'_> {
         Ok(took_effect)
     }
 
-    pub(super) async fn tear_log(&self, target: Target) -> anyhow::Result<bool> {
+    pub(crate) async fn tear_log(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         if !kill(node).await? {
             return Ok(false);
@@ -113,7 +114,7 @@ impl Injection<'_> {
     ) -> anyhow::Result<Reaction> {
         node.start().await?;
         node.will_end();
-        if node.wait_ready(limits::READY_DEADLINE).await.is_ok() {
+        if node.wait_ready(READY_DEADLINE).await.is_ok() {
             collect::read_all_data(node, self.recorder, self.log).await?;
         }
         let read = Instant::now();

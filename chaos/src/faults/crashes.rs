@@ -6,15 +6,16 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use stampede_chaos_cluster::{Exit, Node, NodeUnavailable};
+use stampede_chaos_history::FaultStage;
+use stampede_chaos_host::limits::KILL_DEADLINE;
+use stampede_chaos_proto::admin::TransferLeaderRequest;
+use stampede_chaos_scenario::CrashPoint;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep};
 
 use super::{Injection, POLL_INTERVAL, Target, kill, poll_until};
-use crate::cluster::{Exit, Node, NodeUnavailable};
-use crate::history::FaultStage;
 use crate::limits;
-use crate::proto::admin::TransferLeaderRequest;
-use crate::scenario::CrashPoint;
 
 /// The signal with which a process aborts at a crash point.
 const SIGABRT: i32 = 6;
@@ -35,7 +36,7 @@ const INSTALL_CRASH_POINTS: [CrashPoint; 3] = [
 impl Injection<'_> {
     /// Takes effect when the process aborts at the crash point. A process that does not reach it in
     /// time is killed, which does not count.
-    pub(super) async fn crash(
+    pub(crate) async fn crash(
         &self,
         targets: &[Target],
         problems: &mut Vec<String>,
@@ -76,7 +77,7 @@ impl Injection<'_> {
 
     /// Keeps the node down until it needs a snapshot, then aborts it at each step of the install.
     /// Takes effect when it has aborted at all of them.
-    pub(super) async fn interrupt_install(&self, targets: &[Target]) -> anyhow::Result<bool> {
+    pub(crate) async fn interrupt_install(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let mut took_effect = false;
         for target in targets {
             let node = self.cluster.node(target.node);
@@ -85,7 +86,7 @@ impl Injection<'_> {
                 continue;
             }
             self.record_stage(FaultStage::Injected, *target)?;
-            node.wait_down(limits::KILL_DEADLINE)
+            node.wait_down(KILL_DEADLINE)
                 .await
                 .with_context(|| format!("node {} survived SIGKILL", target.node))?;
             sleep(self.fault.lasts()).await;
@@ -108,7 +109,7 @@ impl Injection<'_> {
 
     /// Waits until all other nodes have purged their logs beyond `index`, so that only a snapshot
     /// has the next entries.
-    pub(super) async fn wait_purged(&self, index: u64) -> bool {
+    pub(crate) async fn wait_purged(&self, index: u64) -> bool {
         let running = || self.cluster.nodes().iter().filter(|node| node.is_running());
         poll_until(limits::PURGED_WITHIN, || async {
             for node in running() {
@@ -122,7 +123,7 @@ impl Injection<'_> {
 
     /// Kills the leader during a leadership transfer. Takes effect if it had logged the start of
     /// the transfer, and not yet reported it complete.
-    pub(super) async fn kill_in_handover(&self, target: Target) -> anyhow::Result<bool> {
+    pub(crate) async fn kill_in_handover(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         let mut admin = node.admin_api();
         let handing_over =
@@ -139,7 +140,7 @@ impl Injection<'_> {
             return Ok(false);
         }
         self.record_stage(FaultStage::Injected, target)?;
-        node.wait_down(limits::KILL_DEADLINE)
+        node.wait_down(KILL_DEADLINE)
             .await
             .with_context(|| format!("node {} survived SIGKILL", target.node))?;
         if is_in_the_middle {
@@ -172,7 +173,7 @@ impl Injection<'_> {
 
     /// Takes effect when a process is killed before its first response, while it reads or rewrites
     /// its logs.
-    pub(super) async fn crash_loop(&self, target: Target) -> anyhow::Result<bool> {
+    pub(crate) async fn crash_loop(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         if !kill(node).await? {
             return Ok(false);
@@ -220,7 +221,7 @@ fn logged_crash_point(log_tail: &str, point: CrashPoint) -> bool {
 }
 
 async fn has_aborted_at(node: &Node, point: CrashPoint) -> anyhow::Result<bool> {
-    let exit = node.wait_down(limits::KILL_DEADLINE).await;
+    let exit = node.wait_down(KILL_DEADLINE).await;
     Ok(exit.is_some_and(|exit| exit.signal == Some(SIGABRT))
         && logged_crash_point(&node.last_words()?, point))
 }

@@ -1,19 +1,20 @@
 //! Disk faults: power cuts, stalls, I/O errors, and full or low disks.
 
 use anyhow::Context;
+use stampede_chaos_cluster::{Exit, Node};
+use stampede_chaos_history::{FaultStage, NodeRole, wire};
+use stampede_chaos_host::disk::Disk;
+use stampede_chaos_host::limits::KILL_DEADLINE;
+use stampede_chaos_proto::admin::GetStatusResponse;
+use stampede_chaos_scenario::FaultKind;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep, sleep_until, timeout_at};
 
 use super::{Injection, Target, kill, poll_until};
-use crate::cluster::{Exit, Node};
-use crate::history::{FaultStage, NodeRole, wire};
-use crate::host::disk::Disk;
 use crate::limits;
-use crate::proto::admin::GetStatusResponse;
-use crate::scenario::FaultKind;
 
 /// The node's exit code for a failed read, write or sync (`docs/reference/cli.md`).
-pub(super) const STORAGE_IO: i32 = 20;
+pub(crate) const STORAGE_IO: i32 = 20;
 
 /// A leader with low disk space steps down. If all disks are low, new orders are rejected.
 fn reacted_to_low_disk(kind: FaultKind, status: &GetStatusResponse) -> bool {
@@ -30,7 +31,7 @@ impl Injection<'_> {
 
     /// Cuts the power of all targets at once, as in one rack. Each process is killed first, so that
     /// it cannot acknowledge a write that its disk loses ([`Disk::cut_power`]).
-    pub(super) async fn cut_power(&self, targets: &[Target]) -> anyhow::Result<bool> {
+    pub(crate) async fn cut_power(&self, targets: &[Target]) -> anyhow::Result<bool> {
         for target in targets {
             let (node, _) = self.disk_of(*target)?;
             node.will_end();
@@ -39,7 +40,7 @@ impl Injection<'_> {
         }
         for target in targets {
             let (node, disk) = self.disk_of(*target)?;
-            node.wait_down(limits::KILL_DEADLINE)
+            node.wait_down(KILL_DEADLINE)
                 .await
                 .with_context(|| format!("node {} survived SIGKILL", target.node))?;
             disk.cut_power()?;
@@ -50,7 +51,7 @@ impl Injection<'_> {
     }
 
     /// Takes effect as soon as the kernel reports the file system frozen.
-    pub(super) async fn stall_disks(&self, targets: &[Target]) -> anyhow::Result<bool> {
+    pub(crate) async fn stall_disks(&self, targets: &[Target]) -> anyhow::Result<bool> {
         for target in targets {
             self.disk_of(*target)?.1.freeze(self.fault.lasts())?;
             self.record_stage(FaultStage::Injected, *target)?;
@@ -67,7 +68,7 @@ impl Injection<'_> {
     }
 
     /// Nearly every write waits for the end of a stall.
-    pub(super) async fn slow_disk(&self, target: Target) -> anyhow::Result<bool> {
+    pub(crate) async fn slow_disk(&self, target: Target) -> anyhow::Result<bool> {
         let delay =
             self.fault.parameters.delay.context("the plan has no delay for this fault")?.get();
         let (_, disk) = self.disk_of(target)?;
@@ -86,7 +87,7 @@ impl Injection<'_> {
     }
 
     /// The node must detect the failure and exit by itself.
-    pub(super) async fn fail_disks(
+    pub(crate) async fn fail_disks(
         &self,
         targets: &[Target],
         problems: &mut Vec<String>,
@@ -115,7 +116,7 @@ impl Injection<'_> {
 
     /// Takes effect when the node has used up its preallocated space and exited by itself. A node
     /// that survives half of the time is asked for a snapshot, which needs more space.
-    pub(super) async fn fill_disk(
+    pub(crate) async fn fill_disk(
         &self,
         target: Target,
         problems: &mut Vec<String>,
@@ -147,7 +148,7 @@ impl Injection<'_> {
     }
 
     /// No node may exit, because the remaining space suffices for the work that continues.
-    pub(super) async fn reduce_free_space(
+    pub(crate) async fn reduce_free_space(
         &self,
         targets: &[Target],
         problems: &mut Vec<String>,
@@ -215,8 +216,9 @@ impl Injection<'_> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_proto::admin::NodeRole as WireRole;
+
     use super::*;
-    use crate::proto::admin::NodeRole as WireRole;
 
     #[test]
     fn low_disk_leads_to_step_down_or_rejected_orders() {

@@ -7,14 +7,15 @@
 use std::time::Duration;
 
 use anyhow::Context;
+use stampede_chaos_cluster::{Exit, Node, NodeUnavailable};
+use stampede_chaos_collect as collect;
+use stampede_chaos_history::{FaultStage, NodeRole, wire};
+use stampede_chaos_host::limits::KILL_DEADLINE;
+use stampede_chaos_proto::admin::GetStatusResponse;
 use tokio::time::{Instant, sleep};
 
 use super::{Injection, POLL_INTERVAL, Target};
-use crate::cluster::collect;
-use crate::cluster::{Exit, Node, NodeUnavailable};
-use crate::history::{FaultStage, NodeRole, wire};
 use crate::limits;
-use crate::proto::admin::GetStatusResponse;
 
 /// The node's exit code for a configuration error, here a missing node id
 /// (`docs/reference/cli.md`).
@@ -23,7 +24,7 @@ const CONFIGURATION: i32 = 9;
 impl Injection<'_> {
     /// Takes effect when the node, with an empty disk and its old configuration, takes no part and
     /// logs how to rejoin.
-    pub(super) async fn lose_disks(
+    pub(crate) async fn lose_disks(
         &self,
         targets: &[Target],
         problems: &mut Vec<String>,
@@ -38,7 +39,7 @@ impl Injection<'_> {
                 continue;
             }
             self.record_stage(FaultStage::Injected, *target)?;
-            node.wait_down(limits::KILL_DEADLINE)
+            node.wait_down(KILL_DEADLINE)
                 .await
                 .with_context(|| format!("node {} survived SIGKILL", target.node))?;
             node.lose_disk()?;
@@ -66,7 +67,7 @@ impl Injection<'_> {
         let refused = self.wait_for_refusal(node, old).await?;
         // It may already have exited.
         let _exited = node.kill().await?;
-        node.wait_down(limits::KILL_DEADLINE)
+        node.wait_down(KILL_DEADLINE)
             .await
             .with_context(|| format!("node {} survived SIGKILL", node.id()))?;
         Ok(refused)
@@ -165,8 +166,9 @@ fn takes_part(status: &GetStatusResponse) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_proto::admin::NodeRole as WireRole;
+
     use super::*;
-    use crate::proto::admin::NodeRole as WireRole;
 
     #[test]
     fn uninitialised_node_takes_no_part() {

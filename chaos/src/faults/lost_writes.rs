@@ -10,15 +10,17 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use futures_util::future::try_join_all;
+use stampede_chaos_cluster::limits::READY_DEADLINE;
+use stampede_chaos_cluster::{Exit, Node, NodeUnavailable};
+use stampede_chaos_collect as collect;
+use stampede_chaos_history::cluster::repair::RepairSample;
+use stampede_chaos_history::{FaultStage, NodeRole};
+use stampede_chaos_host::journal_tail::{JournalEnd, tear_page};
 use tempfile::TempDir;
 use tokio::process::Command;
 use tokio::time::{Instant, sleep};
 
 use super::{Injection, POLL_INTERVAL, Target, kill, poll_until};
-use crate::cluster::{Exit, Node, NodeUnavailable, collect};
-use crate::history::cluster::repair::RepairSample;
-use crate::history::{FaultStage, NodeRole};
-use crate::host::journal_tail::{JournalEnd, tear_page};
 use crate::limits;
 
 /// An event of `cluster-config/monitoring/log.md`.
@@ -54,7 +56,7 @@ impl Damaged {
 
 impl Injection<'_> {
     /// Takes effect when the node has lost entries that it had acknowledged.
-    pub(super) async fn lose_writes(&self, target: Target) -> anyhow::Result<bool> {
+    pub(crate) async fn lose_writes(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         let earlier = self.current_state(node).await?;
         let Some(lost_index) = self.wait_for_later_entries(node).await else { return Ok(false) };
@@ -72,7 +74,7 @@ impl Injection<'_> {
 
     /// Takes effect when the damaged node has lost acknowledged entries that the lagging nodes
     /// lack. Only that node is recorded as hit; the history has the exits of the others.
-    pub(super) async fn lose_writes_in_outage(&self, targets: &[Target]) -> anyhow::Result<bool> {
+    pub(crate) async fn lose_writes_in_outage(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let (target, lagging, holders) = outage_roles(targets, self.fault.choice)?;
         let node = self.cluster.node(target.node);
         // With the leader paused, the followers' logs become equal. So no node that is restarted
@@ -102,7 +104,7 @@ impl Injection<'_> {
     }
 
     /// Kills all targets at once, as a power cut does, and restarts each on a torn write.
-    pub(super) async fn tear_pages(&self, targets: &[Target]) -> anyhow::Result<bool> {
+    pub(crate) async fn tear_pages(&self, targets: &[Target]) -> anyhow::Result<bool> {
         self.kill_together(targets).await?;
         let mut torn = Vec::new();
         for target in targets {
@@ -172,7 +174,7 @@ impl Injection<'_> {
     /// Keeps the outage going, and records whom the damaged node waits for at its end.
     async fn hold(&self, node: &Node) -> anyhow::Result<()> {
         // It may exit instead.
-        let _responds = node.wait_ready(limits::READY_DEADLINE).await;
+        let _responds = node.wait_ready(READY_DEADLINE).await;
         sleep(self.fault.lasts()).await;
         let end = Instant::now() + limits::TARGET_WAIT_MAX;
         while node.is_running() && Instant::now() < end {
@@ -203,7 +205,7 @@ impl Injection<'_> {
     }
 
     /// Waits until the node is not in repair.
-    pub(super) async fn wait_repaired(&self, node: &Node) -> anyhow::Result<()> {
+    pub(crate) async fn wait_repaired(&self, node: &Node) -> anyhow::Result<()> {
         let Some(exit) = self.wait_caught_up(node, 0).await? else { return Ok(()) };
         bail!(NodeUnavailable(format!(
             "after fault {}: node {} exited with {}",
@@ -248,7 +250,7 @@ impl Injection<'_> {
     async fn restart(&self, targets: &[Target]) -> anyhow::Result<()> {
         let nodes = || targets.iter().map(|target| self.cluster.node(target.node));
         try_join_all(nodes().map(Node::start)).await?;
-        try_join_all(nodes().map(|node| node.wait_ready(limits::READY_DEADLINE))).await?;
+        try_join_all(nodes().map(|node| node.wait_ready(READY_DEADLINE))).await?;
         Ok(())
     }
 }
@@ -321,7 +323,7 @@ async fn run(command: &mut Command, data: &Path) -> anyhow::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::faults::target::nodes;
+    use crate::target::nodes;
 
     #[test]
     fn damaged_and_lagging_nodes_are_a_majority_without_the_leader() {

@@ -5,19 +5,19 @@
 
 use std::collections::BTreeSet;
 
+use stampede_chaos_cluster::Cluster;
+use stampede_chaos_history::{NodeRole, wire};
+use stampede_chaos_proto::admin::GetStatusResponse;
+use stampede_chaos_scenario::{FaultKind, Guards};
 use tokio::time::{Instant, sleep};
 
 use super::POLL_INTERVAL;
 use super::schedule::TargetedFault;
-use crate::cluster::Cluster;
-use crate::history::{NodeRole, wire};
 use crate::limits;
-use crate::proto::admin::GetStatusResponse;
-use crate::scenario::{FaultKind, Guards};
 
 /// Returns the reason if the faults may not fire. A degraded cluster gets as long to recover as a
 /// fault waits for its targets.
-pub(super) async fn refusal(
+pub(crate) async fn refusal(
     cluster: &Cluster,
     guards: &Guards,
     aimed: &[TargetedFault<'_>],
@@ -75,11 +75,12 @@ fn remaining_count(
 mod tests {
     use std::time::Duration;
 
+    use stampede_chaos_proto::admin::{NodeRole as WireRole, RepairStatus};
+    use stampede_chaos_scenario::Parameters;
+
     use super::*;
-    use crate::faults::plan::PlannedFault;
-    use crate::faults::target::Target;
-    use crate::proto::admin::{NodeRole as WireRole, RepairStatus};
-    use crate::scenario::Parameters;
+    use crate::plan::PlannedFault;
+    use crate::target::Target;
 
     fn status(
         node: u16,

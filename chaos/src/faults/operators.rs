@@ -1,16 +1,17 @@
 //! Operator actions and mistakes under load: drains, and starts with a wrong id or disk.
 
 use anyhow::Context;
+use stampede_chaos_cluster::limits::READY_DEADLINE;
+use stampede_chaos_history::{FaultStage, NodeRole, wire};
+use stampede_chaos_scenario::FaultKind;
 use tokio::time::sleep;
 
 use super::{Injection, Target, kill, poll_until};
-use crate::history::{FaultStage, NodeRole, wire};
 use crate::limits;
-use crate::scenario::FaultKind;
 
 impl Injection<'_> {
     /// Takes effect when the node follows another leader.
-    pub(super) async fn drain(
+    pub(crate) async fn drain(
         &self,
         target: Target,
         problems: &mut Vec<String>,
@@ -40,7 +41,7 @@ impl Injection<'_> {
 
     /// Takes effect as soon as the node is started with the mistake. V19 checks how that process
     /// exits.
-    pub(super) async fn start_misconfigured(&self, target: Target) -> anyhow::Result<bool> {
+    pub(crate) async fn start_misconfigured(&self, target: Target) -> anyhow::Result<bool> {
         let node = self.cluster.node(target.node);
         let other = self
             .cluster
@@ -58,7 +59,7 @@ impl Injection<'_> {
         self.record_stage(FaultStage::Injected, target)?;
         node.start_wrongly(&mistake)?;
         self.record_stage(FaultStage::Effective, target)?;
-        if node.wait_down(limits::READY_DEADLINE).await.is_none() {
+        if node.wait_down(READY_DEADLINE).await.is_none() {
             kill(node).await?;
         }
         sleep(self.fault.lasts()).await;

@@ -1,11 +1,11 @@
 //! Partition shapes: the directed links that each network fault affects.
 
-use crate::host::network::Direction;
-use crate::scenario::FaultKind;
+use stampede_chaos_network::Direction;
+use stampede_chaos_scenario::FaultKind;
 
 /// `choice` selects a follower where the kind needs one. `all` is in id order, which is also the
 /// order of the ring.
-pub(super) fn directions(
+pub(crate) fn directions(
     kind: FaultKind,
     choice: u32,
     targets: &[u16],

@@ -10,10 +10,9 @@ use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use serde::{Deserialize, Serialize};
-
-use crate::history::RequiredFault;
-use crate::host::network::Impairment;
-use crate::scenario::{
+use stampede_chaos_history::RequiredFault;
+use stampede_chaos_network::Impairment;
+use stampede_chaos_scenario::{
     FaultKind, FaultWhen, FaultsWhen, Packets, Parameters, RandomFaults, Scenario, Span, State,
 };
 
@@ -242,7 +241,7 @@ impl PlannedFault {
     }
 
     /// The impairment of links that stay connected.
-    pub(super) fn impairment(&self) -> Impairment {
+    pub(crate) fn impairment(&self) -> Impairment {
         let delay = self.parameters.delay.unwrap_or_default().get();
         let Packets { loss, reorder, duplicate, corrupt, bytes_per_s } =
             self.parameters.packets.unwrap_or_default();
@@ -343,7 +342,7 @@ mod tests {
 
     #[test]
     fn faults_are_further_apart_than_first_success_bound() {
-        for (name, _) in crate::scenario::BUILT_IN {
+        for (name, _) in stampede_chaos_scenario::BUILT_IN {
             let (scenario, _) = Scenario::load(name).expect("built in");
             for seed in 0..20 {
                 // Overlapping faults leave no gap by design.
@@ -363,7 +362,7 @@ mod tests {
     fn every_plan_leaves_time_for_latency_to_recover() {
         // A generous bound on the time from a restart until the node is ready.
         const START_MS: u64 = 500;
-        for (name, _) in crate::scenario::BUILT_IN {
+        for (name, _) in stampede_chaos_scenario::BUILT_IN {
             let (scenario, _) = Scenario::load(name).expect("built in");
             // Conditional faults have no planned times.
             if scenario.faults.random.is_empty() && scenario.faults.at.is_empty() {
@@ -387,5 +386,25 @@ mod tests {
                 );
             }
         }
+    }
+
+    #[test]
+    fn soak_faults_every_thirty_seconds_and_spares_one_process() {
+        let soak = Scenario::parse(include_str!("../../scenarios/soak.toml")).unwrap();
+        let faults = plan(&soak, 1).faults;
+        assert_eq!((faults.len(), soak.phases.faults.get().as_secs()), (60, 60 * 30));
+        assert!(
+            faults.iter().filter(|fault| fault.kind.ends()).count() < soak.cluster.nodes.into()
+        );
+        assert!(soak.checker_bounds().growth_share.is_some());
+    }
+
+    #[test]
+    fn full_registration_kills_leader_and_follower_in_turn_every_ten_seconds() {
+        let faults = plan(&Scenario::load("casn2024-full").unwrap().0, 1).faults;
+        let expected = (0..900_000)
+            .step_by(10_000)
+            .zip([FaultKind::KillLeader, FaultKind::KillFollower].into_iter().cycle());
+        assert!(faults.iter().map(|fault| (fault.at_ms, fault.kind)).eq(expected), "{faults:?}");
     }
 }

@@ -4,17 +4,19 @@ use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 use futures_util::future::join_all;
+use stampede_chaos_cluster::limits::READY_DEADLINE;
+use stampede_chaos_cluster::{Exit, Node, NodeUnavailable};
+use stampede_chaos_history::FaultStage;
+use stampede_chaos_host::limits::KILL_DEADLINE;
+use stampede_chaos_host::resources::ControlGroup;
+use stampede_chaos_scenario::Limit;
 use tokio::net::TcpStream;
 use tokio::task::block_in_place;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::disks::STORAGE_IO;
 use super::{Injection, POLL_INTERVAL, Target, poll_until};
-use crate::cluster::{Exit, Node, NodeUnavailable};
-use crate::history::FaultStage;
-use crate::host::resources::ControlGroup;
 use crate::limits;
-use crate::scenario::Limit;
 
 /// Time between attempts to lower a node's memory to its limit.
 const RECLAIM_INTERVAL: Duration = Duration::from_millis(50);
@@ -28,7 +30,7 @@ impl Injection<'_> {
     }
 
     /// Takes effect when the kernel has throttled the node.
-    pub(super) async fn limit_cpu(&self, targets: &[Target]) -> anyhow::Result<bool> {
+    pub(crate) async fn limit_cpu(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let Some(Limit::Cpu(share)) = self.fault.parameters.limit else {
             bail!("the plan has no CPU limit")
         };
@@ -60,7 +62,7 @@ impl Injection<'_> {
 
     /// Takes effect when the node has reached the limit. It survives on what the kernel reclaims,
     /// or is killed.
-    pub(super) async fn limit_memory(
+    pub(crate) async fn limit_memory(
         &self,
         targets: &[Target],
         problems: &mut Vec<String>,
@@ -101,7 +103,7 @@ impl Injection<'_> {
 
     /// Takes effect when the node has no descriptor left. Idle connections use up the spare ones,
     /// and any that it closes meanwhile.
-    pub(super) async fn limit_descriptors(
+    pub(crate) async fn limit_descriptors(
         &self,
         targets: &[Target],
         problems: &mut Vec<String>,
@@ -145,7 +147,7 @@ impl Injection<'_> {
             let fault = self.fault.number;
             let id = node.id();
             ensure!(
-                poll_until(limits::READY_DEADLINE, || node.answers_newcomers()).await,
+                poll_until(READY_DEADLINE, || node.answers_newcomers()).await,
                 NodeUnavailable(format!(
                     "after fault {fault}: node {id} does not accept new connections"
                 ))
@@ -167,7 +169,7 @@ impl Injection<'_> {
             node.will_go_on();
         } else {
             let exit = node
-                .wait_down(limits::KILL_DEADLINE)
+                .wait_down(KILL_DEADLINE)
                 .await
                 .context("the stopped process has no exit status")?;
             if !is_expected(exit) {

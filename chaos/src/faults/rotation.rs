@@ -4,15 +4,16 @@
 
 use anyhow::Context;
 use futures_util::future::try_join_all;
+use stampede_chaos_client::NodeAddress;
+use stampede_chaos_cluster::limits::CONTROL_DEADLINE;
+use stampede_chaos_cluster::{AdminApi, Authority, Certificates, Node, admin_client};
+use stampede_chaos_history::FaultStage;
+use stampede_chaos_network::{Connector, Dialer, Identity};
+use stampede_chaos_proto::admin::GetStatusRequest;
 use tokio::time::{sleep, timeout};
 
 use super::{Injection, Target, poll_until};
-use crate::client::NodeAddress;
-use crate::cluster::{AdminApi, Authority, Certificates, Node, admin_client};
-use crate::history::FaultStage;
-use crate::host::network::{Connector, Dialer, Identity};
 use crate::limits;
-use crate::proto::admin::GetStatusRequest;
 
 /// A node did not take a step of the rotation in time.
 #[derive(Debug, thiserror::Error)]
@@ -21,7 +22,7 @@ struct StepMissed(String);
 
 impl Injection<'_> {
     /// Takes effect when the old CA is of no use on any node, and no node has restarted.
-    pub(super) async fn rotate_certificates(
+    pub(crate) async fn rotate_certificates(
         &self,
         targets: &[Target],
         problems: &mut Vec<String>,
@@ -126,7 +127,7 @@ async fn wait_until<F: Future<Output = bool>>(
 ) -> Result<(), StepMissed> {
     let probe = || async {
         sleep(limits::ROTATION_PROBE_INTERVAL).await;
-        timeout(limits::CONTROL_DEADLINE, is_taken()).await.unwrap_or_default()
+        timeout(CONTROL_DEADLINE, is_taken()).await.unwrap_or_default()
     };
     if poll_until(limits::ROTATION_STEP_DEADLINE, probe).await {
         return Ok(());

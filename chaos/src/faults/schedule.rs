@@ -5,24 +5,24 @@
 
 use std::time::Duration;
 
+use stampede_chaos_cluster::Cluster;
+use stampede_chaos_proto::admin::GetStatusResponse;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::condition::Condition;
 use super::plan::{Plan, PlannedFault, PlannedWhen};
 use super::target::{self, Target};
-use crate::cluster::Cluster;
 use crate::limits;
-use crate::proto::admin::GetStatusResponse;
 
 /// A fault and its targets, which are empty if it found none.
-pub(super) struct TargetedFault<'a> {
-    pub(super) fault: &'a PlannedFault,
+pub(crate) struct TargetedFault<'a> {
+    pub(crate) fault: &'a PlannedFault,
     /// Delay from now.
-    pub(super) fires_after: Duration,
-    pub(super) targets: Vec<Target>,
+    pub(crate) fires_after: Duration,
+    pub(crate) targets: Vec<Target>,
 }
 
-pub(super) struct Schedule<'a> {
+pub(crate) struct Schedule<'a> {
     phase_start: Instant,
     /// The faults that have not fired, in time order.
     timed: &'a [PlannedFault],
@@ -32,14 +32,14 @@ pub(super) struct Schedule<'a> {
 }
 
 impl<'a> Schedule<'a> {
-    pub(super) fn new(plan: &'a Plan, phase_start: Instant) -> Self {
+    pub(crate) fn new(plan: &'a Plan, phase_start: Instant) -> Self {
         let conditional =
             plan.when.iter().map(|when| Conditional::new(when, phase_start)).collect();
         Self { phase_start, timed: &plan.faults, conditional, undone: None }
     }
 
     /// Waits for the next faults. Returns `None` when nothing can fire any more.
-    pub(super) async fn next(&mut self, cluster: &Cluster) -> Option<Vec<TargetedFault<'a>>> {
+    pub(crate) async fn next(&mut self, cluster: &Cluster) -> Option<Vec<TargetedFault<'a>>> {
         loop {
             let now = Instant::now();
             let due = self.timed.first().map(|fault| self.phase_start + fault.at());
@@ -100,13 +100,13 @@ impl<'a> Schedule<'a> {
     }
 
     /// Records when the last faults were undone.
-    pub(super) fn undone(&mut self, at: Instant) {
+    pub(crate) fn undone(&mut self, at: Instant) {
         self.undone = Some(at);
     }
 
     /// The required rounds that did not fire, and the first round of any condition that never
     /// became true.
-    pub(super) fn missed(&self) -> impl Iterator<Item = &'a PlannedFault> {
+    pub(crate) fn missed(&self) -> impl Iterator<Item = &'a PlannedFault> {
         self.conditional.iter().flat_map(|one| {
             let wanted = one.required.max(1).max(one.fired);
             one.rounds[one.fired..wanted].iter().flatten()
@@ -144,10 +144,11 @@ impl<'a> Conditional<'a> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_proto::admin::{NodeRole as WireRole, Totals};
+    use stampede_chaos_scenario::{Scenario, Span};
+
     use super::*;
-    use crate::faults::plan::plan;
-    use crate::proto::admin::{NodeRole as WireRole, Totals};
-    use crate::scenario::{Scenario, Span};
+    use crate::plan::plan;
 
     fn at(ms: u64, from: Instant) -> Instant {
         from + Duration::from_millis(ms)

@@ -1,16 +1,16 @@
 //! The kill of a sealer in the middle of a request.
 
 use anyhow::Context;
+use stampede_chaos_history::FaultStage;
 use tokio::time::{sleep, timeout};
 
 use super::{Injection, Target, poll_until};
-use crate::history::FaultStage;
 use crate::limits;
 
 impl Injection<'_> {
     /// Takes effect when the kill has broken a request's connection. The seed chooses the sealer,
     /// and how far the request has come.
-    pub(super) async fn kill_sealer(&self, targets: &[Target]) -> anyhow::Result<bool> {
+    pub(crate) async fn kill_sealer(&self, targets: &[Target]) -> anyhow::Result<bool> {
         let note = |stage| targets.iter().try_for_each(|target| self.record_stage(stage, *target));
         let sealers = self.cluster.sealers();
         let choice = self.fault.choice;

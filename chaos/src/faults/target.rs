@@ -3,24 +3,24 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use stampede_chaos_cluster::Cluster;
+use stampede_chaos_history::{NodeRole, wire};
+use stampede_chaos_proto::admin::{GetStatusResponse, NodeRole as WireRole};
+use stampede_chaos_scenario::{FaultEffect, FaultKind};
 use tokio::time::Instant;
 
 use super::plan::PlannedFault;
-use crate::cluster::Cluster;
-use crate::history::{NodeRole, wire};
 use crate::limits;
-use crate::proto::admin::{GetStatusResponse, NodeRole as WireRole};
-use crate::scenario::{FaultEffect, FaultKind};
 
 /// How often to look for a target.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A node, with its role and term when the fault fired.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Target {
-    pub(super) node: u16,
-    pub(super) role: NodeRole,
-    pub(super) term: u64,
+pub(crate) struct Target {
+    pub node: u16,
+    pub role: NodeRole,
+    pub term: u64,
 }
 
 impl Target {
@@ -29,13 +29,13 @@ impl Target {
     }
 }
 
-pub(super) fn nodes(targets: &[Target]) -> Vec<u16> {
+pub(crate) fn nodes(targets: &[Target]) -> Vec<u16> {
     targets.iter().map(|target| target.node).collect()
 }
 
 /// Waits until every node is up and there is a leader, and returns the targets of each fault. They
 /// are all empty if the wait times out.
-pub(super) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<Target>> {
+pub(crate) async fn find(cluster: &Cluster, faults: &[PlannedFault]) -> Vec<Vec<Target>> {
     let until = Instant::now() + limits::TARGET_WAIT_MAX;
     loop {
         if let Some(statuses) = all_statuses(cluster).await {
@@ -77,20 +77,20 @@ fn choose_in(
 }
 
 /// The status of every node, or `None` if one does not respond.
-pub(super) async fn all_statuses(cluster: &Cluster) -> Option<Vec<(u16, GetStatusResponse)>> {
+pub(crate) async fn all_statuses(cluster: &Cluster) -> Option<Vec<(u16, GetStatusResponse)>> {
     let statuses = cluster.statuses().await;
     (statuses.len() == cluster.nodes().len()).then_some(statuses)
 }
 
 /// The leader with the highest term, if any.
-pub(super) fn leader(statuses: &[(u16, GetStatusResponse)]) -> Option<&GetStatusResponse> {
+pub(crate) fn leader(statuses: &[(u16, GetStatusResponse)]) -> Option<&GetStatusResponse> {
     let leads = |status: &&GetStatusResponse| wire::node_role(status.role) == NodeRole::Leader;
     statuses.iter().map(|(_, status)| status).filter(leads).max_by_key(|status| status.term)
 }
 
 /// Returns no targets if there is no leader: a fault in a cluster that is already down shows
 /// nothing.
-pub(super) fn choose(fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]) -> Vec<Target> {
+pub(crate) fn choose(fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]) -> Vec<Target> {
     let all: Vec<Target> = statuses.iter().map(Target::of).collect();
     let leads = |target: &&Target| target.role == NodeRole::Leader;
     let Some(leader) = all.iter().filter(leads).max_by_key(|target| target.term) else {
@@ -112,7 +112,7 @@ pub(super) fn choose(fault: &PlannedFault, statuses: &[(u16, GetStatusResponse)]
 
 /// The fewest and the most nodes of a healthy cluster that remain with all of `together` active.
 /// The number can depend on which node leads.
-pub(crate) fn nodes_left(together: &[PlannedFault], nodes: u16) -> (usize, usize) {
+pub fn nodes_left(together: &[PlannedFault], nodes: u16) -> (usize, usize) {
     let left_under = |leader: u16| {
         let role = |node: u16| if node == leader { WireRole::Leader } else { WireRole::Follower };
         let status = |node: u16| {
@@ -133,8 +133,9 @@ pub(crate) fn nodes_left(together: &[PlannedFault], nodes: u16) -> (usize, usize
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_scenario::Parameters;
+
     use super::*;
-    use crate::scenario::Parameters;
 
     fn status(node: u16, role: WireRole, term: u64) -> (u16, GetStatusResponse) {
         (node, GetStatusResponse { role: role.into(), term, ..Default::default() })

@@ -1,18 +1,18 @@
 //! The steps of a rolling upgrade: changing a node's program, and raising the feature level.
 
+use stampede_chaos_client::channel;
+use stampede_chaos_client::limits::ADMIN_DEADLINE;
+use stampede_chaos_history::FaultStage;
+use stampede_chaos_proto::admin::FinalizeUpgradeRequest;
+use stampede_chaos_proto::admin::member_service_client::MemberServiceClient;
+use stampede_chaos_scenario::FaultKind;
 use tokio::time::timeout;
 
 use super::{Injection, Target};
-use crate::client::channel;
-use crate::history::FaultStage;
-use crate::limits;
-use crate::proto::admin::FinalizeUpgradeRequest;
-use crate::proto::admin::member_service_client::MemberServiceClient;
-use crate::scenario::FaultKind;
 
 impl Injection<'_> {
     /// Takes effect when the node has stopped, if it then starts with another program.
-    pub(super) async fn change_program(
+    pub(crate) async fn change_program(
         &self,
         target: Target,
         problems: &mut Vec<String>,
@@ -27,13 +27,12 @@ impl Injection<'_> {
     }
 
     /// Takes effect if the level rises.
-    pub(super) async fn finalize_upgrade(&self, target: Target) -> anyhow::Result<bool> {
+    pub(crate) async fn finalize_upgrade(&self, target: Target) -> anyhow::Result<bool> {
         let address = self.cluster.node(target.node).address();
         let mut members = MemberServiceClient::new(channel(&address.admin, &address.door));
         self.record_stage(FaultStage::Injected, target)?;
         let finalized =
-            timeout(limits::ADMIN_DEADLINE, members.finalize_upgrade(FinalizeUpgradeRequest {}))
-                .await;
+            timeout(ADMIN_DEADLINE, members.finalize_upgrade(FinalizeUpgradeRequest {})).await;
         let has_risen = matches!(finalized, Ok(Ok(levels)) if levels.get_ref().level > levels.get_ref().previous_level);
         if has_risen {
             self.record_stage(FaultStage::Effective, target)?;

@@ -2,9 +2,10 @@
 //!
 //! None of them belongs to one order, so the checker keeps them in its first shard.
 
+use stampede_chaos_proto::admin::RefundPolicy;
+
 use super::observed::{LedgerTotals, OrderSeen, OrderState, PaymentSeen, RefundSeen};
 use super::values::{Consistency, Digest, OrderId, PaymentName, Place, SeriesCode, Text};
-use crate::proto::admin::RefundPolicy;
 
 /// A write about a document. An empty reference is none.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -113,7 +114,7 @@ pub enum Query {
 
 impl Query {
     /// Whether the protocol gives each of its responses a read index.
-    pub(crate) const fn has_read_index(&self) -> bool {
+    pub const fn has_read_index(&self) -> bool {
         !matches!(
             self,
             Self::CheckStamp { .. }

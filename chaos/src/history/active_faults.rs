@@ -21,7 +21,7 @@ struct State {
 }
 
 impl ActiveFaults {
-    pub(crate) fn note(&self, event: &FaultEvent) {
+    pub fn note(&self, event: &FaultEvent) {
         let mut faults = self.0.lock();
         let place = (event.fault, event.node);
         match event.stage {
@@ -53,7 +53,7 @@ impl ActiveFaults {
 
     /// The number of faults that took effect.
     #[must_use]
-    pub(crate) fn effective_count(&self) -> usize {
+    pub fn effective_count(&self) -> usize {
         self.0.lock().effective.len()
     }
 }
@@ -61,7 +61,7 @@ impl ActiveFaults {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::NodeRole;
+    use crate::NodeRole;
 
     #[test]
     fn fault_is_active_from_injection_until_undone() {

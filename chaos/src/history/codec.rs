@@ -2,6 +2,10 @@
 //! Trailing bytes after a record are an error.
 
 use prost::Message;
+use stampede_chaos_proto::admin::{
+    RecoveryCommand, RefundCommand, RefundPolicy, SetQuotaRequest, recovery_command,
+};
+use stampede_chaos_proto::v1::{PresentState, RefundPayer, RefundState};
 
 use super::accounts::{
     DocumentCall, EventSeen, Query, Report, SalesSeen, SeriesSeen, StampSeen, StockSeen,
@@ -28,20 +32,18 @@ use super::record::{
 };
 use super::refunds::{AttemptSeen, FailureSeen, PartSeen, PayoutSeen, RefundStep, TransferFailed};
 use super::wire::json::{record_enum, record_struct};
-use crate::proto::admin::{RefundCommand, RefundPolicy, SetQuotaRequest};
-use crate::proto::v1::{PresentState, RefundPayer, RefundState};
 
-pub(super) fn encode(record: &Record, out: &mut Vec<u8>) {
+pub(crate) fn encode(record: &Record, out: &mut Vec<u8>) {
     record.put(out);
 }
 
-pub(super) fn decode(mut bytes: &[u8]) -> Decoded<Record> {
+pub(crate) fn decode(mut bytes: &[u8]) -> Decoded<Record> {
     let record = Record::get(&mut bytes)?;
     if bytes.is_empty() { Ok(record) } else { Err(Malformed("the end of the record")) }
 }
 
 /// The payment and the order of a `RecordPayment` call, or `None` for any other record.
-pub(super) fn recorded_payment(mut bytes: &[u8]) -> Decoded<Option<(PaymentName, OrderId)>> {
+pub(crate) fn recorded_payment(mut bytes: &[u8]) -> Decoded<Option<(PaymentName, OrderId)>> {
     let input = &mut bytes;
     if u8::get(input)? != INVOKE {
         return Ok(None);
@@ -105,6 +107,17 @@ impl Coded for RefundStep {
     fn get(input: &mut &[u8]) -> Decoded<Self> {
         let message = RefundCommand::decode(get_bytes(input)?);
         message.ok().and_then(|message| message.command).ok_or(Malformed("a step of a payout"))
+    }
+}
+
+impl Coded for recovery_command::Command {
+    fn put(&self, out: &mut Vec<u8>) {
+        RecoveryCommand { command: Some(self.clone()) }.encode_to_vec().put(out);
+    }
+
+    fn get(input: &mut &[u8]) -> Decoded<Self> {
+        let message = RecoveryCommand::decode(Vec::<u8>::get(input)?.as_slice());
+        message.ok().and_then(|message| message.command).ok_or(Malformed("a command of a recovery"))
     }
 }
 
@@ -281,7 +294,7 @@ record_enum! {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::history::cluster::repair::{ListedRepair, RepairSample};
+    use crate::cluster::repair::{ListedRepair, RepairSample};
 
     fn a_paid_order() -> [Record; 2] {
         let payment =

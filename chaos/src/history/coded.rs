@@ -54,6 +54,7 @@ impl Coded for u64 {
 
 /// A single byte, used for enum tags and flags.
 impl Coded for u8 {
+    #[inline]
     fn put(&self, out: &mut Vec<u8>) {
         out.push(*self);
     }
@@ -69,6 +70,7 @@ impl Coded for u8 {
 macro_rules! coded_unsigned {
     ($($kind:ty),*) => {$(
         impl Coded for $kind {
+            #[inline]
             fn put(&self, out: &mut Vec<u8>) {
                 u64::from(*self).put(out);
             }
@@ -84,6 +86,7 @@ coded_unsigned!(u16, u32);
 
 /// Zigzag, so that small negative numbers stay short.
 impl Coded for i64 {
+    #[inline]
     fn put(&self, out: &mut Vec<u8>) {
         ((self << 1) ^ (self >> 63)).cast_unsigned().put(out);
     }
@@ -96,6 +99,7 @@ impl Coded for i64 {
 }
 
 impl Coded for i32 {
+    #[inline]
     fn put(&self, out: &mut Vec<u8>) {
         i64::from(*self).put(out);
     }
@@ -107,6 +111,7 @@ impl Coded for i32 {
 }
 
 impl Coded for bool {
+    #[inline]
     fn put(&self, out: &mut Vec<u8>) {
         out.push(u8::from(*self));
     }
@@ -135,6 +140,7 @@ impl<const N: usize> Coded for [u8; N] {
 }
 
 impl Coded for EcoString {
+    #[inline]
     fn put(&self, out: &mut Vec<u8>) {
         put_bytes(self.as_bytes(), out);
     }
@@ -146,19 +152,19 @@ impl Coded for EcoString {
 }
 
 #[inline]
-pub(super) fn put_bytes(bytes: &[u8], out: &mut Vec<u8>) {
+pub(crate) fn put_bytes(bytes: &[u8], out: &mut Vec<u8>) {
     (bytes.len() as u64).put(out);
     out.extend_from_slice(bytes);
 }
 
 #[inline]
-pub(super) fn get_bytes<'a>(input: &mut &'a [u8]) -> Decoded<&'a [u8]> {
+pub(crate) fn get_bytes<'a>(input: &mut &'a [u8]) -> Decoded<&'a [u8]> {
     let length = usize::try_from(u64::get(input)?).map_err(|_| Malformed("a text"))?;
     input.split_off(..length).ok_or(Malformed("a text"))
 }
 
 #[inline]
-pub(super) fn as_text(bytes: &[u8]) -> Decoded<&str> {
+pub(crate) fn as_text(bytes: &[u8]) -> Decoded<&str> {
     std::str::from_utf8(bytes).map_err(|_| Malformed("a text in UTF-8"))
 }
 
@@ -260,17 +266,18 @@ pub(crate) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 ///
 /// A group in square brackets is left out while all its fields have their defaults, so a record
 /// can gain fields and still read its earlier form. The field after it must be an integer.
+#[macro_export]
 macro_rules! coded_fields {
     (put $out:ident $($([$($optional:ident),*])? $field:ident),*) => {$(
-        $(if !($($crate::history::coded::is_default($optional))&&*) {
-            $out.extend_from_slice(&$crate::history::coded::OPTIONAL_GROUP);
+        $(if !($($crate::coded::is_default($optional))&&*) {
+            $out.extend_from_slice(&$crate::coded::OPTIONAL_GROUP);
             $($optional.put($out);)*
         })?
         $field.put($out);
     )*};
     (get $input:ident $($([$($optional:ident),*])? $field:ident),*) => {$(
         $(
-            let is_present = $crate::history::coded::take_optional_group($input);
+            let is_present = $crate::coded::take_optional_group($input);
             $(let $optional = if is_present { Coded::get($input)? } else { Default::default() };)*
         )?
         let $field = Coded::get($input)?;
@@ -278,17 +285,18 @@ macro_rules! coded_fields {
 }
 
 /// Implements [`Coded`] for a struct. The fields are encoded in the order given.
+#[macro_export]
 macro_rules! coded_struct {
     ($($name:ident { $($([$($optional:ident),*])? $field:ident),* })*) => {$(
-        impl $crate::history::coded::Coded for $name {
+        impl $crate::coded::Coded for $name {
             fn put(&self, out: &mut Vec<u8>) {
                 let Self { $($($($optional,)*)? $field),* } = self;
-                $crate::history::coded::coded_fields!(put out $($([$($optional),*])? $field),*);
+                $crate::coded::coded_fields!(put out $($([$($optional),*])? $field),*);
             }
 
             #[inline]
             fn get(input: &mut &[u8]) -> Decoded<Self> {
-                $crate::history::coded::coded_fields!(get input $($([$($optional),*])? $field),*);
+                $crate::coded::coded_fields!(get input $($([$($optional),*])? $field),*);
                 Ok(Self { $($($($optional,)*)? $field),* })
             }
         }
@@ -296,16 +304,17 @@ macro_rules! coded_struct {
 }
 
 /// Implements [`Coded`] for an enum: the variant's tag, then its fields. Tags are never reused.
+#[macro_export]
 macro_rules! coded_enum {
     ($($name:ident {
         $($tag:literal $variant:ident $({ $($([$($optional:ident),*])? $field:ident),* })? $(( $($inner:ident),* ))?),* $(,)?
     })*) => {$(
-        impl $crate::history::coded::Coded for $name {
+        impl $crate::coded::Coded for $name {
             fn put(&self, out: &mut Vec<u8>) {
                 match self {
                     $(Self::$variant $({ $($($($optional,)*)? $field),* })? $(( $($inner),* ))? => {
                         out.push($tag);
-                        $($crate::history::coded::coded_fields!(put out $($([$($optional),*])? $field),*);)?
+                        $($crate::coded::coded_fields!(put out $($([$($optional),*])? $field),*);)?
                         $($($inner.put(out);)*)?
                     })*
                 }
@@ -314,7 +323,7 @@ macro_rules! coded_enum {
             fn get(input: &mut &[u8]) -> Decoded<Self> {
                 match u8::get(input)? {
                     $($tag => {
-                        $($crate::history::coded::coded_fields!(get input $($([$($optional),*])? $field),*);)?
+                        $($crate::coded::coded_fields!(get input $($([$($optional),*])? $field),*);)?
                         $($(let $inner = Coded::get(input)?;)*)?
                         Ok(Self::$variant $({ $($($($optional,)*)? $field),* })? $(( $($inner),* ))?)
                     })*
@@ -325,7 +334,7 @@ macro_rules! coded_enum {
     )*};
 }
 
-pub(crate) use {coded_enum, coded_fields, coded_struct};
+pub use {coded_enum, coded_fields, coded_struct};
 
 #[cfg(test)]
 mod tests {

@@ -53,14 +53,14 @@ impl DelimitedWriter {
 }
 
 /// A writer for many tasks. It keeps its first error until it is finished, and then takes no more.
-pub(crate) struct SharedWriter(Mutex<Option<io::Result<DelimitedWriter>>>);
+pub struct SharedWriter(Mutex<Option<io::Result<DelimitedWriter>>>);
 
 impl SharedWriter {
-    pub(crate) fn create(path: &Path) -> io::Result<Self> {
+    pub fn create(path: &Path) -> io::Result<Self> {
         Ok(Self(Mutex::new(Some(Ok(DelimitedWriter::create(path)?)))))
     }
 
-    pub(crate) fn write(&self, message: &impl Message) {
+    pub fn write(&self, message: &impl Message) {
         let mut state = self.0.lock();
         if let Some(Ok(writer)) = &mut *state
             && let Err(error) = writer.write(message)
@@ -69,7 +69,7 @@ impl SharedWriter {
         }
     }
 
-    pub(crate) fn finish(&self) -> io::Result<()> {
+    pub fn finish(&self) -> io::Result<()> {
         let state = self.0.lock().take();
         state.map_or(Ok(()), |writer| writer?.finish())
     }
@@ -153,8 +153,9 @@ impl<M: Message + Default> Iterator for DelimitedReader<M> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_proto::admin::ExportLogResponse;
+
     use super::*;
-    use crate::proto::admin::ExportLogResponse;
 
     #[test]
     fn torn_file_is_an_error() {

@@ -123,22 +123,22 @@ impl RunFolder {
     }
 
     /// The output of `stampede recover status` once the recovery from a disaster has finished.
-    pub(crate) fn recovery_status(&self) -> PathBuf {
+    pub fn recovery_status(&self) -> PathBuf {
         self.root.join("recovery-status.json")
     }
 
     /// Length-delimited [`super::wire::uploads::Entry`]: the requests to the sealers.
-    pub(crate) fn uploads(&self) -> PathBuf {
+    pub fn uploads(&self) -> PathBuf {
         self.root.join("uploads.bin")
     }
 
     /// Length-delimited [`super::wire::portals::Entry`]: quotas, feeds and webhooks.
-    pub(crate) fn portals(&self) -> PathBuf {
+    pub fn portals(&self) -> PathBuf {
         self.root.join("portals.bin")
     }
 
     /// The chain with which the sealers sign.
-    pub(crate) fn signing_certificate(&self) -> PathBuf {
+    pub fn signing_certificate(&self) -> PathBuf {
         self.root.join("signing.crt")
     }
 

@@ -41,18 +41,21 @@ pub struct OrderSeen {
 impl OrderSeen {
     /// The stamps that are issued and not void, whether used or not.
     #[must_use]
+    #[inline]
     pub fn valid_stamps(&self) -> u32 {
         let serials = self.serials.as_ref().filter(|_| self.state == OrderState::Issued);
         serials.map_or(0, |serials| serials.quantity.saturating_sub(self.revoked))
     }
 
     #[must_use]
+    #[inline]
     pub fn face_value_idr(&self) -> i64 {
         self.amount_idr / i64::from(self.quantity.max(1))
     }
 
     /// The value of the stamps that are issued and not void.
     #[must_use]
+    #[inline]
     pub fn valid_value_idr(&self) -> i64 {
         let revoked_idr = self.face_value_idr().wrapping_mul(self.revoked.into());
         if self.state == OrderState::Issued { self.amount_idr.wrapping_sub(revoked_idr) } else { 0 }
@@ -104,12 +107,14 @@ pub struct RefundSeen {
 impl RefundSeen {
     /// The amount that became due.
     #[must_use]
+    #[inline]
     pub const fn total_idr(&self) -> i64 {
         self.amount_idr.wrapping_add(self.returned_idr)
     }
 
     /// The settlements that paid only a part of it.
-    pub(crate) fn parts(&self) -> &[PartSeen] {
+    #[inline]
+    pub fn parts(&self) -> &[PartSeen] {
         self.payout.as_ref().map_or(&[], |payout| &payout.parts)
     }
 }
@@ -134,6 +139,7 @@ pub enum RefundReason {
 impl RefundReason {
     /// Whether the payment issued stamps that were voided later.
     #[must_use]
+    #[inline]
     pub const fn is_void(self) -> bool {
         matches!(self, Self::Void | Self::SellerFault)
     }

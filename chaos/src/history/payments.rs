@@ -25,6 +25,7 @@ impl PaymentDetails {
 
     /// The fee that a request states, or 0.
     #[must_use]
+    #[inline]
     pub fn fee_of(details: Option<&Self>) -> i64 {
         details.map_or(0, |details| details.fee_idr)
     }
@@ -39,6 +40,7 @@ pub enum ReversalKind {
 impl ReversalKind {
     /// The word that Midtrans and the nodes' webhook responses use.
     #[must_use]
+    #[inline]
     pub const fn name(self) -> &'static str {
         match self {
             Self::Refund => "refund",
@@ -82,6 +84,7 @@ pub struct ReversalEffect {
 
 /// The money that `reversals` took back without it having been owed.
 #[must_use]
+#[inline]
 pub fn withdrawn_idr<'a>(reversals: impl IntoIterator<Item = &'a ReversalSeen>) -> i64 {
     let beyond_refund = |reversal: &ReversalSeen| {
         reversal.effect.amount_idr.wrapping_sub(reversal.effect.refund_part_idr)

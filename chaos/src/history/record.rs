@@ -4,8 +4,10 @@
 //! [`Outcome::Unknown`], never a failure. Times are nanoseconds since the start of the run, on the
 //! tool's single monotonic clock.
 
+use stampede_chaos_proto::admin::RefundPolicy;
+use stampede_chaos_proto::v1::PresentState;
+
 use super::accounts::{DocumentCall, Query, Report};
-pub use super::books::{ProviderEvent, ProviderStep};
 use super::cluster::{FaultEvent, Footprint, Phase, ProcessEvent, StatusSample};
 use super::lists::{OrderList, PaymentList};
 use super::live::RealTotals;
@@ -16,9 +18,9 @@ use super::payments::{
     CorrectionSeen, PaymentDetails, PaymentReversed, ReversalEffect, ReversalKind, ReversedAmount,
 };
 use super::refunds::{RefundStep, TransferFailed};
+
+pub use super::books::{ProviderEvent, ProviderStep};
 pub use super::values::{Consistency, Digest, OpId, OrderId, PaymentName, Place, SeriesCode, Text};
-use crate::proto::admin::RefundPolicy;
-use crate::proto::v1::PresentState;
 
 #[derive(Debug, Clone, PartialEq)]
 pub enum Record {
@@ -230,28 +232,61 @@ pub enum Request {
     },
 }
 
+/// A pattern for every read. Unlike `_`, it leaves a new write unmatched, so the compiler reports it.
+#[macro_export]
+macro_rules! read_requests {
+    () => {
+        $crate::Request::GetOrder { .. }
+            | $crate::Request::GetPayment { .. }
+            | $crate::Request::VerifySerial { .. }
+            | $crate::Request::GetPolicy
+            | $crate::Request::ListRefundsDue { .. }
+            | $crate::Request::ListOrders(_)
+            | $crate::Request::ListPayments(_)
+            | $crate::Request::Query(_)
+    };
+}
+
+/// A pattern for every write. Unlike `_`, it leaves a new read unmatched, so the compiler reports it.
+#[macro_export]
+macro_rules! write_requests {
+    () => {
+        $crate::Request::OpenSeries { .. }
+            | $crate::Request::OpenSeriesWithFloor { .. }
+            | $crate::Request::PlaceOrder { .. }
+            | $crate::Request::RecordPayment { .. }
+            | $crate::Request::ReversePayment { .. }
+            | $crate::Request::CorrectEntry { .. }
+            | $crate::Request::VoidForSellerFault { .. }
+            | $crate::Request::CancelOrder { .. }
+            | $crate::Request::VoidOrder { .. }
+            | $crate::Request::StampDocument { .. }
+            | $crate::Request::SettleRefund { .. }
+            | $crate::Request::SetPolicy { .. }
+            | $crate::Request::SetRefundPolicy(_)
+            | $crate::Request::Refund { .. }
+            | $crate::Request::RedeemReceipt { .. }
+            | $crate::Request::Document(_)
+            | $crate::Request::RotateSerialKey { .. }
+    };
+}
+
 impl Request {
     #[must_use]
     pub const fn is_write(&self) -> bool {
-        !matches!(
-            self,
-            Self::GetOrder { .. }
-                | Self::GetPayment { .. }
-                | Self::VerifySerial { .. }
-                | Self::GetPolicy
-                | Self::ListRefundsDue { .. }
-                | Self::ListOrders(_)
-                | Self::ListPayments(_)
-                | Self::Query(_)
-        )
+        match self {
+            write_requests!() => true,
+            read_requests!() => false,
+        }
     }
 
-    pub(crate) fn refund_step(payment: &PaymentName, step: RefundStep) -> Self {
+    pub fn refund_step(payment: &PaymentName, step: RefundStep) -> Self {
         Self::Refund { payment: payment.clone(), step: Box::new(step) }
     }
 
     /// Removes the method from the report of a payment, and returns it.
-    pub(crate) fn take_method(&mut self) -> Option<Text> {
+    #[inline]
+    pub fn take_method(&mut self) -> Option<Text> {
         let Self::RecordPayment { details, .. } = self else { return None };
         let method = details.as_mut()?.method.take()?;
         details.take_if(|rest| **rest == PaymentDetails::default());
@@ -277,7 +312,7 @@ impl Request {
             | Self::VerifySerial { consistency, .. } => {
                 matches!(consistency, Consistency::Linearizable)
             }
-            _ => true,
+            Self::GetPolicy | Self::ListRefundsDue { .. } | write_requests!() => true,
         }
     }
 }

@@ -1,33 +1,13 @@
 //! The payout of refunds, disputes and failed transfers, as requests state them and responses show
 //! them.
 
+use stampede_chaos_proto::v1::{RefundPayer, RefundState};
+
 use super::payments::ReversalSeen;
 use super::values::{OrderId, PaymentName, Place, Text};
+
 /// A step that concerns one payment. The history keeps it in the form of the log export.
-pub(crate) use crate::proto::admin::refund_command::Command as RefundStep;
-use crate::proto::v1::{RefundPayer, RefundState};
-
-impl RefundStep {
-    /// Whether a node proposes it for what it does or sees at a gateway. No call of the history
-    /// stands for such a step.
-    pub(crate) const fn is_of_leader(&self) -> bool {
-        matches!(
-            self,
-            Self::Defer(_)
-                | Self::Start(_)
-                | Self::Resend(_)
-                | Self::Accept(_)
-                | Self::Fail(_)
-                | Self::RecordPayout(_)
-        )
-    }
-
-    /// Whether the ledger keeps its position for good, so that every repeat names it. Other steps
-    /// set a state, which a later step may end.
-    pub(crate) const fn keeps_its_position(&self) -> bool {
-        matches!(self, Self::FailTransfer(_))
-    }
-}
+pub use stampede_chaos_proto::admin::refund_command::Command as RefundStep;
 
 /// A transfer to the buyer that came back, or never left.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -94,6 +74,6 @@ pub struct PartSeen {
 }
 
 /// The reversals that `failures` undid.
-pub(crate) fn undone_reversals(failures: &[FailureSeen]) -> impl Iterator<Item = &ReversalSeen> {
+pub fn undone_reversals(failures: &[FailureSeen]) -> impl Iterator<Item = &ReversalSeen> {
     failures.iter().filter_map(|failure| failure.reversal.as_ref())
 }

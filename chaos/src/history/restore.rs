@@ -17,7 +17,7 @@ use super::RunFolder;
 /// A third cluster with the same history, which could issue the serials of the other two.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Complication {
+pub enum Complication {
     /// A restore is tried while the old cluster runs, and that cluster returns after the real one.
     OldClusterAlive,
     /// The same backup has been restored before, and that cluster was lost too.
@@ -28,7 +28,7 @@ pub(crate) enum Complication {
 
 impl Complication {
     /// The third cluster, as reports call it.
-    pub(crate) const fn cluster(self) -> &'static str {
+    pub const fn cluster(self) -> &'static str {
         match self {
             Self::OldClusterAlive => "the old cluster that returned",
             Self::EarlierRestore => "the cluster of the earlier restore",
@@ -122,7 +122,7 @@ impl RestoreFacts {
 /// What a gap's end was derived from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum GapBasis {
+pub enum GapBasis {
     Lease,
     Floor,
     Sealed,
@@ -131,63 +131,63 @@ pub(crate) enum GapBasis {
 /// The rest of `restore.json`. The runs of earlier releases have its default.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct RecoveryFacts {
+pub struct RecoveryFacts {
     /// By series, as announced.
-    pub(crate) bases: BTreeMap<String, GapBasis>,
+    pub bases: BTreeMap<String, GapBasis>,
     /// With serial leases, the highest ceiling of each series that a lost cluster showed.
-    pub(crate) ceilings: BTreeMap<String, u64>,
+    pub ceilings: BTreeMap<String, u64>,
     /// Whether a restore was refused while the old cluster ran, if one was tried.
-    pub(crate) refused_beside_old: Option<bool>,
-    pub(crate) spare: Option<SpareFacts>,
+    pub refused_beside_old: Option<bool>,
+    pub spare: Option<SpareFacts>,
     /// The operator's commands after `init`, in their order.
-    pub(crate) steps: Vec<RecoveryStep>,
+    pub steps: Vec<RecoveryStep>,
 }
 
 /// What the third cluster of a complication told its clients.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct SpareFacts {
-    pub(crate) complication: Complication,
-    pub(crate) sales: Vec<SpareSale>,
+pub struct SpareFacts {
+    pub complication: Complication,
+    pub sales: Vec<SpareSale>,
     /// So many nodes reported their halt that the others were no majority.
-    pub(crate) halted: bool,
+    pub halted: bool,
     /// Why the last call failed, if one did.
-    pub(crate) last_refusal: Option<String>,
+    pub last_refusal: Option<String>,
 }
 
 /// Serials that a payment newly issued.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct SpareSale {
-    pub(crate) order: String,
-    pub(crate) series: String,
-    pub(crate) first_number: u64,
+pub struct SpareSale {
+    pub order: String,
+    pub series: String,
+    pub first_number: u64,
     /// Exclusive.
-    pub(crate) end_number: u64,
+    pub end_number: u64,
     /// The cluster had already said that it had halted.
-    pub(crate) is_after_halt: bool,
+    pub is_after_halt: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct RecoveryStep {
+pub struct RecoveryStep {
     /// Such as `recover finish`.
-    pub(crate) command: String,
+    pub command: String,
     /// `None` if a signal ended it.
-    pub(crate) exit: Option<i32>,
+    pub exit: Option<i32>,
 }
 
 impl RecoveryStep {
     /// The exit code of a command that a safety check refuses (`docs/reference/cli.md`).
-    pub(crate) const REFUSED: i32 = 5;
-    pub(crate) const RECONCILE: &str = "reconcile";
+    pub const REFUSED: i32 = 5;
+    pub const RECONCILE: &str = "reconcile";
 }
 
 impl RecoveryFacts {
     /// The run must have a restore.
-    pub(crate) fn read(folder: &RunFolder) -> io::Result<Self> {
+    pub fn read(folder: &RunFolder) -> io::Result<Self> {
         serde_json::from_slice(&std::fs::read(folder.restore())?).map_err(io::Error::other)
     }
 
     /// Writes the whole file.
-    pub(crate) fn write_with(&self, restore: &RestoreFacts, folder: &RunFolder) -> io::Result<()> {
+    pub fn write_with(&self, restore: &RestoreFacts, folder: &RunFolder) -> io::Result<()> {
         #[derive(Serialize)]
         struct Both<'a> {
             #[serde(flatten)]
@@ -200,7 +200,7 @@ impl RecoveryFacts {
         std::fs::write(folder.restore(), text)
     }
 
-    pub(crate) fn note_ceiling(&mut self, series: String, ceiling: u64) {
+    pub fn note_ceiling(&mut self, series: String, ceiling: u64) {
         let highest = self.ceilings.entry(series).or_default();
         *highest = ceiling.max(*highest);
     }

@@ -22,9 +22,9 @@ use super::codec;
 use super::record::{OpId, Record};
 
 /// First bytes of a history file: name and format version.
-pub(super) const MAGIC: &[u8; 8] = b"STPHIS\0\x02";
+pub(crate) const MAGIC: &[u8; 8] = b"STPHIS\0\x02";
 /// Before each record: its length and the CRC-32 of its bytes, both 32 bits, little-endian.
-pub(super) const FRAME_BYTES: usize = 8;
+pub(crate) const FRAME_BYTES: usize = 8;
 /// The queue's capacity in records: one second of the tool's heaviest load.
 const QUEUE_RECORDS_MAX: usize = 65_536;
 /// How long the writer sleeps when the queue is empty.
@@ -44,12 +44,14 @@ impl RunClock {
 
     /// Nanoseconds since the start of the run.
     #[must_use]
+    #[inline]
     pub fn now_ns(&self) -> u64 {
         u64::try_from(self.0.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
 
     /// Converts an instant to the run's time, or to 0 if it precedes the start.
     #[must_use]
+    #[inline]
     pub fn ns_of(&self, instant: Instant) -> u64 {
         u64::try_from(instant.saturating_duration_since(self.0).as_nanos()).unwrap_or(u64::MAX)
     }
@@ -71,6 +73,7 @@ pub struct Recorder {
 
 impl Recorder {
     #[must_use]
+    #[inline]
     pub fn next_op(&self) -> OpId {
         OpId(self.next_op.fetch_add(1, Ordering::Relaxed))
     }
@@ -92,6 +95,7 @@ impl Recorder {
     }
 
     #[must_use]
+    #[inline]
     pub fn now_ns(&self) -> u64 {
         self.clock.now_ns()
     }

@@ -78,12 +78,12 @@ impl BitFlips {
 
     /// A repair through this handle reaches a snapshot's hard link even if the database has deleted
     /// its own.
-    pub(crate) fn open(&self) -> io::Result<File> {
+    pub fn open(&self) -> io::Result<File> {
         File::options().read(true).write(true).open(&self.file)
     }
 
     /// Flips the bits through a handle from [`Self::open`]. A second call restores them.
-    pub(crate) fn turn_over_in(&self, file: &File) -> anyhow::Result<()> {
+    pub fn turn_over_in(&self, file: &File) -> anyhow::Result<()> {
         let path = || self.file.display().to_string();
         for at in &self.at {
             let mut byte = [0];

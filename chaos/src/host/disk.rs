@@ -19,15 +19,14 @@ use nix::errno::Errno;
 use nix::fcntl::posix_fallocate;
 use nix::sys::statvfs::statvfs;
 
-use crate::host::ioctl::{self, Kept};
-use crate::host::probe;
-use crate::host::undo::mount::command;
-use crate::host::undo::{Journal, Undo};
-use crate::host::watchdog::Watchdog;
-use crate::limits;
+use crate::ioctl::{self, Kept};
+use crate::undo::mount::command;
+use crate::undo::{Journal, Undo};
+use crate::watchdog::Watchdog;
+use crate::{limits, probe};
 
-pub use crate::host::ioctl::thaw;
-pub use crate::host::undo::mount::unmount;
+pub use crate::ioctl::thaw;
+pub use crate::undo::mount::unmount;
 
 pub struct Disk {
     image: PathBuf,

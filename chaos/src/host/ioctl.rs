@@ -19,7 +19,7 @@ mod call {
 
 /// The data that survives a shutdown (`EXT4_GOING_FLAGS_*`).
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Kept {
+pub(crate) enum Kept {
     /// All data: the file system is frozen briefly, so that in-flight writes complete.
     All = 0,
     /// Only synced data: nothing more is written, not even the file system's own journal.
@@ -28,7 +28,7 @@ pub(super) enum Kept {
 
 /// # Errors
 /// `at` is not a mount point, or the ioctl fails.
-pub(super) fn freeze(at: &Path) -> io::Result<()> {
+pub(crate) fn freeze(at: &Path) -> io::Result<()> {
     let mount = File::open(at)?;
     let mut level = 0;
     // SAFETY: the descriptor is open, and the kernel takes a pointer to an integer.
@@ -52,7 +52,7 @@ pub fn thaw(at: &Path) -> io::Result<()> {
 
 /// # Errors
 /// `at` is not an ext4 file system, or the ioctl fails.
-pub(super) fn shut_down(at: &Path, kept: Kept) -> io::Result<()> {
+pub(crate) fn shut_down(at: &Path, kept: Kept) -> io::Result<()> {
     let mount = File::open(at)?;
     let mut flags = kept as u32;
     // SAFETY: the descriptor is open, and the kernel takes a pointer to an integer.

@@ -15,8 +15,8 @@ use anyhow::{Context, ensure};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-pub(super) const BLOCK_BYTES: usize = 32 << 10;
-pub(super) const HEADER_BYTES: usize = 7;
+pub(crate) const BLOCK_BYTES: usize = 32 << 10;
+pub(crate) const HEADER_BYTES: usize = 7;
 /// The unit that a disk writes or loses.
 const PAGE_BYTES: usize = 4 << 10;
 /// The largest torn write, which spans two or three blocks.
@@ -29,32 +29,32 @@ const MIDDLE: u8 = 3;
 const LAST: u8 = 4;
 
 /// The newest write-ahead log of a database.
-pub(super) fn newest(database: &Path) -> anyhow::Result<PathBuf> {
+pub fn newest(database: &Path) -> anyhow::Result<PathBuf> {
     let files = fs::read_dir(database)?.flatten().map(|entry| entry.path());
     let logs = files.filter(|path| path.extension().is_some_and(|kind| kind == "log"));
     logs.max().with_context(|| format!("{} has no write-ahead log", database.display()))
 }
 
 /// The end of a write-ahead log at one moment. The database may be open.
-pub(crate) struct JournalEnd {
+pub struct JournalEnd {
     file: PathBuf,
     offset: usize,
 }
 
 impl JournalEnd {
-    pub(crate) fn of(database: &Path) -> anyhow::Result<Self> {
+    pub fn of(database: &Path) -> anyhow::Result<Self> {
         let file = newest(database)?;
         let offset = usize::try_from(fs::metadata(&file)?.len())?;
         Ok(Self { file, offset })
     }
 
     /// False once the database has moved on to another file. Later writes are then in no one tail.
-    pub(crate) fn is_in_newest(&self, database: &Path) -> anyhow::Result<bool> {
+    pub fn is_in_newest(&self, database: &Path) -> anyhow::Result<bool> {
         Ok(newest(database)? == self.file)
     }
 
     /// Destroys every batch that was written since. `choice` decides how.
-    pub(crate) fn lose_later_writes(&self, choice: u32) -> anyhow::Result<()> {
+    pub fn lose_later_writes(&self, choice: u32) -> anyhow::Result<()> {
         let journal = fs::read(&self.file)?;
         let ends = batch_ends(&journal);
         let kept = ends.partition_point(|end| *end <= self.offset);
@@ -78,7 +78,7 @@ impl JournalEnd {
 
 /// Appends a batch that was never synced, and of which one page did not reach the disk. `choice`
 /// decides its size and that page. Earlier batches are unchanged, also those in the same page.
-pub(crate) fn tear_page(database: &Path, choice: u32) -> anyhow::Result<()> {
+pub fn tear_page(database: &Path, choice: u32) -> anyhow::Result<()> {
     let file = newest(database)?;
     let journal = fs::read(&file)?;
     let end = batch_ends(&journal).last().copied().unwrap_or(0);

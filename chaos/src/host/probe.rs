@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 
-use crate::host::undo::{self, ConfirmedCommands, Journal};
-use crate::host::watchdog::Watchdog;
+use crate::undo::{self, ConfirmedCommands, Journal};
+use crate::watchdog::Watchdog;
 
 /// Runs `tried` in a temporary folder below `runs`. `tool` is this program, for the watchdog.
 ///

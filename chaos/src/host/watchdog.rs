@@ -28,9 +28,8 @@ use nix::sys::signal::{SigSet, Signal};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-use crate::host::ioctl;
-use crate::host::undo::{self, ConfirmedCommands};
-use crate::limits;
+use crate::undo::{self, ConfirmedCommands};
+use crate::{ioctl, limits};
 
 /// The command that [`run`] serves.
 pub const COMMAND: &str = "watchdog";
@@ -186,7 +185,7 @@ impl Drop for ThawTimer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::host::undo::{Journal, ProcessIdentity, Undo};
+    use crate::undo::{Journal, ProcessIdentity, Undo};
 
     #[test]
     fn unguardable_freeze_is_reported_and_run_is_still_healed() {

@@ -1,13 +1,14 @@
 //! Model rules for issued orders: stamping documents, voiding orders and settling refunds; and for
 //! the policies and the serial key, which govern those.
 
+use stampede_chaos_history::{
+    Digest, OrderId, OrderState, PartSeen, PaymentName, Place, RefundReason, Text, withdrawn_idr,
+};
+use stampede_chaos_proto::admin::RefundPolicy;
+
 use super::ledger::{FIRST_POLICY, Issued, Ledger, Order, Policy, Refund, Settled};
 use super::recovery::Stamping;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
-use crate::history::{
-    Digest, OrderId, OrderState, PartSeen, PaymentName, Place, RefundReason, Text, withdrawn_idr,
-};
-use crate::proto::admin::RefundPolicy;
 
 impl Ledger {
     /// The policy in force, and its version.
@@ -17,12 +18,12 @@ impl Ledger {
         (version, self.policies.last().copied().unwrap_or(FIRST_POLICY))
     }
 
-    pub(super) const fn now(&self, place: Place) -> Settled {
+    pub const fn now(&self, place: Place) -> Settled {
         Settled { place, at_ms: self.now_ms }
     }
 
     /// `reason` says whose void it is: the buyer's or the seller's.
-    pub(super) fn void_order(&mut self, place: Place, id: OrderId, reason: RefundReason) -> Reply {
+    pub(crate) fn void_order(&mut self, place: Place, id: OrderId, reason: RefundReason) -> Reply {
         let Some(order) = self.orders.get(&id) else {
             return refused(place, "ORDER_UNKNOWN", vec![]);
         };
@@ -64,7 +65,7 @@ impl Ledger {
     }
 
     /// What a void of an issued order owes.
-    pub(super) fn void_refund_idr(&self, order: &Order, reason: RefundReason) -> i64 {
+    pub(crate) fn void_refund_idr(&self, order: &Order, reason: RefundReason) -> i64 {
         let name = &order.issued.as_ref().expect("the caller has seen that it is issued").paid_by;
         let payment = &self.payments[name];
         let share_idr = match reason {
@@ -80,7 +81,7 @@ impl Ledger {
     }
 
     /// Voids an order that is issued and unused.
-    pub(super) fn void(&mut self, place: Place, id: OrderId, reason: RefundReason) -> Answer {
+    pub(crate) fn void(&mut self, place: Place, id: OrderId, reason: RefundReason) -> Answer {
         let order = &self.orders[&id];
         let paid_by =
             order.issued.as_ref().expect("the caller has seen that it is issued").paid_by.clone();
@@ -107,7 +108,7 @@ impl Ledger {
         Answer::Voided { refund_idr }
     }
 
-    pub(super) fn owe(
+    pub(crate) fn owe(
         &mut self,
         place: Place,
         payment: &PaymentName,
@@ -129,7 +130,7 @@ impl Ledger {
         self.totals.refund_due_idr += amount_idr;
     }
 
-    pub(super) fn stamp_document(&mut self, place: Place, id: OrderId, document: Digest) -> Reply {
+    pub(crate) fn stamp_document(&mut self, place: Place, id: OrderId, document: Digest) -> Reply {
         let earlier = self
             .stamping(id, &document)
             .or_else(|| self.stamping_under_any_reference(id, document));
@@ -158,7 +159,7 @@ impl Ledger {
         executed(place, answer)
     }
 
-    pub(super) fn settle_refund(
+    pub(crate) fn settle_refund(
         &mut self,
         place: Place,
         payment: &PaymentName,
@@ -193,7 +194,7 @@ impl Ledger {
     }
 
     /// The reply if this transfer has failed, or has already paid the refund or a part of it.
-    pub(super) fn repeated_settlement(
+    pub(crate) fn repeated_settlement(
         &self,
         place: Place,
         payment: &PaymentName,
@@ -214,7 +215,7 @@ impl Ledger {
     }
 
     /// Settles whether or not the refund is held or in flight.
-    pub(super) fn settle_refund_now(
+    pub(crate) fn settle_refund_now(
         &mut self,
         place: Place,
         payment: &PaymentName,
@@ -246,7 +247,7 @@ impl Ledger {
     }
 
     /// Records that a refund that is due was paid out.
-    pub(super) fn settle(&mut self, place: Place, payment: &PaymentName, reference: &Text) {
+    pub fn settle(&mut self, place: Place, payment: &PaymentName, reference: &Text) {
         let now = self.now(place);
         let refund = self.refunds.get_mut(payment).expect("looked up by the caller");
         refund.settled = Some((reference.clone(), now));
@@ -259,7 +260,7 @@ impl Ledger {
     }
 
     /// As [`Self::pay_part`], for a transfer that is not a reversal.
-    pub(super) fn settle_part(
+    pub(crate) fn settle_part(
         &mut self,
         place: Place,
         payment: &PaymentName,
@@ -277,7 +278,7 @@ impl Ledger {
     }
 
     /// Records that less than is due was paid out.
-    pub(super) fn pay_part(&mut self, payment: &PaymentName, amount_idr: i64) {
+    pub(crate) fn pay_part(&mut self, payment: &PaymentName, amount_idr: i64) {
         let refund = self.refunds.get_mut(payment).expect("looked up by the caller");
         refund.amount_idr -= amount_idr;
         refund.returned_idr += amount_idr;
@@ -285,12 +286,12 @@ impl Ledger {
         self.totals.refunded_idr += amount_idr;
     }
 
-    pub(crate) const fn refund_policy(&self) -> RefundPolicy {
+    pub const fn refund_policy(&self) -> RefundPolicy {
         self.payouts.policy
     }
 
     /// No drill opens a series after a rotation, so only the rotations themselves depend on it.
-    pub(super) fn rotate_serial_key(&mut self, place: Place, from: &Text, to: &Text) -> Reply {
+    pub(crate) fn rotate_serial_key(&mut self, place: Place, from: &Text, to: &Text) -> Reply {
         if let Some((.., first)) =
             self.key_rotations.iter().find(|(old, new, _)| (old, new) == (from, to))
         {
@@ -306,7 +307,7 @@ impl Ledger {
         executed(place, Answer::StepTaken)
     }
 
-    pub(super) fn set_policy(
+    pub fn set_policy(
         &mut self,
         place: Place,
         version: u32,
@@ -336,16 +337,17 @@ impl Ledger {
 }
 
 /// A fraction of a rupiah is rounded up.
-pub(super) fn refund_amount(amount_idr: i64, percent: u32) -> i64 {
+pub(crate) fn refund_amount(amount_idr: i64, percent: u32) -> i64 {
     (amount_idr * i64::from(percent) + 99) / 100
 }
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::{LedgerTotals, Request};
+
     use super::super::ledger::tests::{SERIES, cancel, expire, outcomes, pay, place, replayed};
     use super::super::log::LoggedCommand;
     use super::*;
-    use crate::history::{LedgerTotals, Request};
 
     fn void(order: u8) -> LoggedCommand {
         LoggedCommand::Client(Request::VoidOrder { order: [order; 16] })

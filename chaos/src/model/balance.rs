@@ -1,28 +1,31 @@
 //! Model rules that voids, reversals and corrections share: voiding stamps, and dividing what is
 //! left of a payment.
 
+use stampede_chaos_history::{
+    OrderId, OrderState, PaymentName, PaymentOutcome, Place, withdrawn_idr,
+};
+
 use super::ledger::{Ledger, Order, Refund};
-use crate::history::{OrderId, OrderState, PaymentName, PaymentOutcome, Place, withdrawn_idr};
 
 /// The difference between a payment's amount and what its buyer has in stamps and money.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(super) struct Balance {
+pub(crate) struct Balance {
     /// What the buyer did not get back of the fee.
     fees_idr: i64,
     /// What the seller kept of the price of void stamps.
     held_idr: i64,
-    pub(super) lost_idr: i64,
+    pub(crate) lost_idr: i64,
 }
 
 impl Ledger {
     /// The order that this payment issued.
-    pub(super) fn issued_by(&self, name: &PaymentName) -> Option<(OrderId, &Order)> {
+    pub(crate) fn issued_by(&self, name: &PaymentName) -> Option<(OrderId, &Order)> {
         let payment = &self.payments[name];
         (payment.outcome == PaymentOutcome::Applied)
             .then(|| (payment.order, &self.orders[&payment.order]))
     }
 
-    pub(super) fn balance(&self, name: &PaymentName) -> Balance {
+    pub(crate) fn balance(&self, name: &PaymentName) -> Balance {
         let payment = &self.payments[name];
         let stamps_idr =
             self.issued_by(name).map_or(0, |(_, order)| order.value_of(order.valid_stamps()));
@@ -35,21 +38,21 @@ impl Ledger {
     }
 
     /// Replaces one payment's part of the totals.
-    pub(super) fn replace_balance(&mut self, before: Balance, after: Balance) {
+    pub(crate) fn replace_balance(&mut self, before: Balance, after: Balance) {
         self.totals.fees_idr += after.fees_idr - before.fees_idr;
         self.totals.held_idr += after.held_idr - before.held_idr;
         self.totals.lost_idr += after.lost_idr - before.lost_idr;
     }
 
     /// Updates the totals and the payment's loss after its stamps, refund or reversals changed.
-    pub(super) fn rebalance(&mut self, name: &PaymentName, before: Balance) {
+    pub(crate) fn rebalance(&mut self, name: &PaymentName, before: Balance) {
         let after = self.balance(name);
         self.replace_balance(before, after);
         self.payments[name].lost_idr = after.lost_idr;
     }
 
     /// Moves `stamps` of an order from the issued to the voided ones in all counts.
-    pub(super) fn count_as_void(&mut self, id: OrderId, stamps: u32) {
+    pub(crate) fn count_as_void(&mut self, id: OrderId, stamps: u32) {
         let order = &self.orders[&id];
         let series = self
             .series
@@ -64,7 +67,7 @@ impl Ledger {
 
     /// Voids unused stamps, the last ones first, until at most `revoked_max` are void. Returns how
     /// many it voided, and whether that voided the order.
-    pub(super) fn revoke(&mut self, place: Place, id: OrderId, revoked_max: u32) -> (u32, bool) {
+    pub(crate) fn revoke(&mut self, place: Place, id: OrderId, revoked_max: u32) -> (u32, bool) {
         let order = &mut self.orders[&id];
         let Some(issued) = order.issued.as_mut().filter(|_| order.state == OrderState::Issued)
         else {

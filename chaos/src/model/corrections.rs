@@ -1,13 +1,16 @@
 //! Model rules for undoing a wrong payment or a wrong settlement.
 
+use stampede_chaos_history::{
+    CorrectionSeen, OrderState, PaymentName, Place, Text, undone_reversals,
+};
+
 use super::balance::Balance;
 use super::ledger::Ledger;
 use super::payouts::Progress;
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
-use crate::history::{CorrectionSeen, OrderState, PaymentName, Place, Text, undone_reversals};
 
 impl Ledger {
-    pub(super) fn correct_entry(
+    pub(crate) fn correct_entry(
         &mut self,
         place: Place,
         name: &PaymentName,

@@ -1,12 +1,13 @@
 //! Human-readable descriptions of calls, responses and log entries, for violations and the report.
 
-use crate::history::{
+use stampede_chaos_history::{
     Digest, DocumentCall, FailureSeen, OrderList, Outcome, PaymentList, PaymentName, Purpose,
     ReadAnswer, Request, ReversalEffect, WriteAnswer, Written,
 };
-use crate::model::{Answer, DocumentCommand, LoggedCommand, order_text, series_text};
 
-pub(crate) fn request(request: &Request) -> String {
+use crate::{Answer, DocumentCommand, LoggedCommand, order_text, series_text};
+
+pub fn request(request: &Request) -> String {
     match request {
         Request::OpenSeries {
             series,
@@ -133,7 +134,7 @@ fn name(payment: &PaymentName) -> String {
 }
 
 /// Enough of a digest to tell it from the others of a run.
-pub(crate) fn digest(digest: &Digest) -> String {
+pub fn digest(digest: &Digest) -> String {
     digest[..4].iter().map(|byte| format!("{byte:02x}")).chain(["…".to_owned()]).collect()
 }
 
@@ -158,7 +159,7 @@ fn document_command(command: &DocumentCommand) -> String {
     }
 }
 
-pub(crate) fn command(command: &LoggedCommand) -> String {
+pub fn command(command: &LoggedCommand) -> String {
     match command {
         LoggedCommand::Client(of_client) => request(of_client),
         LoggedCommand::Recovery(command) => format!("recovery: {command:?}"),
@@ -176,7 +177,7 @@ pub(crate) fn command(command: &LoggedCommand) -> String {
     }
 }
 
-pub(crate) const fn purpose(purpose: Purpose) -> &'static str {
+pub const fn purpose(purpose: Purpose) -> &'static str {
     match purpose {
         Purpose::Traffic => "traffic",
         Purpose::Retry => "retry",
@@ -190,7 +191,7 @@ pub(crate) const fn purpose(purpose: Purpose) -> &'static str {
     }
 }
 
-pub(crate) fn outcome(outcome: &Outcome) -> String {
+pub fn outcome(outcome: &Outcome) -> String {
     match outcome {
         Outcome::Written(answer) => written(answer),
         Outcome::Read(read) => {
@@ -207,14 +208,14 @@ pub(crate) fn outcome(outcome: &Outcome) -> String {
     }
 }
 
-pub(crate) fn written(Written { answer, receipt }: &Written) -> String {
+pub fn written(Written { answer, receipt }: &Written) -> String {
     let replayed = if receipt.replayed { " (a replay)" } else { "" };
     format!("{} at {} in term {}{replayed}", written_answer(answer), receipt.place, receipt.term)
 }
 
 /// Describes a response in the same words as the model's answer, so that the two texts differ only
 /// where the values do.
-pub(crate) fn written_answer(answer: &WriteAnswer) -> String {
+pub fn written_answer(answer: &WriteAnswer) -> String {
     model_answer(&match *answer {
         WriteAnswer::SeriesOpened => Answer::SeriesOpened,
         WriteAnswer::Placed { amount_idr, expires_at_ms } => {
@@ -255,7 +256,7 @@ fn reversal(
     format!("{} of {amount_idr} IDR: {effect}", kind.name())
 }
 
-pub(crate) fn model_answer(answer: &Answer) -> String {
+pub fn model_answer(answer: &Answer) -> String {
     match answer {
         Answer::SeriesOpened => "series opened".into(),
         Answer::Placed { amount_idr, expires_at_ms } => {

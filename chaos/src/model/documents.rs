@@ -5,13 +5,14 @@
 
 use std::collections::BTreeMap;
 
+use stampede_chaos_history::coded::{Coded, Decoded, Malformed, coded_enum};
+use stampede_chaos_history::{Digest, OrderId, Place, Text, series_code, wire};
+use stampede_chaos_proto::admin::SealedFile;
+use stampede_chaos_util::hash::Map;
+
 use super::ledger::{Ledger, Order, Settled};
 use super::recovery::{Serial, Stamping};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
-use crate::history::coded::{Coded, Decoded, Malformed, coded_enum};
-use crate::history::{Digest, OrderId, Place, Text, series_code, wire};
-use crate::proto::admin::SealedFile;
-use crate::util::hash::Map;
 
 /// Set by the protocol.
 const SEALS_MAX: usize = 8;
@@ -32,7 +33,7 @@ coded_enum! {
 }
 
 #[derive(Debug, Clone, Default)]
-pub(super) struct Documents {
+pub struct Documents {
     /// The document and the reference of each stamping key that has one.
     references: Map<Digest, (Digest, Text)>,
     /// The sealed files of each stamp, oldest first.
@@ -51,7 +52,7 @@ struct Earlier {
 }
 
 impl Ledger {
-    pub(super) fn execute_for_sealer(&mut self, place: Place, command: &DocumentCommand) -> Reply {
+    pub(crate) fn execute_for_sealer(&mut self, place: Place, command: &DocumentCommand) -> Reply {
         match command {
             DocumentCommand::FromOrder { order, document, reference } => {
                 match self.orders.get(order) {
@@ -71,17 +72,17 @@ impl Ledger {
     }
 
     /// Whether a stamp verifies with this digest: that of its document, or of a sealed file.
-    pub(crate) fn verifies_with(&self, serial: Serial, key: &Digest, digest: &Digest) -> bool {
+    pub fn verifies_with(&self, serial: Serial, key: &Digest, digest: &Digest) -> bool {
         let files = self.documents.seals.get(&serial).into_iter().flatten();
         self.document_of(key).0 == *digest || files.map(|(file, _)| file).any(|file| file == digest)
     }
 
-    pub(crate) const fn seals(&self) -> &BTreeMap<Serial, Vec<(Digest, Settled)>> {
+    pub const fn seals(&self) -> &BTreeMap<Serial, Vec<(Digest, Settled)>> {
         &self.documents.seals
     }
 
     /// A request without a reference repeats its order's earliest stamping on the document.
-    pub(super) fn stamping_under_any_reference(
+    pub(crate) fn stamping_under_any_reference(
         &self,
         id: OrderId,
         document: Digest,
@@ -98,7 +99,7 @@ impl Ledger {
     }
 
     /// The document and the reference that a stamping's key stands for.
-    pub(crate) fn document_of(&self, key: &Digest) -> (Digest, &str) {
+    pub fn document_of(&self, key: &Digest) -> (Digest, &str) {
         self.documents
             .references
             .get(key)
@@ -173,16 +174,16 @@ impl Ledger {
     }
 
     /// In the order in which they were placed. Call [`Self::index_accounts`] first.
-    pub(crate) fn orders_of(&self, account: &Text) -> impl Iterator<Item = (OrderId, &Order)> {
+    pub fn orders_of(&self, account: &Text) -> impl Iterator<Item = (OrderId, &Order)> {
         self.documents.accounts.get(account).into_iter().flatten().map(|id| (*id, &self.orders[id]))
     }
 
     /// Those that have an order, in no order. Call [`Self::index_accounts`] first.
-    pub(crate) fn accounts(&self) -> impl Iterator<Item = &Text> {
+    pub fn accounts(&self) -> impl Iterator<Item = &Text> {
         self.documents.accounts.keys()
     }
 
-    pub(crate) fn index_accounts(&mut self) {
+    pub fn index_accounts(&mut self) {
         for (id, order) in &self.orders[self.documents.indexed..] {
             self.documents.accounts.entry(order.account.clone()).or_default().push(*id);
         }
@@ -204,7 +205,7 @@ impl Ledger {
         Some(self.document_of(key).0)
     }
 
-    pub(super) fn recorded_seal(&self, seal: &SealedFile) -> Option<Place> {
+    pub(crate) fn recorded_seal(&self, seal: &SealedFile) -> Option<Place> {
         let files = self.documents.seals.get(&(series_code(&seal.series_code)?, seal.number))?;
         files
             .iter()
@@ -237,10 +238,11 @@ impl Ledger {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::Request;
+
     use super::*;
-    use crate::history::Request;
-    use crate::model::LoggedCommand;
-    use crate::model::ledger::tests::{SERIES, pay, place, replayed};
+    use crate::LoggedCommand;
+    use crate::ledger::tests::{SERIES, pay, place, replayed};
 
     fn from_order(order: u8, document: u8, reference: &str) -> LoggedCommand {
         let order = [order; 16];

@@ -1,19 +1,20 @@
 //! Events that a watch stream must deliver for each command.
 
 use smallvec::SmallVec;
+use stampede_chaos_history::{
+    Digest, OrderId, PaymentDetails, PaymentName, RefundStep, Request, SeriesCode, Text,
+    read_requests, wire,
+};
+use stampede_chaos_proto::admin::ledger_event::Event;
+use stampede_chaos_proto::admin::refund_command::RecordPayout;
+use stampede_chaos_proto::admin::refund_command::record_payout::Amount;
+use stampede_chaos_proto::{admin, v1};
 
 use super::reply::{Answer, Reply, executed};
 use super::{DocumentCommand, LoggedCommand, order_text, series_text};
-use crate::history::{
-    Digest, OrderId, PaymentDetails, PaymentName, RefundStep, Request, SeriesCode, Text, wire,
-};
-use crate::proto::admin::ledger_event::Event;
-use crate::proto::admin::refund_command::RecordPayout;
-use crate::proto::admin::refund_command::record_payout::Amount;
-use crate::proto::{admin, v1};
 
 /// The events of any command in the log, in order.
-pub(crate) fn command_events(command: &LoggedCommand, reply: &Reply) -> SmallVec<[Event; 1]> {
+pub fn command_events(command: &LoggedCommand, reply: &Reply) -> SmallVec<[Event; 1]> {
     match (command, &reply.answer) {
         (LoggedCommand::Client(request), _) => events_of(request, reply).collect(),
         (_, Answer::Expired { orders }) => orders.iter().copied().map(expired).collect(),
@@ -21,7 +22,15 @@ pub(crate) fn command_events(command: &LoggedCommand, reply: &Reply) -> SmallVec
             document_event(command, reply).into_iter().collect()
         }
         (LoggedCommand::Recovery(_), _) => recovery_events(reply).into(),
-        _ => restore_event(command, reply).into_iter().collect(),
+        (
+            LoggedCommand::ExpireOrders { .. }
+            | LoggedCommand::RecordRestore { .. }
+            | LoggedCommand::SkipSerials { .. }
+            | LoggedCommand::OfOtherLedger
+            | LoggedCommand::SetQuota(_)
+            | LoggedCommand::Endpoint,
+            _,
+        ) => restore_event(command, reply).into_iter().collect(),
     }
 }
 
@@ -132,7 +141,21 @@ pub fn event_of(request: &Request, reply: &Reply) -> Option<Event> {
                 void_window_ms: *void_window_ms,
             })
         }
-        _ => return None,
+        (
+            Request::PlaceOrder { .. }
+            | Request::RecordPayment { .. }
+            | Request::ReversePayment { .. }
+            | Request::CorrectEntry { .. }
+            | Request::VoidForSellerFault { .. }
+            | Request::VoidOrder { .. }
+            | Request::StampDocument { .. }
+            | Request::SetRefundPolicy(_)
+            | Request::Refund { .. }
+            | Request::RedeemReceipt { .. }
+            | Request::Document(_)
+            | read_requests!(),
+            _,
+        ) => return None,
     })
 }
 
@@ -154,7 +177,12 @@ fn document_event(command: &DocumentCommand, reply: &Reply) -> Option<Event> {
             document_sha256: document.to_vec(),
             sealed_sha256: file.to_vec(),
         })),
-        _ => None,
+        (
+            DocumentCommand::FromOrder { .. }
+            | DocumentCommand::FromAccount { .. }
+            | DocumentCommand::RecordSeal { .. },
+            _,
+        ) => None,
     }
 }
 

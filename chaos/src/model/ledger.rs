@@ -6,17 +6,18 @@ pub(super) mod quotas;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use stampede_chaos_history::{
+    CorrectionSeen, Digest, LedgerTotals, OrderId, OrderState, PaymentId, PaymentName,
+    PaymentOutcome, Place, RefundReason, Request, ReversalSeen, SeriesCode, Text,
+};
+use stampede_chaos_util::hash::{Map, Table};
+
 use self::quotas::Quotas;
 use super::documents::Documents;
 use super::log::LoggedCommand;
 use super::payouts::Payouts;
 use super::recovery::{Recovery, SeriesRecovery};
 use super::reply::{Answer, Reply, differing, executed, refused, replay};
-use crate::history::{
-    CorrectionSeen, Digest, LedgerTotals, OrderId, OrderState, PaymentId, PaymentName,
-    PaymentOutcome, Place, RefundReason, Request, ReversalSeen, SeriesCode, Text,
-};
-use crate::util::hash::{Map, Table};
 
 #[derive(Debug, Clone)]
 pub struct Series {
@@ -32,7 +33,7 @@ pub struct Series {
     pub opened: Place,
     /// Numbers that are never issued, in ascending order. None is empty.
     pub gaps: Vec<Range<u64>>,
-    pub(crate) recovery: SeriesRecovery,
+    pub recovery: SeriesRecovery,
 }
 
 impl Series {
@@ -42,7 +43,7 @@ impl Series {
         self.issued + self.voided
     }
 
-    pub(crate) fn free(&self) -> u64 {
+    pub fn free(&self) -> u64 {
         self.remaining().saturating_sub(self.reserved)
     }
 }
@@ -72,6 +73,7 @@ pub struct Order {
 impl Order {
     /// The stamps that are issued and not void, whether used or not.
     #[must_use]
+    #[inline]
     pub fn valid_stamps(&self) -> u32 {
         self.issued
             .as_ref()
@@ -79,7 +81,7 @@ impl Order {
             .map_or(0, |issued| self.quantity - issued.revoked)
     }
 
-    pub(super) fn value_of(&self, stamps: u32) -> i64 {
+    pub(crate) fn value_of(&self, stamps: u32) -> i64 {
         self.amount_idr / i64::from(self.quantity) * i64::from(stamps)
     }
 }
@@ -89,7 +91,7 @@ pub struct Issued {
     pub first_number: u64,
     pub paid_by: PaymentName,
     pub at_ms: i64,
-    pub(crate) place: Place,
+    pub place: Place,
     /// The n-th document has the n-th stamp. After a restore, another serial may stand in for it.
     /// With a reference, a key that is derived from both stands in for the digest.
     pub documents: Vec<(Digest, Settled)>,
@@ -114,7 +116,7 @@ pub struct Payment {
     /// What the buyer has in valid stamps and returned money beyond the amount.
     pub lost_idr: i64,
     /// The number of its method in [`Ledger::method`]. Millions of payments have one.
-    pub(crate) method: u32,
+    pub method: u32,
 }
 
 /// Refund due for one payment.
@@ -132,11 +134,13 @@ pub struct Refund {
 
 impl Refund {
     /// All that ever fell due.
-    pub(super) const fn total_idr(&self) -> i64 {
+    #[inline]
+    pub(crate) const fn total_idr(&self) -> i64 {
         self.amount_idr + self.returned_idr
     }
 
-    pub(super) const fn due_idr(&self) -> i64 {
+    #[inline]
+    pub(crate) const fn due_idr(&self) -> i64 {
         if self.settled.is_some() { 0 } else { self.amount_idr }
     }
 }
@@ -151,7 +155,7 @@ pub struct Policy {
 }
 
 /// In force until a policy is set.
-pub(super) const FIRST_POLICY: Policy =
+pub(crate) const FIRST_POLICY: Policy =
     Policy { void_refund_percent: 75, void_window_ms: 3 * 24 * 60 * 60 * 1_000, set: None };
 
 /// Orders per block. A search for low ids skips whole blocks.
@@ -178,12 +182,12 @@ pub struct Ledger {
     pub now_ms: i64,
     /// Log index of the latest restore, or 0.
     pub restored_at_index: u64,
-    pub(super) recovery: Recovery,
-    pub(super) payouts: Payouts,
-    pub(super) documents: Documents,
-    pub(super) quotas: Quotas,
+    pub recovery: Recovery,
+    pub payouts: Payouts,
+    pub documents: Documents,
+    pub(crate) quotas: Quotas,
     /// The check values of each replaced key and its successor.
-    pub(super) key_rotations: Vec<(Text, Text, Place)>,
+    pub(crate) key_rotations: Vec<(Text, Text, Place)>,
     /// Orders that wait for their payment, by expiry, then id.
     waiting: BTreeSet<(i64, OrderId)>,
     /// The lowest id in each block of `orders`.
@@ -214,6 +218,7 @@ impl Ledger {
 
     /// Advances the ledger's time. Call it for every entry, including those without a ledger
     /// command, such as a join token or a new member's id.
+    #[inline]
     pub fn take_time(&mut self, proposed_at_ms: i64) {
         self.now_ms = self.now_ms.max(proposed_at_ms);
     }
@@ -397,7 +402,7 @@ impl Ledger {
         executed(place, self.add_order(place, id, account, code, quantity, window_ms))
     }
 
-    pub(super) fn add_order(
+    pub(crate) fn add_order(
         &mut self,
         place: Place,
         id: OrderId,
@@ -434,7 +439,7 @@ impl Ledger {
     }
 
     /// `lost_first` is the first number that the order had in a lost history.
-    pub(super) fn issue(
+    pub(crate) fn issue(
         &mut self,
         place: Place,
         id: OrderId,
@@ -464,14 +469,15 @@ impl Ledger {
     }
 
     /// The serials of an issued order.
-    pub(super) fn serials(&self, id: OrderId) -> (SeriesCode, u64, u32) {
+    #[inline]
+    pub fn serials(&self, id: OrderId) -> (SeriesCode, u64, u32) {
         let order = &self.orders[&id];
         let issued = order.issued.as_ref().expect("a payment was applied to it");
         (order.series, issued.first_number, order.quantity)
     }
 
     /// Takes an order out of its state, with its reservation if it had one.
-    pub(super) fn leave_state(
+    pub(crate) fn leave_state(
         &mut self,
         id: OrderId,
         to: OrderState,

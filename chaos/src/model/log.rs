@@ -5,18 +5,17 @@ use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Read, Seek, SeekFrom, Write};
 use std::path::{Path, PathBuf};
 
-use prost::Message;
-
-use super::documents::DocumentCommand;
-use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
-use crate::history::{
+use stampede_chaos_history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
+use stampede_chaos_history::{
     DelimitedReader, PaymentName, Place, Request, SeriesCode, Text, order_id, series_code, wire,
 };
-use crate::proto::admin::logged_command::Command;
-use crate::proto::admin::recovery_command::Command as Recovery;
-use crate::proto::admin::{
-    ExportLogResponse, LoggedCommand as Exported, RecordRestore, RecoveryCommand, SetQuotaRequest,
+use stampede_chaos_proto::admin::logged_command::Command;
+use stampede_chaos_proto::admin::recovery_command::Command as Recovery;
+use stampede_chaos_proto::admin::{
+    ExportLogResponse, LoggedCommand as Exported, RecordRestore, SetQuotaRequest,
 };
+
+use super::documents::DocumentCommand;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum LoggedCommand {
@@ -55,12 +54,13 @@ impl LoggedCommand {
     }
 
     /// Whether a restore may write it after its gaps. A leader also sets leases later.
-    pub(crate) fn is_of_recovery_start(&self) -> bool {
+    pub fn is_of_recovery_start(&self) -> bool {
         matches!(self, Self::Recovery(command) if matches!(**command, Recovery::Begin(_) | Recovery::SetLeases(_)))
     }
 
     /// The payment that it records.
     #[must_use]
+    #[inline]
     pub fn payment(&self) -> Option<&PaymentName> {
         if let Self::Client(Request::RecordPayment { payment, .. }) = self {
             Some(payment)
@@ -85,20 +85,6 @@ coded_enum! {
     }
 }
 
-// The generator derives it only for messages without lists of others.
-impl Eq for Recovery {}
-
-impl Coded for Recovery {
-    fn put(&self, out: &mut Vec<u8>) {
-        RecoveryCommand { command: Some(self.clone()) }.encode_to_vec().put(out);
-    }
-
-    fn get(input: &mut &[u8]) -> Decoded<Self> {
-        let message = RecoveryCommand::decode(Vec::<u8>::get(input)?.as_slice());
-        message.ok().and_then(|message| message.command).ok_or(Malformed("a command of a recovery"))
-    }
-}
-
 coded_struct! {
     Entry { term, proposed_at_ms, commands }
 }
@@ -117,9 +103,9 @@ pub struct Log {
     /// Indexes at which two exports showed different committed entries.
     pub conflicts: Vec<u64>,
     /// The indexes of the first `Begin` and the first `Finish` of a recovery.
-    pub(crate) recovery_began: Option<u64>,
-    pub(crate) recovery_finished: Option<u64>,
-    pub(crate) sets_quotas: bool,
+    pub recovery_began: Option<u64>,
+    pub recovery_finished: Option<u64>,
+    pub sets_quotas: bool,
 }
 
 /// The part of an entry that is kept in memory.
@@ -142,7 +128,7 @@ impl Log {
     /// # Errors
     /// The exported file is missing, torn or contains an invalid command, or `commands` cannot be
     /// written.
-    pub(crate) fn read_since(
+    pub fn read_since(
         live_index: Option<u64>,
         exported: &Path,
         commands: PathBuf,
@@ -219,6 +205,7 @@ impl Log {
 
     /// An entry, without its commands.
     #[must_use]
+    #[inline]
     pub fn entry(&self, index: u64) -> Option<&Outline> {
         let at = usize::try_from(index.checked_sub(self.first_index)?).ok()?;
         self.entries.get(at)
@@ -231,7 +218,7 @@ impl Log {
     }
 
     /// The entries after `after` and up to `through`, or `None` if any is missing.
-    pub(crate) fn between(&self, after: u64, through: u64) -> Option<&[Outline]> {
+    pub fn between(&self, after: u64, through: u64) -> Option<&[Outline]> {
         let at =
             |index: u64| usize::try_from(index.checked_add(1)?.checked_sub(self.first_index)?).ok();
         self.entries.get(at(after)?..at(through)?)
@@ -239,12 +226,14 @@ impl Log {
 
     /// Whether there is a command at this position.
     #[must_use]
+    #[inline]
     pub fn holds(&self, place: Place) -> bool {
         self.entry(place.log_index).is_some_and(|entry| place.offset < entry.commands)
     }
 
     /// Highest index; 0 if there is none.
     #[must_use]
+    #[inline]
     pub fn last_index(&self) -> u64 {
         (self.first_index + self.entries.len() as u64).saturating_sub(1)
     }

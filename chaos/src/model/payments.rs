@@ -1,11 +1,12 @@
 //! Model rules for recording a payment, and for finding one by any of its ids.
 
-use super::ledger::{Ledger, Payment, Series};
-use super::reply::{Answer, Reply, differing, executed, refused, replay};
-use crate::history::{
+use stampede_chaos_history::{
     OrderId, OrderState, PaymentDetails, PaymentId, PaymentName, PaymentOutcome, Place,
     RefundReason, Text,
 };
+
+use super::ledger::{Ledger, Payment, Series};
+use super::reply::{Answer, Reply, differing, executed, refused, replay};
 
 /// At Xendit, a UUID with and without a prefix is one id. With any prefix but these, the bare UUID
 /// becomes an alias.
@@ -76,7 +77,7 @@ impl Ledger {
     }
 
     /// The payment that a report repeats, with the name that it is recorded under.
-    pub(super) fn repeated(
+    pub(crate) fn repeated(
         &self,
         name: &PaymentName,
         order: OrderId,
@@ -91,7 +92,7 @@ impl Ledger {
             .or_else(|| details.other_ids.iter().find_map(of_order))
     }
 
-    pub(super) fn record_payment(
+    pub(crate) fn record_payment(
         &mut self,
         place: Place,
         name: &PaymentName,
@@ -119,7 +120,7 @@ impl Ledger {
     }
 
     /// Records a payment that the ledger lacks. `lost_first` is as for [`Self::issue`].
-    pub(super) fn record_new(
+    pub(crate) fn record_new(
         &mut self,
         place: Place,
         name: &PaymentName,
@@ -186,7 +187,7 @@ impl Ledger {
     }
 
     /// Removes a payment and frees its ids.
-    pub(super) fn remove_payment(&mut self, name: &PaymentName) {
+    pub(crate) fn remove_payment(&mut self, name: &PaymentName) {
         self.payouts.forget(name);
         // The others must stay in the order of time.
         for id in self.payments.shift_remove(name).into_iter().flat_map(|payment| payment.aliases) {
@@ -195,7 +196,7 @@ impl Ledger {
     }
 
     /// Whether a payment of this price would issue stamps above the ceiling of their series.
-    pub(super) fn awaits_lease(&self, id: OrderId, price_idr: i64) -> bool {
+    pub(crate) fn awaits_lease(&self, id: OrderId, price_idr: i64) -> bool {
         self.has_leases()
             && self.payment_outcome(id, price_idr, false) == PaymentOutcome::Applied
             && {
@@ -208,7 +209,7 @@ impl Ledger {
     }
 
     /// An order that `has_serials` from a lost history needs no stock.
-    pub(super) fn payment_outcome(
+    pub fn payment_outcome(
         &self,
         id: OrderId,
         price_idr: i64,

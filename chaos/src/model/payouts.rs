@@ -1,57 +1,58 @@
 //! The model's state of payouts. The rules that change it are in `refunds`.
 
+use stampede_chaos_history::{AttemptSeen, FailureSeen, PartSeen, PaymentName, Place, Text};
+use stampede_chaos_proto::admin::{ManualEntry, RefundPolicy};
+use stampede_chaos_util::hash::Map;
+
 use super::ledger::Settled;
-use crate::history::{AttemptSeen, FailureSeen, PartSeen, PaymentName, Place, Text};
-use crate::proto::admin::{ManualEntry, RefundPolicy};
-use crate::util::hash::Map;
 
 /// What the ledger knows of payouts. Few payments have an entry in any of its maps.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Payouts {
-    pub(super) policy: RefundPolicy,
+pub struct Payouts {
+    pub(crate) policy: RefundPolicy,
     /// The day of the latest attempt, and what counts against that day's cap.
-    pub(super) spent: (i64, i64),
+    pub(crate) spent: (i64, i64),
     /// How often a settled refund fell due again without a correction.
-    pub(super) reopened: u64,
+    pub(crate) reopened: u64,
     /// Without refunds whose progress is the default.
-    pub(super) progress: Map<PaymentName, Progress>,
+    pub(crate) progress: Map<PaymentName, Progress>,
     /// The references of each payment's disputes, open or not.
-    pub(super) disputes: Map<PaymentName, Vec<Text>>,
-    pub(super) failures: Map<PaymentName, Vec<FailureSeen>>,
+    pub(crate) disputes: Map<PaymentName, Vec<Text>>,
+    pub(crate) failures: Map<PaymentName, Vec<FailureSeen>>,
     /// The references of the payout links that have paid, even if they then bounced.
-    pub(super) paid_links: Map<PaymentName, Vec<Text>>,
+    pub(crate) paid_links: Map<PaymentName, Vec<Text>>,
     /// By the id that the entry will use.
-    pub(super) approvals: Map<PaymentName, (ManualEntry, Settled)>,
+    pub(crate) approvals: Map<PaymentName, (ManualEntry, Settled)>,
     /// Each method that the log has named. A payment holds its number, from 1.
-    pub(super) methods: Vec<Text>,
+    pub(crate) methods: Vec<Text>,
 }
 
 /// How far the payout of one refund has come.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(super) struct Progress {
+pub struct Progress {
     /// The latest attempt, and the position at which it started.
-    pub(super) attempt: Option<(AttemptSeen, Place)>,
-    pub(super) claim: Option<Claim>,
+    pub attempt: Option<(AttemptSeen, Place)>,
+    pub claim: Option<Claim>,
     /// Why the last try did not pay it, or empty.
-    pub(super) obstacle: Text,
+    pub obstacle: Text,
     /// Accepted attempts that failed since the last retry.
-    pub(super) failures: u32,
+    pub failures: u32,
     /// The highest number of a payout link that may exist.
-    pub(super) links: u32,
-    pub(super) is_released: bool,
-    pub(super) has_bounced: bool,
-    pub(super) parts: Vec<PartSeen>,
+    pub links: u32,
+    pub(crate) is_released: bool,
+    pub has_bounced: bool,
+    pub parts: Vec<PartSeen>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Claim {
-    pub(super) batch: Text,
+pub struct Claim {
+    pub batch: Text,
     /// What was due at the time.
-    pub(super) amount_idr: i64,
-    pub(super) at: Settled,
+    pub amount_idr: i64,
+    pub at: Settled,
 }
 
-pub(super) static UNTRIED: Progress = Progress {
+pub(crate) static UNTRIED: Progress = Progress {
     attempt: None,
     claim: None,
     obstacle: Text::new(),
@@ -64,21 +65,21 @@ pub(super) static UNTRIED: Progress = Progress {
 
 impl Progress {
     /// The refusal for whatever must wait until nobody is paying the refund.
-    pub(super) fn refusal_while_in_flight(&self) -> Option<&'static str> {
+    pub(crate) fn refusal_while_in_flight(&self) -> Option<&'static str> {
         self.open_attempt()
             .map(|_| "ATTEMPT_OPEN")
             .or(self.claim.as_ref().map(|_| "REFUND_CLAIMED"))
     }
 
     /// After a payout that only a clerk says has come back, a clerk must pay again.
-    pub(super) fn leave_to_clerk(&mut self) {
+    pub(crate) fn leave_to_clerk(&mut self) {
         self.obstacle = "payout_bounced".into();
     }
 }
 
 impl Payouts {
     /// Returns 0 for no method.
-    pub(super) fn number_of_method(&mut self, method: Option<&Text>) -> u32 {
+    pub(crate) fn number_of_method(&mut self, method: Option<&Text>) -> u32 {
         let Some(method) = method else { return 0 };
         if !self.methods.contains(method) {
             self.methods.push(method.clone());
@@ -89,7 +90,7 @@ impl Payouts {
             .expect("added above")
     }
 
-    pub(super) fn forget(&mut self, name: &PaymentName) {
+    pub(crate) fn forget(&mut self, name: &PaymentName) {
         self.progress.remove(name);
         self.disputes.remove(name);
         self.failures.remove(name);

@@ -1,9 +1,10 @@
 //! The events that portals get from their feed and as webhooks (`events.proto`).
 
-use crate::history::{PaymentName, Place, order_id, order_text, wire};
-use crate::model::{Ledger, LoggedCommand, Reply, command_events};
-use crate::proto::admin::ledger_event::Event as LedgerEvent;
-use crate::proto::v1::{self, Event};
+use stampede_chaos_history::{PaymentName, Place, order_id, order_text, wire};
+use stampede_chaos_proto::admin::ledger_event::Event as LedgerEvent;
+use stampede_chaos_proto::v1::{self, Event};
+
+use crate::{Ledger, LoggedCommand, Reply, command_events};
 
 const ORDER_VOIDED: &str = "order.voided";
 const REFUND_DUE: &str = "refund.due";
@@ -11,7 +12,7 @@ const REFUND_PAID: &str = "refund.paid";
 
 impl Ledger {
     /// The events of the command that was executed last, without their ids, which are opaque.
-    pub(crate) fn portal_events(
+    pub fn portal_events(
         &self,
         place: Place,
         command: &LoggedCommand,

@@ -1,7 +1,7 @@
 //! Expected result of a command.
 
-use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
-use crate::history::{
+use stampede_chaos_history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
+use stampede_chaos_history::{
     CorrectionSeen, OrderId, PaymentOutcome, PaymentReversed, Place, Request, SeriesCode, Text,
     TransferFailed,
 };
@@ -92,23 +92,24 @@ coded_enum! {
 impl Answer {
     /// Whether the command changed the ledger, unless it is a replay.
     #[must_use]
+    #[inline]
     pub const fn has_effect(&self) -> bool {
         !matches!(self, Self::Refused { .. })
     }
 }
 
-pub(super) fn executed(place: Place, answer: Answer) -> Reply {
+pub(crate) fn executed(place: Place, answer: Answer) -> Reply {
     Reply { place, replayed: false, answer }
 }
 
-pub(super) fn replay(place: Place, answer: Answer) -> Reply {
+pub(crate) fn replay(place: Place, answer: Answer) -> Reply {
     Reply { place, replayed: true, answer }
 }
 
-pub(super) fn refused(place: Place, reason: &str, differs: Vec<Text>) -> Reply {
+pub(crate) fn refused(place: Place, reason: &str, differs: Vec<Text>) -> Reply {
     Reply { place, replayed: false, answer: Answer::Refused { reason: reason.into(), differs } }
 }
 
-pub(super) fn differing(fields: &[(&str, bool)]) -> Vec<Text> {
+pub(crate) fn differing(fields: &[(&str, bool)]) -> Vec<Text> {
     fields.iter().filter(|(_, differs)| *differs).map(|(name, _)| (*name).into()).collect()
 }

@@ -2,9 +2,10 @@
 
 use std::ops::Range;
 
+use stampede_chaos_history::{Place, SeriesCode};
+
 use super::ledger::{Ledger, Series};
 use super::reply::{Answer, Reply, executed, refused};
-use crate::history::{Place, SeriesCode};
 
 impl Series {
     /// The number that the next issue starts with.
@@ -27,23 +28,23 @@ impl Series {
     }
 
     /// Numbers that can still be issued, reserved ones included.
-    pub(super) fn remaining(&self) -> u64 {
+    pub(crate) fn remaining(&self) -> u64 {
         self.end_number().saturating_sub(self.next_number())
     }
 
-    pub(super) fn end_number(&self) -> u64 {
+    pub(crate) fn end_number(&self) -> u64 {
         self.first_number.saturating_add(self.capacity)
     }
 
     /// Seals the series if it would still issue a number that a lost history has issued.
-    pub(super) fn seal_if_reached(&mut self, number: u64) {
+    pub(crate) fn seal_if_reached(&mut self, number: u64) {
         if number >= self.next_number() {
             self.skip_to(self.end_number());
         }
     }
 
     /// Returns the new gap, which is empty unless `floor` is above the next number.
-    pub(super) fn skip_to(&mut self, floor: u64) -> Range<u64> {
+    pub(crate) fn skip_to(&mut self, floor: u64) -> Range<u64> {
         let next = self.next_number();
         let gap = next..floor.min(self.end_number()).max(next);
         if !gap.is_empty() {
@@ -54,12 +55,12 @@ impl Series {
 }
 
 impl Ledger {
-    pub(super) fn record_restore(&mut self, place: Place) -> Reply {
+    pub(crate) fn record_restore(&mut self, place: Place) -> Reply {
         self.restored_at_index = place.log_index;
         executed(place, Answer::RestoreRecorded)
     }
 
-    pub(super) fn skip_serials(&mut self, place: Place, code: SeriesCode, floor: u64) -> Reply {
+    pub(crate) fn skip_serials(&mut self, place: Place, code: SeriesCode, floor: u64) -> Reply {
         let Some(series) = self.series.get_mut(&code) else {
             return refused(place, "SERIES_UNKNOWN", vec![]);
         };
@@ -70,9 +71,10 @@ impl Ledger {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::{OrderState, PaymentName, PaymentOutcome, Request};
+
     use super::*;
-    use crate::history::{OrderState, PaymentName, PaymentOutcome, Request};
-    use crate::model::LoggedCommand;
+    use crate::LoggedCommand;
 
     const SERIES: SeriesCode = *b"A24";
 

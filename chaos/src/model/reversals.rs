@@ -1,11 +1,12 @@
 //! Model rules for money that went back to the buyer at the gateway.
 
-use super::ledger::{Ledger, Payment, Refund, Settled};
-use super::reply::{Answer, Reply, differing, executed, refused, replay};
-use crate::history::{
+use stampede_chaos_history::{
     PaymentName, PaymentReversed, Place, ReversalEffect, ReversalKind, ReversalSeen,
     ReversedAmount, Text, withdrawn_idr,
 };
+
+use super::ledger::{Ledger, Payment, Refund, Settled};
+use super::reply::{Answer, Reply, differing, executed, refused, replay};
 
 /// Beyond this many reversals, a payment takes only one that returns all that is left.
 const PARTIAL_REVERSALS_MAX: usize = 16;
@@ -42,7 +43,7 @@ impl Payment {
 }
 
 impl Ledger {
-    pub(super) fn reverse_payment(
+    pub(crate) fn reverse_payment(
         &mut self,
         place: Place,
         id: &PaymentName,
@@ -53,7 +54,7 @@ impl Ledger {
         self.reverse(place, id, (reference, kind, false), stated)
     }
 
-    pub(super) fn reverse(
+    pub fn reverse(
         &mut self,
         place: Place,
         id: &PaymentName,

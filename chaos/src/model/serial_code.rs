@@ -8,7 +8,7 @@
 //!   series characters and the number as 64 bits, big-endian
 //! - check (1): ISO 7064 MOD 37,36 over the first 21
 
-use crate::history::{CodesSeen, SeriesCode};
+use stampede_chaos_history::{CodesSeen, SeriesCode};
 
 const DIGITS: &[u8; 32] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 const CODE_CHARS: usize = 22;

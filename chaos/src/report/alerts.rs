@@ -1,12 +1,11 @@
 //! The report's table of alerts and faults, in the order in which they began.
 
 use maud::{Markup, html};
+use stampede_chaos_checks::liveness::alerts::AlertSpan;
+use stampede_chaos_checks::liveness::fault_times::FaultTimes;
+use stampede_chaos_util::stats::{duration, timestamp};
 
-use crate::checks::liveness::alerts::AlertSpan;
-use crate::checks::liveness::fault_times::FaultTimes;
-use crate::util::stats::{duration, timestamp};
-
-pub(super) fn timeline(alerts: &[AlertSpan], faults: &[FaultTimes]) -> Markup {
+pub(crate) fn timeline(alerts: &[AlertSpan], faults: &[FaultTimes]) -> Markup {
     let of_faults = faults
         .iter()
         .filter_map(|fault| Some((fault.injected_ms?, fault_row(fault, fault.injected_ms?))));

@@ -1,14 +1,13 @@
 //! Fault tables of the report: the impact of each kind of fault, and of each single fault.
 
 use maud::{Markup, html};
-
-use crate::checks::liveness::fault_times::{FaultTimes, KindTimes, by_kind};
-use crate::util::stats::{Spread, duration, timestamp};
+use stampede_chaos_checks::liveness::fault_times::{FaultTimes, KindTimes, by_kind};
+use stampede_chaos_util::stats::{Spread, duration, timestamp};
 
 /// Time shown before and after a fault when its link zooms to it.
 const MARGIN_MS: f64 = 2_000.0;
 
-pub(super) fn faults(faults: &[FaultTimes]) -> Markup {
+pub(crate) fn faults(faults: &[FaultTimes]) -> Markup {
     html! {
         @if faults.is_empty() {
             p { "The scenario has no faults." }

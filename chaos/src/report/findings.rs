@@ -1,14 +1,14 @@
 //! Findings in the report: the invariants, their violations, and the failures of September 2024.
 
 use maud::{Markup, html};
+use stampede_chaos_checks::failures_2024::Failure2024;
+use stampede_chaos_checks::verdict::Ruling;
+use stampede_chaos_checks::{Finding, Violation};
+use stampede_chaos_util::stats::grouped;
 
 use super::proof::{self, Proof};
-use crate::checks::failures_2024::Failure2024;
-use crate::checks::verdict::Ruling;
-use crate::checks::{Finding, Violation};
-use crate::util::stats::grouped;
 
-pub(super) fn invariants(findings: &[Finding]) -> Markup {
+pub(crate) fn invariants(findings: &[Finding]) -> Markup {
     html! {
         div class="wide" {
             table {
@@ -48,7 +48,7 @@ fn state(finding: &Finding) -> Markup {
 }
 
 /// Lists each violation with links to the calls and log entries that prove it.
-pub(super) fn violations(findings: &[Finding], proof: &Proof) -> Markup {
+pub(crate) fn violations(findings: &[Finding], proof: &Proof) -> Markup {
     html! {
         @for finding in findings.iter().filter(|finding| finding.violations > 0) {
             h3 id=(anchor(finding)) { (finding.id) " " (finding.name) }
@@ -76,7 +76,7 @@ fn violation(finding: &Finding, nth: usize, shown: &Violation, proof: &Proof) ->
     }
 }
 
-pub(super) fn failures_2024(failures: &[Failure2024]) -> Markup {
+pub(crate) fn failures_2024(failures: &[Failure2024]) -> Markup {
     html! {
         div class="wide" {
             table {

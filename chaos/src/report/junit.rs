@@ -4,9 +4,8 @@
 use std::io;
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-
-use crate::checks::Finding;
-use crate::checks::verdict::Verdict;
+use stampede_chaos_checks::Finding;
+use stampede_chaos_checks::verdict::Verdict;
 
 /// # Errors
 /// The XML cannot be serialised.

@@ -1,13 +1,13 @@
 //! Timeline lanes above the plots: the run's phases, each kind of fault, and each node.
 
 use maud::{Markup, html};
+use stampede_chaos_checks::Evidence;
+use stampede_chaos_checks::liveness::fault_times::FaultTimes;
+use stampede_chaos_history::{FaultStage, NodeRole, Phase};
+use stampede_chaos_util::stats::{duration, float, ms, timestamp};
 
 use super::over_time::row;
 use super::plot::{self, HEIGHT};
-use crate::checks::Evidence;
-use crate::checks::liveness::fault_times::FaultTimes;
-use crate::history::{FaultStage, NodeRole, Phase};
-use crate::util::stats::{duration, float, ms, timestamp};
 
 /// An interval on a lane, in milliseconds since the start of the run.
 struct Bar {
@@ -31,7 +31,7 @@ impl Bar {
     }
 }
 
-pub(super) fn lanes(evidence: &Evidence, faults: &[FaultTimes], length_ms: u64) -> Markup {
+pub(crate) fn lanes(evidence: &Evidence, faults: &[FaultTimes], length_ms: u64) -> Markup {
     let mut kinds: Vec<&str> = faults.iter().map(|fault| fault.kind.as_str()).collect();
     kinds.sort_unstable();
     kinds.dedup();
@@ -158,7 +158,7 @@ fn bars_of_node(evidence: &Evidence, node: u16) -> Vec<Bar> {
 }
 
 /// Shades the background of a plot while a fault is active.
-pub(super) fn bands(faults: &[FaultTimes], length_ms: u64) -> Markup {
+pub(crate) fn bands(faults: &[FaultTimes], length_ms: u64) -> Markup {
     html! {
         @for fault in faults.iter().filter(|fault| fault.effective_ms.is_some()) {
             @if let Some(injected) = fault.injected_ms {

@@ -4,13 +4,13 @@
 //! [`html!`], which escapes it.
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
+use stampede_chaos_checks::Evidence;
+use stampede_chaos_checks::evidence::Citations;
+use stampede_chaos_checks::liveness::timeline::Acknowledged;
+use stampede_chaos_checks::verdict::{Ruling, Verdict};
 
 use super::proof::Proof;
 use super::{alerts, faults, findings, over_time, summary};
-use crate::checks::Evidence;
-use crate::checks::evidence::Citations;
-use crate::checks::liveness::timeline::Acknowledged;
-use crate::checks::verdict::{Ruling, Verdict};
 
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");

@@ -5,17 +5,16 @@
 //! once. Labels are HTML outside the drawings, so that zooming does not stretch text.
 
 use maud::{Markup, html};
-
-use crate::util::stats::{float, tenths};
+use stampede_chaos_util::stats::{float, tenths};
 
 /// Height of every drawing, in SVG units.
-pub(super) const HEIGHT: f64 = 1_000.0;
+pub(crate) const HEIGHT: f64 = 1_000.0;
 /// Labels of the time axis without a script.
 const TICKS_MAX: u64 = 8;
 
 /// Scale of the y axis.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) enum Scale {
+pub(crate) enum Scale {
     /// From 0.
     Linear,
     /// Powers of ten, so that an outage of seconds fits next to latencies of milliseconds.
@@ -25,19 +24,19 @@ pub(super) enum Scale {
 }
 
 /// One line of a plot.
-pub(super) struct Line {
+pub(crate) struct Line {
     /// Class of its colour.
-    pub(super) colour: &'static str,
+    pub(crate) colour: &'static str,
     /// One for each slice of time; `None`: nothing was measured in it.
-    pub(super) points: Vec<Option<f64>>,
+    pub(crate) points: Vec<Option<f64>>,
 }
 
 /// All lines of a plot over slices of one width.
-pub(super) struct Curves {
+pub(crate) struct Curves {
     /// `coarse` or `fine`: which one is shown depends on the zoom.
-    pub(super) detail: &'static str,
-    pub(super) slice_ms: u64,
-    pub(super) lines: Vec<Line>,
+    pub(crate) detail: &'static str,
+    pub(crate) slice_ms: u64,
+    pub(crate) lines: Vec<Line>,
 }
 
 /// The y axis of some lines: from `bottom` to `top`.
@@ -98,7 +97,7 @@ fn round_up(value: f64) -> f64 {
 }
 
 /// Returns the y-axis labels and the lines, both with the class of their `detail`.
-pub(super) fn curves(scale: Scale, curves: &Curves) -> (Markup, Markup) {
+pub(crate) fn curves(scale: Scale, curves: &Curves) -> (Markup, Markup) {
     let axis = Axis::over(scale, &curves.lines);
     let labels = html! {
         div class={ "scale " (curves.detail) } {
@@ -159,14 +158,14 @@ fn values(points: &[Option<f64>]) -> String {
 }
 
 /// A drawing over the whole of the run.
-pub(super) fn drawing(what: &str, length_ms: u64, content: &Markup) -> Markup {
+pub(crate) fn drawing(what: &str, length_ms: u64, content: &Markup) -> Markup {
     html! {
         svg viewBox=(format!("0 0 {length_ms} {HEIGHT}")) preserveAspectRatio="none" role="img" aria-label=(what) { (content) }
     }
 }
 
 /// The time axis in seconds. The script replaces the labels when it zooms.
-pub(super) fn time_axis(length_ms: u64) -> Markup {
+pub(crate) fn time_axis(length_ms: u64) -> Markup {
     let steps_s = [1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1_800, 3_600];
     let step_s = steps_s
         .into_iter()

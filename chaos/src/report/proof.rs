@@ -4,18 +4,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
-
-use crate::checks::Finding;
-use crate::checks::evidence::citations::places;
-use crate::checks::evidence::{Citations, Op};
-use crate::model::Entry;
-use crate::model::describe;
-use crate::util::stats::{ms, timestamp, wall_time};
+use stampede_chaos_checks::Finding;
+use stampede_chaos_checks::evidence::citations::places;
+use stampede_chaos_checks::evidence::{Citations, Op};
+use stampede_chaos_model::{Entry, describe};
+use stampede_chaos_util::stats::{ms, timestamp, wall_time};
 
 /// Commands shown for each entry, in addition to the cited ones.
 const COMMANDS_SHOWN: usize = 10;
 
-pub(super) struct Proof<'a> {
+pub(crate) struct Proof<'a> {
     ops: &'a BTreeMap<u64, Op>,
     /// Entries by log index, with the offsets of the cited calls.
     entries: BTreeMap<u64, (&'a Entry, BTreeSet<usize>)>,
@@ -23,12 +21,12 @@ pub(super) struct Proof<'a> {
     cited_by: BTreeMap<u64, Vec<(String, String)>>,
 }
 
-pub(super) fn violation_anchor(id: &str, nth: usize) -> String {
+pub(crate) fn violation_anchor(id: &str, nth: usize) -> String {
     format!("violation-{id}-{nth}")
 }
 
 impl<'a> Proof<'a> {
-    pub(super) fn of(pointed: &'a Citations, findings: &[Finding]) -> Self {
+    pub(crate) fn of(pointed: &'a Citations, findings: &[Finding]) -> Self {
         let mut pointed_at_by: BTreeMap<u64, Vec<(String, String)>> = BTreeMap::new();
         let mut indexes: BTreeMap<u64, BTreeSet<usize>> = BTreeMap::new();
         for finding in findings {
@@ -55,18 +53,18 @@ impl<'a> Proof<'a> {
         Self { ops, entries, cited_by: pointed_at_by }
     }
 
-    pub(super) fn link_to_op(&self, op: u64) -> Markup {
+    pub(crate) fn link_to_op(&self, op: u64) -> Markup {
         html! { @if self.ops.contains_key(&op) { a href={ "#op-" (op) } { "call " (op) } } @else { "call " (op) } }
     }
 
-    pub(super) fn link_to_entry(&self, index: u64) -> Markup {
+    pub(crate) fn link_to_entry(&self, index: u64) -> Markup {
         html! {
             @if self.entries.contains_key(&index) { a href={ "#entry-" (index) } { "log entry " (index) } }
             @else { "log entry " (index) " (not in the exported log)" }
         }
     }
 
-    pub(super) fn render(&self) -> Markup {
+    pub(crate) fn render(&self) -> Markup {
         let missing = self.cited_by.len().saturating_sub(self.ops.len());
         html! {
             @if !self.ops.is_empty() {

@@ -2,12 +2,11 @@
 //! details.
 
 use maud::{Markup, html};
+use stampede_chaos_checks::verdict::{Pause, Ruling, Verdict};
+use stampede_chaos_checks::{Evidence, Finding};
+use stampede_chaos_util::stats::{duration, float, grouped, wall_time};
 
-use crate::checks::verdict::{Pause, Ruling, Verdict};
-use crate::checks::{Evidence, Finding};
-use crate::util::stats::{duration, float, grouped, wall_time};
-
-pub(super) fn banner(verdict: &Verdict) -> Markup {
+pub(crate) fn banner(verdict: &Verdict) -> Markup {
     // Red is reserved for safety. A missed objective has the colour of an inconclusive run.
     let class = if verdict.only_objectives_failed().is_some() {
         Ruling::Inconclusive
@@ -57,7 +56,7 @@ fn reason(verdict: &Verdict) -> String {
     }
 }
 
-pub(super) fn tiles(verdict: &Verdict) -> Markup {
+pub(crate) fn tiles(verdict: &Verdict) -> Markup {
     let effective: u64 = verdict.faults.values().sum();
     let planned = verdict.fault_times.len();
     let mut tiles = vec![(
@@ -131,7 +130,7 @@ pub(super) fn tiles(verdict: &Verdict) -> Markup {
     }
 }
 
-pub(super) fn facts(evidence: &Evidence, verdict: &Verdict) -> Markup {
+pub(crate) fn facts(evidence: &Evidence, verdict: &Verdict) -> Markup {
     let nodes = evidence.facts.nodes.len();
     html! {
         dl class="facts" {

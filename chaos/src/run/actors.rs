@@ -4,19 +4,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use stampede_chaos_history::HistoryClosed;
+use stampede_chaos_scenario::{Scenario, Share};
+use stampede_chaos_traffic::auditor::Auditor;
+use stampede_chaos_traffic::clerk::Clerk;
+use stampede_chaos_traffic::prefill::Prefill;
+use stampede_chaos_traffic::{Workload, incidents, operator};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use crate::history::HistoryClosed;
-use crate::scenario::{Scenario, Share};
-use crate::traffic::auditor::Auditor;
-use crate::traffic::clerk::Clerk;
-use crate::traffic::prefill::Prefill;
-use crate::traffic::{Workload, incidents, operator};
-
 /// The actors that run alongside the buyers: the operator, the refund clerk, the auditor, and the
 /// client that retries prefilled requests.
-pub(super) struct BackgroundActors {
+pub(crate) struct BackgroundActors {
     stop: watch::Sender<bool>,
     operator: JoinHandle<Result<(), HistoryClosed>>,
     clerk: JoinHandle<Result<(), HistoryClosed>>,
@@ -25,7 +24,7 @@ pub(super) struct BackgroundActors {
 }
 
 impl BackgroundActors {
-    pub(super) fn start(
+    pub(crate) fn start(
         market: &Arc<Workload>,
         scenario: &Scenario,
         seed: u64,
@@ -81,7 +80,7 @@ impl BackgroundActors {
 
     /// Stops the actors, and aborts any that takes longer than `wait`. Its calls in flight become
     /// unknown, and are looked up later. Returns a problem if old requests were left out.
-    pub(super) async fn stop(self, wait: Duration) -> anyhow::Result<Option<String>> {
+    pub(crate) async fn stop(self, wait: Duration) -> anyhow::Result<Option<String>> {
         self.stop.send_replace(true);
         for actor in [self.operator, self.clerk, self.auditor] {
             finish_or_abort(actor, wait).await?;

@@ -3,17 +3,16 @@
 use std::sync::Arc;
 
 use anyhow::Context;
+use stampede_chaos_client::limits::ADMIN_DEADLINE;
+use stampede_chaos_cluster::Cluster;
+use stampede_chaos_collect::{self as collect, EventTail, LogFile, LogTail};
+use stampede_chaos_history::{HistoryClosed, Recorder, RunFolder};
+use stampede_chaos_scenario::Scenario;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-use crate::cluster::Cluster;
-use crate::cluster::collect::{self, EventTail, LogFile, LogTail};
-use crate::history::{HistoryClosed, Recorder, RunFolder};
-use crate::limits;
-use crate::scenario::Scenario;
-
 /// Tasks that collect the nodes' status, log and events during the run.
-pub(super) struct Collectors {
+pub(crate) struct Collectors {
     stop: watch::Sender<bool>,
     samples: Vec<JoinHandle<Result<(), HistoryClosed>>>,
     log: JoinHandle<anyhow::Result<LogTail>>,
@@ -23,7 +22,7 @@ pub(super) struct Collectors {
 impl Collectors {
     /// Also returns a handle for appending to the log file. Every clone must be dropped before the
     /// file is finished.
-    pub(super) fn start(
+    pub(crate) fn start(
         scenario: &Scenario,
         cluster: &Arc<Cluster>,
         recorder: &Recorder,
@@ -35,7 +34,7 @@ impl Collectors {
     }
 
     /// Continues `log`, and watches the events from the beginning.
-    pub(super) fn following(
+    pub(crate) fn following(
         log: LogTail,
         scenario: &Scenario,
         cluster: &Arc<Cluster>,
@@ -68,7 +67,7 @@ impl Collectors {
     }
 
     /// Must be called only once.
-    pub(super) async fn stop(&mut self) -> anyhow::Result<(LogTail, EventTail)> {
+    pub(crate) async fn stop(&mut self) -> anyhow::Result<(LogTail, EventTail)> {
         self.stop.send_replace(true);
         for sample in self.samples.drain(..) {
             sample.await.context("a status watcher panicked")??;
@@ -79,7 +78,7 @@ impl Collectors {
                 join_reader(&mut self.events, "events").await?,
             ))
         };
-        tokio::time::timeout(limits::ADMIN_DEADLINE, readers)
+        tokio::time::timeout(ADMIN_DEADLINE, readers)
             .await
             .context("the log or event reader did not stop in time")?
     }

@@ -3,19 +3,16 @@
 use std::io;
 
 use anyhow::Context;
+use stampede_chaos_checks::verdict::FailOn;
+use stampede_chaos_history::{RunFacts, RunFolder};
 
-use crate::checks::verdict::FailOn;
-use crate::history::{RunFacts, RunFolder};
-use crate::run::interrupt::Interrupt;
-use crate::run::monitoring::AlertWatch;
-use crate::run::outcome::{self, RunResult};
-use crate::run::{self, Options, RunEnd};
-
-#[doc(hidden)]
-pub use crate::aliases::run_drill::*;
+use crate::interrupt::Interrupt;
+use crate::monitoring::AlertWatch;
+use crate::outcome::{self, RunResult};
+use crate::{Options, RunEnd};
 
 /// Runs and checks a drill, with the exit code that `fail_on` selects. `alerts` watches the
-/// cluster's alerts during the run.
+/// cluster's alerts during the run. `revision` is the tool's own, for `run.json`.
 ///
 /// # Errors
 /// The tool or its environment failed, which says nothing about the system.
@@ -24,8 +21,9 @@ pub fn drill_watching(
     fail_on: FailOn,
     options: &Options,
     interrupt: &Interrupt,
+    revision: &str,
 ) -> anyhow::Result<(RunFolder, RunResult)> {
-    let (folder, ended) = run::run_watching(alerts, options, interrupt)?;
+    let (folder, ended) = crate::run_watching(alerts, options, interrupt, revision)?;
     let of_run = folder.clone();
     let left = ended.left_behind().to_vec();
     let checked = interrupt

@@ -10,13 +10,14 @@ use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::sync::Arc;
 
+use stampede_chaos_checks::limits::MACHINE_SYNC_BYTES;
+use stampede_chaos_history::{MachineSync, Record, Recorder};
 use tokio::time::MissedTickBehavior;
 
-use crate::history::{MachineSync, Record, Recorder};
 use crate::limits;
 
 /// Returns only on an error: the disk failed, or the history is closed.
-pub(super) async fn watch(folder: &Path, recorder: &Recorder) -> anyhow::Error {
+pub(crate) async fn watch(folder: &Path, recorder: &Recorder) -> anyhow::Error {
     match watch_until_it_fails(folder, recorder).await {
         Err(error) => error,
         Ok(never) => match never {},
@@ -39,6 +40,6 @@ async fn watch_until_it_fails(folder: &Path, recorder: &Recorder) -> anyhow::Res
 }
 
 fn write_and_sync(file: &File) -> io::Result<()> {
-    file.write_all_at(&[0x5a; limits::MACHINE_SYNC_BYTES], 0)?;
+    file.write_all_at(&[0x5a; MACHINE_SYNC_BYTES], 0)?;
     file.sync_data()
 }

@@ -1,25 +1,26 @@
 //! Guards that stop a run: wall time, disk use, loss of contact, money at risk, real traffic and
 //! alerts.
 //!
-//! `guards.quorum_margin` is checked before each fault instead, in [`crate::faults`].
+//! `guards.quorum_margin` is checked before each fault instead, in `faults`.
 
 use std::path::Path;
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
+use stampede_chaos_cluster::limits::GUARD_POLL_INTERVAL;
+use stampede_chaos_cluster::{Cluster, Node};
+use stampede_chaos_history::Recorder;
+use stampede_chaos_host::resources::footprint::bytes_below;
+use stampede_chaos_proto::admin::GetStatusResponse;
+use stampede_chaos_scenario::{Guards, MoneyAtRisk};
 use tokio::time::Instant;
 
 use super::monitoring::AlertWatch;
 use super::production::real_traffic;
-use crate::cluster::{Cluster, Node};
-use crate::history::Recorder;
-use crate::host::resources::footprint::bytes_below;
 use crate::limits;
-use crate::proto::admin::GetStatusResponse;
-use crate::scenario::{Guards, MoneyAtRisk};
 
 /// Waits until a guard trips, and returns the reason with what the nodes that are down have said.
-pub(super) async fn trip(
+pub(crate) async fn trip(
     guards: &Guards,
     folder: &Path,
     cluster: &Cluster,
@@ -77,7 +78,7 @@ async fn watch_nodes(guards: &Guards, cluster: &Cluster) -> String {
         std::future::pending::<()>().await;
     }
     loop {
-        tokio::time::sleep(limits::GUARD_POLL_INTERVAL).await;
+        tokio::time::sleep(GUARD_POLL_INTERVAL).await;
         let are_exits_expected = cluster.nodes().iter().all(Node::is_exit_expected);
         let statuses = cluster.statuses().await;
         let now = Instant::now();
@@ -167,6 +168,9 @@ pub(crate) fn at_risk_idr(statuses: &[(u16, GetStatusResponse)]) -> Option<u64> 
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_proto::admin::Totals;
+    use stampede_chaos_scenario::{Size, Span};
+
     use super::*;
 
     #[test]
@@ -181,8 +185,6 @@ mod tests {
             [None, None]
         );
     }
-    use crate::proto::admin::Totals;
-    use crate::scenario::{Size, Span};
 
     #[tokio::test]
     async fn disk_and_wall_time_guards_trip() {

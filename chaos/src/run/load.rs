@@ -6,21 +6,22 @@ use std::time::Duration;
 
 use anyhow::Context;
 use futures_util::future::{OptionFuture, join3};
+use stampede_chaos_client::limits::STATUS_INTERVAL;
+use stampede_chaos_cluster::Cluster;
+use stampede_chaos_proto::admin::NodeRole;
+use stampede_chaos_scenario::Scenario;
+use stampede_chaos_traffic::bulk::BulkLoad;
+use stampede_chaos_traffic::documents::{DocumentTraffic, accounts};
+use stampede_chaos_traffic::portals::PortalTraffic;
+use stampede_chaos_traffic::{self as traffic, Workload};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{sleep, timeout};
 
 use super::RunProblems;
-use crate::cluster::Cluster;
 use crate::limits;
-use crate::proto::admin::NodeRole;
-use crate::scenario::Scenario;
-use crate::traffic::bulk::BulkLoad;
-use crate::traffic::documents::{DocumentTraffic, accounts};
-use crate::traffic::portals::PortalTraffic;
-use crate::traffic::{self, Workload};
 
-pub(super) struct Load {
+pub(crate) struct Load {
     arrivals: JoinHandle<()>,
     bulk: Option<(Arc<BulkLoad>, JoinHandle<()>)>,
     is_bulk_done: watch::Sender<bool>,
@@ -28,7 +29,7 @@ pub(super) struct Load {
 }
 
 impl Load {
-    pub(super) fn start(
+    pub(crate) fn start(
         market: &Arc<Workload>,
         documents: Option<&Arc<DocumentTraffic>>,
         portals: Option<&Arc<PortalTraffic>>,
@@ -68,12 +69,12 @@ impl Load {
     }
 
     /// Never returns in a run without a bulk load.
-    pub(super) async fn wait_bulk_done(&self) {
+    pub(crate) async fn wait_bulk_done(&self) {
         drop(self.is_bulk_done.subscribe().wait_for(|is_done| *is_done).await);
     }
 
     /// Returns when the last buyer has arrived. Must be called when the fault phase is over.
-    pub(super) async fn finish(
+    pub(crate) async fn finish(
         self,
         settle: Duration,
         aftermath: &mut RunProblems,
@@ -125,6 +126,6 @@ async fn follow_leader(load: &BulkLoad, cluster: &Cluster) -> Infallible {
         if let Some((node, _)) = leaders.max_by_key(|(_, status)| status.term) {
             load.prefer(node);
         }
-        sleep(limits::STATUS_INTERVAL).await;
+        sleep(STATUS_INTERVAL).await;
     }
 }

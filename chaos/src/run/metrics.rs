@@ -17,12 +17,13 @@ use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
+use stampede_chaos_history::ActiveFaults;
+use stampede_chaos_scenario::FaultKind;
+use stampede_chaos_traffic::limits::SCRAPE_ACCEPT_PAUSE;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
-use crate::history::ActiveFaults;
 use crate::limits;
-use crate::scenario::FaultKind;
 
 const TEXT: &str = "text/plain; version=0.0.4; charset=utf-8";
 
@@ -55,7 +56,7 @@ pub(crate) async fn serve(listener: Option<TcpListener>, source: MetricsSource) 
             accepted = listener.accept(), if connections.len() < limits::CONCURRENT_SCRAPES_MAX => match accepted {
                 Ok((stream, _)) => drop(connections.spawn(serve_connection(stream, source.clone()))),
                 // An error such as too many open files would recur at once.
-                Err(_) => tokio::time::sleep(limits::SCRAPE_ACCEPT_PAUSE).await,
+                Err(_) => tokio::time::sleep(SCRAPE_ACCEPT_PAUSE).await,
             },
         }
     }
@@ -126,11 +127,11 @@ fn page(source: &MetricsSource) -> String {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole};
+    use stampede_chaos_util::metrics_text::samples;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
     use super::*;
-    use crate::history::{FaultEvent, FaultStage, NodeRole};
-    use crate::util::metrics_text::samples;
 
     fn source(faults: ActiveFaults) -> MetricsSource {
         MetricsSource { scenario: "smoke".to_owned(), seed: 7, faults }

@@ -4,19 +4,15 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
+use stampede_chaos_checks::Violation;
+use stampede_chaos_checks::folder::exits_prove_violation;
+use stampede_chaos_checks::liveness::overload::Goodput;
+use stampede_chaos_checks::portals::PortalResults;
+use stampede_chaos_checks::verdict::{Exit, FailOn, Pause, Verdict};
+use stampede_chaos_history::{RunFacts, RunFolder};
+use stampede_chaos_util::say;
 
-use crate::checks::liveness::overload::Goodput;
-use crate::checks::portals::PortalResults;
-use crate::checks::replication::corruption;
-use crate::checks::verdict::{Exit, FailOn, Pause, Verdict};
-use crate::checks::{Evidence, Violation};
-use crate::history::{HistoryReader, Record, RunFacts, RunFolder};
-use crate::run::recheck;
-use crate::run::{RunEnd, RunProblems};
-use crate::say;
-
-#[doc(hidden)]
-pub use crate::aliases::run_outcome::*;
+use crate::{RunEnd, RunProblems, recheck};
 
 /// The result of a run.
 #[derive(Debug)]
@@ -51,15 +47,7 @@ pub fn check_run(folder: &RunFolder, ended: &RunEnd) -> anyhow::Result<RunResult
 /// Nodes that all reject their data trip a guard, which must not hide the violation. Returns `None`
 /// if their exits prove none, or if the run cannot be checked.
 fn violation_before_guard(folder: &RunFolder, guard: &str) -> Option<Verdict> {
-    let mut evidence = Evidence::default();
-    for record in HistoryReader::open(&folder.history()).ok()?.map_while(Result::ok) {
-        match record {
-            Record::Fault(event) => evidence.faults.push(event),
-            Record::Process(event) => evidence.processes.push(event),
-            _ => {}
-        }
-    }
-    if corruption::proved_by_exits(&evidence).violations == 0 {
+    if !exits_prove_violation(folder) {
         return None;
     }
     let facts = RunFacts { stopped_by: Some(guard.to_owned()), ..RunFacts::read(folder).ok()? };

@@ -9,6 +9,27 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use futures_util::future::OptionFuture;
 use serde_json::json;
+use stampede_chaos_client::{Client, RestShare};
+use stampede_chaos_cluster::{Cluster, Node, NodeUnavailable, Nodes};
+use stampede_chaos_collect::{self as collect, LogFile};
+use stampede_chaos_faults as faults;
+use stampede_chaos_faults::plan::Plan;
+use stampede_chaos_history::folder::RUN_SCHEMA;
+use stampede_chaos_history::{
+    BulkFacts, HistoryClosed, LiveFacts, Phase, Record, Recorder, RunFacts, RunFolder,
+};
+use stampede_chaos_host::limits::STOP_DEADLINE;
+use stampede_chaos_model::serial_code::SerialCodes;
+use stampede_chaos_scenario::limits::PAYMENT_WINDOW_MAX;
+use stampede_chaos_scenario::{Disaster, Scenario, Share};
+use stampede_chaos_traffic::documents::{DocumentTraffic, Endpoints};
+use stampede_chaos_traffic::portals::PortalTraffic;
+use stampede_chaos_traffic::prefill::Prefill;
+use stampede_chaos_traffic::refunds::RefundProvider;
+use stampede_chaos_traffic::settle::{
+    place_fresh_orders, resolve_unknowns, wait_out_abandoned_calls,
+};
+use stampede_chaos_traffic::{Gauges, Workload, operator};
 use tokio::time::Instant;
 
 use super::actors::BackgroundActors;
@@ -17,31 +38,11 @@ use super::disaster::Rehearsal;
 use super::load::Load;
 use super::monitoring::AlertWatch;
 use super::reconcile::reconcile;
-use super::settle::{
-    converge, dead_end, place_fresh_orders, resolve_unknowns, revisit_earlier_runs,
-    rotate_serial_key, wait_out_abandoned_calls,
-};
+use super::settle::{converge, dead_end, revisit_earlier_runs, rotate_serial_key};
 use super::sizing::{provoked, size_load};
 use super::{Options, RunEnd, RunProblems};
-use crate::client::{Client, RestShare};
-use crate::cluster::collect::{self, LogFile};
-use crate::cluster::{Cluster, Node, NodeUnavailable, Nodes};
-use crate::faults;
-use crate::faults::plan::Plan;
-use crate::history::folder::RUN_SCHEMA;
-use crate::history::{
-    BulkFacts, HistoryClosed, LiveFacts, Phase, Record, Recorder, RunFacts, RunFolder,
-};
 use crate::limits;
-use crate::model::serial_code::SerialCodes;
-use crate::run::progress::Progress;
-use crate::scenario::{Disaster, Scenario, Share};
-use crate::traffic::documents::{DocumentTraffic, Endpoints};
-use crate::traffic::operator;
-use crate::traffic::portals::PortalTraffic;
-use crate::traffic::prefill::Prefill;
-use crate::traffic::refunds::RefundProvider;
-use crate::traffic::{Gauges, Workload};
+use crate::progress::Progress;
 
 /// Polling interval for nodes that exited unexpectedly. They are restarted, as by a supervisor.
 const SUPERVISE_INTERVAL: Duration = Duration::from_millis(500);
@@ -52,18 +53,25 @@ const SUPERVISED_RESTARTS_MAX: usize = 3;
 ///
 /// # Errors
 /// The tool or its environment failed.
-pub(super) async fn run_phases(
+pub(crate) async fn run_phases(
     options: &Options,
     folder: &RunFolder,
     (cluster, gauges, alerts): (&Arc<Cluster>, &Arc<Gauges>, Option<&AlertWatch>),
     recorder: Recorder,
     epoch_ms: u64,
     progress: &Progress,
+    revision: &str,
 ) -> anyhow::Result<RunEnd> {
     let scenario = &options.scenario;
     let planned = faults::plan::plan(scenario, options.seed);
-    let facts =
-        initial_facts(options, epoch_ms, cluster, options.nodes.version(cluster).await, &planned);
+    let facts = initial_facts(
+        options,
+        epoch_ms,
+        cluster,
+        options.nodes.version(cluster).await,
+        &planned,
+        revision,
+    );
     let mut facts = form_cluster(options, cluster, facts, folder).await?;
     if let Some(live) = cluster.live() {
         progress
@@ -129,7 +137,7 @@ pub(super) async fn run_phases(
     phases.scan(collectors, &mut facts, &mut aftermath).await?;
     aftermath.problems.extend(cluster.started_by_others().await);
     progress.enter("stop");
-    aftermath.problems.extend(cluster.stop(limits::STOP_DEADLINE).await);
+    aftermath.problems.extend(cluster.stop(STOP_DEADLINE).await);
     aftermath.problems.extend(cluster.nodes().iter().flat_map(Node::unexpected_exit_reports));
     aftermath.problems.extend(market.client.oddities());
     aftermath.problems.extend(
@@ -189,7 +197,7 @@ async fn open_market(
     }
     if let Some(series) = scenario.traffic.bulk_series() {
         // No outage and no clock fault lets one of these orders expire.
-        operator::open_series(&market, &series, limits::PAYMENT_WINDOW_MAX.into()).await?;
+        operator::open_series(&market, &series, PAYMENT_WINDOW_MAX.into()).await?;
     }
     if rotates_serial_key(scenario, cluster) {
         // A cluster must open its first series with one key.
@@ -235,10 +243,10 @@ fn initial_facts(
     cluster: &Cluster,
     node_version: String,
     planned: &Plan,
+    revision: &str,
 ) -> RunFacts {
     let scenario = &options.scenario;
-    let tool_version =
-        format!("version {} revision {}", env!("CARGO_PKG_VERSION"), env!("BUILD_REVISION"));
+    let tool_version = format!("version {} revision {revision}", env!("CARGO_PKG_VERSION"));
     RunFacts {
         schema: RUN_SCHEMA,
         scenario: scenario.name.clone(),
@@ -286,7 +294,7 @@ fn initial_facts(
 
 impl RunProblems {
     /// Records an error as a problem, and returns `None` for it.
-    pub(super) fn note<T>(&mut self, result: anyhow::Result<T>) -> Option<T> {
+    pub(crate) fn note<T>(&mut self, result: anyhow::Result<T>) -> Option<T> {
         result.map_err(|error| self.problems.push(format!("{error:#}"))).ok()
     }
 

@@ -1,15 +1,14 @@
 //! Progress output: the current phase, and one line a second on standard error.
 //!
-//! The lines are suppressed while [`crate::run::tui`] has the terminal.
+//! The lines are suppressed while [`crate::tui`] has the terminal.
 
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Instant;
 
 use parking_lot::Mutex;
-
-use crate::cluster::Cluster;
-use crate::say_aside;
-use crate::traffic::Gauges;
+use stampede_chaos_cluster::Cluster;
+use stampede_chaos_traffic::Gauges;
+use stampede_chaos_util::say_aside;
 
 /// The way in which a run displays its progress.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

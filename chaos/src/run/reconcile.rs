@@ -5,19 +5,19 @@ use std::fs::File;
 use std::io::BufWriter;
 
 use anyhow::Context;
+use stampede_chaos_cluster::Cluster;
+use stampede_chaos_history::{ReconcileRun, RunFolder};
+use stampede_chaos_scenario::Traffic;
+use stampede_chaos_traffic::Workload;
 
 use super::RunProblems;
-use crate::cluster::Cluster;
-use crate::history::{ReconcileRun, RunFolder};
-use crate::scenario::Traffic;
-use crate::traffic::Workload;
 
 /// Writes the statement and, if the scenario asks for it, reconciles it twice. The buyers, the
 /// provider and the clerk must have finished, so that what the log gains is the command's doing.
 ///
 /// # Errors
 /// The statement or the history cannot be written.
-pub(super) async fn reconcile(
+pub(crate) async fn reconcile(
     traffic: &Traffic,
     market: &Workload,
     cluster: &Cluster,

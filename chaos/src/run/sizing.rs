@@ -3,17 +3,17 @@
 use std::sync::Arc;
 
 use serde_json::json;
+use stampede_chaos_history::{RunFacts, Sizing};
+use stampede_chaos_scenario::Scenario;
+use stampede_chaos_scenario::limits::CAPACITY_PROBE_LENGTH;
+use stampede_chaos_traffic::{Workload, capacity_probe};
 
 use super::Options;
-use crate::history::{RunFacts, Sizing};
-use crate::limits;
-use crate::run::progress::Progress;
-use crate::scenario::Scenario;
-use crate::traffic::{Workload, capacity_probe};
+use crate::progress::Progress;
 
 /// Returns the scenario at the rate of this run, and records that rate in `facts`. A scenario that
 /// fixes its rate is returned unchanged, without a probe.
-pub(super) async fn size_load(
+pub(crate) async fn size_load(
     options: &Options,
     market: &Arc<Workload>,
     facts: &mut RunFacts,
@@ -26,7 +26,7 @@ pub(super) async fn size_load(
     progress.enter("pace");
     progress.say(&format!(
         "measuring the cluster's capacity for {} s",
-        limits::CAPACITY_PROBE_LENGTH.as_secs()
+        CAPACITY_PROBE_LENGTH.as_secs()
     ));
     let capacity_per_s =
         capacity_probe::measure_capacity(market, scenario, options.seed, facts.started_at_ms)
@@ -44,6 +44,6 @@ pub(super) async fn size_load(
 
 /// The names of the failures of 2024 that a run must exercise, which depends on its number of
 /// buyers.
-pub(super) fn provoked(scenario: &Scenario) -> Vec<String> {
+pub(crate) fn provoked(scenario: &Scenario) -> Vec<String> {
     scenario.provoked().into_iter().map(|failure| failure.name().to_owned()).collect()
 }

@@ -29,7 +29,7 @@ impl CrashPoint {
         "snapshot.install.after_adopt",
     ];
 
-    pub(crate) const fn named(name: &'static str) -> Self {
+    pub const fn named(name: &'static str) -> Self {
         Self(name)
     }
 

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Not;
 
 use serde::{Deserialize, Serialize};
+use stampede_chaos_history::restore::Complication;
 
 use super::Span;
-use crate::history::restore::Complication;
 
 /// Unlike a fault, a disaster cannot be undone: a new cluster replaces the old one.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, Serialize)]
@@ -25,9 +25,9 @@ pub struct Disaster {
     pub successors: BTreeMap<String, String>,
     /// The new cluster holds traffic until the portals have handed in their first receipts.
     #[serde(default, skip_serializing_if = "Not::not")]
-    pub(crate) hold: bool,
+    pub hold: bool,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) complication: Option<Complication>,
+    pub complication: Option<Complication>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]

@@ -8,22 +8,22 @@ use super::{FaultKind, Rate, Scenario, Share};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Documents {
-    pub(crate) sealers: u16,
+pub struct Documents {
+    pub sealers: u16,
     /// They arrive steadily, in addition to those of the traffic.
-    pub(crate) buyers: Rate,
+    pub buyers: Rate,
     #[serde(default)]
-    pub(crate) shares: DocumentShares,
+    pub shares: DocumentShares,
 }
 
 /// Shares of these buyers. All but the first two are those of the [`UseCase`] with the same name.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
-pub(crate) struct DocumentShares {
+pub struct DocumentShares {
     /// They give a `document_ref`, even if their use case needs none.
-    pub(crate) reference: Share,
+    pub reference: Share,
     /// They name an order, and not their account.
-    pub(crate) from_order: Share,
+    pub from_order: Share,
     repeated: Share,
     rendered_again: Share,
     two_stamps: Share,
@@ -37,7 +37,7 @@ pub(crate) struct DocumentShares {
 
 /// The requests that one buyer sends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum UseCase {
+pub enum UseCase {
     /// One document, once.
     Plain,
     /// The same request to two sealers at once.
@@ -59,7 +59,7 @@ pub(crate) enum UseCase {
 
 impl UseCase {
     /// Its name in `uploads.bin` and in the verdict.
-    pub(crate) const fn name(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Self::Plain => "plain",
             Self::Repeated => "repeated",
@@ -77,7 +77,7 @@ impl UseCase {
 
 impl Documents {
     /// Each use case that has a share. The remaining buyers are [`UseCase::Plain`].
-    pub(crate) fn use_cases(&self) -> impl Iterator<Item = (UseCase, Share)> {
+    pub fn use_cases(&self) -> impl Iterator<Item = (UseCase, Share)> {
         let shares = &self.shares;
         [
             (UseCase::Repeated, shares.repeated),
@@ -97,14 +97,14 @@ impl Documents {
 
 impl Scenario {
     /// The total number of buyers who send documents.
-    pub(crate) fn document_buyers(&self) -> u32 {
+    pub fn document_buyers(&self) -> u32 {
         let per_s = self.documents.map_or(0, |documents| documents.buyers.per_second());
         u32::try_from(self.traffic_length().as_millis() * u128::from(per_s) / 1_000)
             .unwrap_or(u32::MAX)
     }
 
     /// The least count of each use case and mishap that makes V31 conclusive.
-    pub(crate) fn required_documents(&self) -> BTreeMap<String, u64> {
+    pub fn required_documents(&self) -> BTreeMap<String, u64> {
         let Some(documents) = &self.documents else { return BTreeMap::new() };
         let mishaps = [
             (FaultKind::KillSealer, "interrupted"),

@@ -78,7 +78,7 @@ impl Faults {
         self.kinds().any(|kind| kind == FaultKind::UpgradeNode)
     }
 
-    pub(crate) fn kinds(&self) -> impl Iterator<Item = FaultKind> {
+    pub fn kinds(&self) -> impl Iterator<Item = FaultKind> {
         let timed =
             self.random.iter().map(|one| one.kind).chain(self.at.iter().map(|one| one.kind));
         timed.chain(self.when.iter().flat_map(|when| when.faults.iter().map(|one| one.kind)))
@@ -142,7 +142,7 @@ impl RandomFaults {
 
 impl FaultAt {
     /// The times at which it fires in a fault phase of this length.
-    pub(crate) fn times_ms(&self, phase: Span) -> impl Iterator<Item = u64> {
+    pub fn times_ms(&self, phase: Span) -> impl Iterator<Item = u64> {
         let next = move |at_ms: &u64| {
             Some(at_ms + self.every?.ms()).filter(|next_ms| *next_ms < phase.ms())
         };
@@ -168,7 +168,7 @@ pub struct Required {
 }
 
 impl Required {
-    /// The [`RequiredFault::kind`](crate::history::RequiredFault) that stands for snapshot
+    /// The [`RequiredFault::kind`](stampede_chaos_history::RequiredFault) that stands for snapshot
     /// installs.
     pub const SNAPSHOT_INSTALLS: &str = "snapshot_installs";
 }

@@ -22,7 +22,7 @@ macro_rules! kinds {
             }
 
             #[must_use]
-            pub(crate) const fn effect(self) -> FaultEffect {
+            pub const fn effect(self) -> FaultEffect {
                 match self { $( Self::$kind => FaultEffect::$effect, )* }
             }
 
@@ -213,15 +213,15 @@ impl FaultKind {
         )
     }
 
-    pub(crate) const fn reverts_disk(self) -> bool {
+    pub const fn reverts_disk(self) -> bool {
         matches!(self, Self::OldDiskFollower | Self::OldDiskInOutage)
     }
 
-    pub(crate) const fn tears_page(self) -> bool {
+    pub const fn tears_page(self) -> bool {
         matches!(self, Self::TearPageFollower | Self::TearPageAll)
     }
 
-    pub(crate) const fn is_in_outage(self) -> bool {
+    pub const fn is_in_outage(self) -> bool {
         matches!(self, Self::LoseTailInOutage | Self::OldDiskInOutage)
     }
 

@@ -10,7 +10,7 @@ pub struct Network {
     pub back_end: BackEnd,
 }
 
-/// The back ends that [`crate::host::network`] describes.
+/// The back ends that `network` describes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum BackEnd {

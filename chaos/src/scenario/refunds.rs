@@ -10,29 +10,29 @@ use crate::limits;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Refunds {
+pub struct Refunds {
     /// The number of refunds that must fall due for the run to be conclusive.
-    pub(crate) at_least: u32,
+    pub at_least: u32,
     /// Longest time that a transfer takes, and that a buyer takes to claim a payout link.
-    pub(crate) transfer_delay_max: Span,
+    pub transfer_delay_max: Span,
     /// Longest time from a transfer's step to its notification, and from a payout to its bounce.
-    pub(crate) notice_delay_max: Span,
+    pub notice_delay_max: Span,
     /// After the traffic, the run waits for the refunds until none has been paid for this long.
-    pub(crate) stall_max: Span,
+    pub stall_max: Span,
     /// The cap of the first policy. The operator lifts it once it holds refunds back.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) daily_cap_idr: Option<u32>,
+    pub daily_cap_idr: Option<u32>,
     /// How long the seller's balance is too low, once a third of `at_least` is paid.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) low_balance: Option<Span>,
+    pub low_balance: Option<Span>,
     #[serde(default)]
-    pub(crate) shares: MishapShares,
+    pub shares: MishapShares,
 }
 
 /// The share of requests or transfers with each [`Mishap`] of the same name.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields, default)]
-pub(crate) struct MishapShares {
+pub struct MishapShares {
     lost_request: Share,
     slow_request: Share,
     lost_response: Share,
@@ -45,7 +45,7 @@ pub(crate) struct MishapShares {
 
 /// Something that gets in the way of a refund.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Mishap {
+pub enum Mishap {
     LostRequest,
     /// The connection closes at once, and the request takes effect later.
     SlowRequest,
@@ -79,7 +79,7 @@ impl Mishap {
     ];
 
     /// Its name in the provider's books and in the verdict.
-    pub(crate) const fn name(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Self::LostRequest => "lost_request",
             Self::SlowRequest => "slow_request",
@@ -98,7 +98,7 @@ impl Mishap {
 
 impl Refunds {
     /// 0 for a mishap that is not drawn.
-    pub(crate) fn share_of(&self, mishap: Mishap) -> Share {
+    pub fn share_of(&self, mishap: Mishap) -> Share {
         let shares = &self.shares;
         match mishap {
             Mishap::LostRequest => shares.lost_request,
@@ -125,7 +125,7 @@ impl Refunds {
 
 impl Cluster {
     /// The nodes' `refunds.request_timeout`.
-    pub(crate) fn refund_request_timeout(&self) -> Duration {
+    pub fn refund_request_timeout(&self) -> Duration {
         let given =
             self.config.get("refunds").and_then(|refunds| refunds.get("request_timeout")?.as_str());
         given
@@ -136,7 +136,7 @@ impl Cluster {
 
 impl Scenario {
     /// The least count of each kind of refund and mishap that makes V30 conclusive.
-    pub(crate) fn required_refunds(&self) -> BTreeMap<String, u64> {
+    pub fn required_refunds(&self) -> BTreeMap<String, u64> {
         let Some(refunds) = &self.refunds else { return BTreeMap::new() };
         let mishaps =
             Mishap::ALL.into_iter().filter(|mishap| refunds.asks_for(*mishap)).map(Mishap::name);

@@ -21,15 +21,6 @@ fn built_in_scenarios_are_valid_and_match_file_names() {
 }
 
 #[test]
-fn soak_faults_every_thirty_seconds_and_spares_one_process() {
-    let soak = Scenario::parse(include_str!("../../scenarios/soak.toml")).unwrap();
-    let faults = crate::faults::plan::plan(&soak, 1).faults;
-    assert_eq!((faults.len(), soak.phases.faults.get().as_secs()), (60, 60 * 30));
-    assert!(faults.iter().filter(|fault| fault.kind.ends()).count() < soak.cluster.nodes.into());
-    assert!(soak.checker_bounds().growth_share.is_some());
-}
-
-#[test]
 fn unknown_key_is_named_in_error() {
     let error = error_of(&smoke_with("[phases]", "[phases]\ncool_down = \"3s\""));
     assert!(error.contains("cool_down"), "{error}");
@@ -465,15 +456,6 @@ fn rest_is_off_by_default_and_refused_in_an_upgrade() {
             .to_string()
             .contains("through_rest cannot be combined with an upgrade")
     );
-}
-
-#[test]
-fn full_registration_kills_leader_and_follower_in_turn_every_ten_seconds() {
-    let faults = crate::faults::plan::plan(&Scenario::load("casn2024-full").unwrap().0, 1).faults;
-    let expected = (0..900_000)
-        .step_by(10_000)
-        .zip([FaultKind::KillLeader, FaultKind::KillFollower].into_iter().cycle());
-    assert!(faults.iter().map(|fault| (fault.at_ms, fault.kind)).eq(expected), "{faults:?}");
 }
 
 #[test]

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use crate::util::share::Share;
+pub use stampede_chaos_util::share::Share;
 
 /// A duration: `"400ms"`, `"5s"`, `"2min"`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Deserialize, Serialize)]
@@ -21,12 +21,14 @@ impl Span {
     }
 
     #[must_use]
+    #[inline]
     pub const fn get(self) -> Duration {
         self.0
     }
 
     /// Whole milliseconds.
     #[must_use]
+    #[inline]
     pub fn ms(self) -> u64 {
         u64::try_from(self.0.as_millis()).expect("a parsed span is far below 2^64 milliseconds")
     }
@@ -67,11 +69,12 @@ pub struct Rate(u32);
 
 impl Rate {
     #[must_use]
-    pub(super) const fn new(per_second: u32) -> Self {
+    pub(crate) const fn new(per_second: u32) -> Self {
         Self(per_second)
     }
 
     #[must_use]
+    #[inline]
     pub const fn per_second(self) -> u32 {
         self.0
     }
@@ -105,6 +108,7 @@ pub struct Size(u64);
 
 impl Size {
     #[must_use]
+    #[inline]
     pub const fn bytes(self) -> u64 {
         self.0
     }

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use stampede_chaos_proto::admin::{GetStatusResponse, Member};
 
 use super::{CrashPoint, FaultKind, Limit, Packets, Parameters, Span};
-use crate::proto::admin::{GetStatusResponse, Member};
 
 /// A condition, and the faults that fire when it is true. They may overlap with each other, but
 /// never with those of another condition.
@@ -174,8 +174,9 @@ impl fmt::Display for State {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_proto::admin::Totals;
+
     use super::*;
-    use crate::proto::admin::Totals;
 
     #[test]
     fn measures_come_from_leader_status() {

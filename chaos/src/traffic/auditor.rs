@@ -5,18 +5,18 @@
 
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use tokio::sync::watch;
-
-use crate::client::{Call, CallResult, Gateway, Transport};
-use crate::history::{
+use stampede_chaos_client::{Call, CallResult, Gateway, Transport};
+use stampede_chaos_history::{
     HistoryClosed, OrderList, OrderState, Outcome, PaymentList, PaymentState, Period, Purpose,
     Read, ReadAnswer, Request,
 };
-use crate::limits;
-use crate::scenario::{Scenario, Share, Span};
-use crate::traffic::Workload;
+use stampede_chaos_scenario::{Scenario, Share, Span};
+use tokio::sync::watch;
+
+use crate::{Workload, limits};
 
 pub struct Auditor {
     market: Arc<Workload>,
@@ -62,17 +62,22 @@ impl Auditor {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub async fn work(mut self, stop: watch::Receiver<bool>) -> Result<(), HistoryClosed> {
-        let nodes: Vec<u16> = self.market.client.node_ids().collect();
-        let mut ticks = tokio::time::interval(self.interval.get());
-        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        while !*stop.borrow() {
-            ticks.tick().await;
-            let list = self.draw();
-            let node = nodes[self.random.random_range(0..nodes.len())];
-            self.read_pages(list, node, &stop).await?;
-        }
-        Ok(())
+    pub fn work(
+        mut self,
+        stop: watch::Receiver<bool>,
+    ) -> BoxFuture<'static, Result<(), HistoryClosed>> {
+        Box::pin(async move {
+            let nodes: Vec<u16> = self.market.client.node_ids().collect();
+            let mut ticks = tokio::time::interval(self.interval.get());
+            ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+            while !*stop.borrow() {
+                ticks.tick().await;
+                let list = self.draw();
+                let node = nodes[self.random.random_range(0..nodes.len())];
+                self.read_pages(list, node, &stop).await?;
+            }
+            Ok(())
+        })
     }
 
     fn draw(&mut self) -> Request {

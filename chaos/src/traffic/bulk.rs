@@ -9,25 +9,25 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, AtomicUsize, Ordering};
 
-use futures_util::future::try_join_all;
+use futures_util::future::{BoxFuture, try_join_all};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use sha2::{Digest, Sha256};
+use stampede_chaos_client::{BatchCall, CallResult, Gateway};
+use stampede_chaos_history::{
+    HistoryClosed, OrderId, Outcome, PaymentOutcome, ProviderEvent, ProviderStep, Purpose, Record,
+    Request,
+};
+use stampede_chaos_scenario::{Bulk, Scenario};
 
 use super::Workload;
 use super::charge::payment_name;
 use super::retry::{Backoff, is_known};
-use crate::client::{BatchCall, CallResult, Gateway};
-use crate::history::{
-    HistoryClosed, OrderId, Outcome, PaymentOutcome, ProviderEvent, ProviderStep, Purpose, Record,
-    Request,
-};
-use crate::scenario::{Bulk, Scenario};
 
 /// Keeps the random streams of batches apart from those of buyers.
 const FIRST_STREAM: u64 = 1 << 32;
 
-pub(crate) struct BulkLoad {
+pub struct BulkLoad {
     market: Arc<Workload>,
     scenario: Scenario,
     bulk: Bulk,
@@ -41,7 +41,7 @@ pub(crate) struct BulkLoad {
 
 impl BulkLoad {
     /// Returns `None` if the scenario has no bulk load.
-    pub(crate) fn new(
+    pub fn new(
         market: &Arc<Workload>,
         scenario: &Scenario,
         seed: u64,
@@ -61,26 +61,29 @@ impl BulkLoad {
     }
 
     /// Sends further batches to this node first.
-    pub(crate) fn prefer(&self, node: u16) {
+    pub fn prefer(&self, node: u16) {
         let index = self.market.client.node_ids().position(|id| id == node);
         self.first_node.store(index.unwrap_or_default(), Ordering::Relaxed);
     }
 
     /// Starts no further batch. Orders that were sent are still paid.
-    pub(crate) fn stop(&self) {
+    pub fn stop(&self) {
         self.next.store(self.bulk.orders, Ordering::Relaxed);
     }
 
     /// Returns when every command has a known outcome.
-    pub(crate) async fn run(&self) {
-        let sender = |_| async {
-            let session = self.market.provider.session();
-            while let Some(numbers) = self.take_batch() {
-                self.buy(session, numbers).await?;
-            }
-            Ok(())
-        };
-        self.market.note_closed(try_join_all((0..self.bulk.senders).map(sender)).await.map(drop));
+    pub fn run(&self) -> BoxFuture<'_, ()> {
+        Box::pin(async move {
+            let sender = |_| async {
+                let session = self.market.provider.session();
+                while let Some(numbers) = self.take_batch() {
+                    self.buy(session, numbers).await?;
+                }
+                Ok(())
+            };
+            self.market
+                .note_closed(try_join_all((0..self.bulk.senders).map(sender)).await.map(drop));
+        })
     }
 
     fn take_batch(&self) -> Option<Range<u32>> {
@@ -194,7 +197,7 @@ impl BulkLoad {
             let sent = |request: &Request, op, at_ns| {
                 booking(request, at_ns, ProviderStep::NoticeSent { nth, op })
             };
-            let results = market.client.send_batch(call, sent).await?;
+            let results = market.client.send_batch(call, &sent).await?;
             let at_ns = recorder.now_ns();
             let mut failure = None;
             for (request, (op, outcome)) in
@@ -253,7 +256,7 @@ impl Drop for PendingBatch<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::traffic::tests::{Recorded, UNUSED_PORT, test_workload};
+    use crate::tests::{Recorded, UNUSED_PORT, test_workload};
 
     fn registration(market: &Arc<Workload>) -> BulkLoad {
         BulkLoad::new(market, &Scenario::load("casn2024-full").unwrap().0, 1, 0).unwrap()

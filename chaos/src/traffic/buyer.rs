@@ -4,20 +4,21 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use stampede_chaos_client::{Transport, consistency};
+use stampede_chaos_history::{
+    Consistency, Digest, HistoryClosed, Outcome, PaymentOutcome, Purpose, Read, ReadAnswer,
+    Request, SerialsSeen, WriteAnswer, Written,
+};
+
 use super::charge::Charge;
 use super::plan::{AfterIssue, Buyer, Ending};
 use super::retry::RetryableCall;
 use super::{Workload, incidents};
-use crate::client::{Transport, consistency};
-use crate::history::{
-    Consistency, Digest, HistoryClosed, Outcome, PaymentOutcome, Purpose, Read, ReadAnswer,
-    Request, SerialsSeen, WriteAnswer, Written,
-};
 use crate::limits;
 
 /// # Errors
 /// The history can no longer be written.
-pub(super) async fn buy(
+pub(crate) async fn buy(
     market: &Arc<Workload>,
     plan: Buyer,
     intended_ns: u64,
@@ -307,10 +308,11 @@ impl Workload {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_scenario::Scenario;
+
     use super::super::plan;
     use super::super::tests::{Recorded, UNUSED_PORT, test_workload};
     use super::*;
-    use crate::scenario::Scenario;
 
     /// Thousands of these futures are created and copied each second, on the cores that the nodes
     /// use.

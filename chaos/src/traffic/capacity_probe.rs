@@ -8,13 +8,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use anyhow::{Context, ensure};
+use futures_util::future::BoxFuture;
+use stampede_chaos_history::HistoryClosed;
+use stampede_chaos_scenario::limits::{CAPACITY_PROBE_LENGTH, CAPACITY_PROBE_WARM_UP};
+use stampede_chaos_scenario::{Scenario, Share, Span};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::{Workload, buyer, plan};
-use crate::history::HistoryClosed;
 use crate::limits;
-use crate::scenario::{Scenario, Share, Span};
 
 /// Keeps the probe's buyer numbers apart from those of the arrivals.
 const FIRST_BUYER: u32 = 1 << 29;
@@ -23,46 +25,49 @@ const FIRST_BUYER: u32 = 1 << 29;
 ///
 /// # Errors
 /// None was issued, or the history can no longer be written.
-pub async fn measure_capacity(
-    market: &Arc<Workload>,
-    scenario: &Scenario,
+pub fn measure_capacity<'a>(
+    market: &'a Arc<Workload>,
+    scenario: &'a Scenario,
     seed: u64,
     epoch_ms: u64,
-) -> anyhow::Result<u32> {
-    let (scenario, concurrency) = probe_scenario(scenario);
-    let scenario = Arc::new(scenario);
-    let next = Arc::new(AtomicU32::new(FIRST_BUYER));
-    let end = Instant::now() + limits::CAPACITY_PROBE_LENGTH;
-    let mut buyers = JoinSet::new();
-    for _ in 0..concurrency {
-        let market = Arc::clone(market);
-        let scenario = Arc::clone(&scenario);
-        let next = Arc::clone(&next);
-        buyers.spawn(async move {
-            while Instant::now() < end {
-                let now_ns = market.client.recorder().now_ns();
-                let number = next.fetch_add(1, Ordering::Relaxed);
-                let plan = plan::buyer(&scenario, seed, number, epoch_ms + now_ns / 1_000_000);
-                buyer::buy(&market, plan, now_ns).await?;
-            }
-            Ok::<(), HistoryClosed>(())
-        });
-    }
-    sleep(limits::CAPACITY_PROBE_WARM_UP).await;
-    let from = Instant::now();
-    let before = market.gauges.issued.load(Ordering::Relaxed);
-    sleep_until(end).await;
-    let issued = market.gauges.issued.load(Ordering::Relaxed) - before;
-    let took_ms = u64::try_from(from.elapsed().as_millis())
-        .context("the probe's duration is out of range")?;
-    while let Some(left) = buyers.join_next().await {
-        left.context("a buyer panicked")??;
-    }
-    ensure!(
-        issued > 0,
-        "the cluster issued nothing in {took_ms} ms, before any fault was injected"
-    );
-    u32::try_from(issued * 1_000 / took_ms.max(1)).context("the measured capacity is out of range")
+) -> BoxFuture<'a, anyhow::Result<u32>> {
+    Box::pin(async move {
+        let (scenario, concurrency) = probe_scenario(scenario);
+        let scenario = Arc::new(scenario);
+        let next = Arc::new(AtomicU32::new(FIRST_BUYER));
+        let end = Instant::now() + CAPACITY_PROBE_LENGTH;
+        let mut buyers = JoinSet::new();
+        for _ in 0..concurrency {
+            let market = Arc::clone(market);
+            let scenario = Arc::clone(&scenario);
+            let next = Arc::clone(&next);
+            buyers.spawn(async move {
+                while Instant::now() < end {
+                    let now_ns = market.client.recorder().now_ns();
+                    let number = next.fetch_add(1, Ordering::Relaxed);
+                    let plan = plan::buyer(&scenario, seed, number, epoch_ms + now_ns / 1_000_000);
+                    buyer::buy(&market, plan, now_ns).await?;
+                }
+                Ok::<(), HistoryClosed>(())
+            });
+        }
+        sleep(CAPACITY_PROBE_WARM_UP).await;
+        let from = Instant::now();
+        let before = market.gauges.issued.load(Ordering::Relaxed);
+        sleep_until(end).await;
+        let issued = market.gauges.issued.load(Ordering::Relaxed) - before;
+        let took_ms = u64::try_from(from.elapsed().as_millis())
+            .context("the probe's duration is out of range")?;
+        while let Some(left) = buyers.join_next().await {
+            left.context("a buyer panicked")??;
+        }
+        ensure!(
+            issued > 0,
+            "the cluster issued nothing in {took_ms} ms, before any fault was injected"
+        );
+        u32::try_from(issued * 1_000 / took_ms.max(1))
+            .context("the measured capacity is out of range")
+    })
 }
 
 /// How the probe's buyers behave, and how many there are. A surge is probed with its own buyers,

@@ -4,20 +4,20 @@ use std::time::Duration;
 
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
+use stampede_chaos_client::{Gateway, Transport};
+use stampede_chaos_history::wire::SECOND_ID_SUFFIX;
+use stampede_chaos_history::{Consistency, OrderId, PaymentDetails, PaymentName, Purpose, Request};
+use stampede_chaos_model::order_text;
+use stampede_chaos_scenario::Scenario;
+use stampede_chaos_scenario::arrivals::draw;
 
 use super::incidents::Reversal;
 use super::method::Method;
-use crate::client::{Gateway, Transport};
-use crate::history::wire::SECOND_ID_SUFFIX;
-use crate::history::{Consistency, OrderId, PaymentDetails, PaymentName, Purpose, Request};
-use crate::model::order_text;
-use crate::scenario::Scenario;
-use crate::scenario::arrivals::draw;
 
 /// The error in a payment with the wrong amount.
-pub(super) const WRONG_BY_IDR: i64 = 500;
+pub(crate) const WRONG_BY_IDR: i64 = 500;
 /// Gateways that charges go through.
-pub(super) const GATEWAYS: [Gateway; 2] = [Gateway::Midtrans, Gateway::Xendit];
+pub(crate) const GATEWAYS: [Gateway; 2] = [Gateway::Midtrans, Gateway::Xendit];
 /// Added to the number of a forged charge. Charge numbers have at most two digits.
 const FORGED_FROM: u32 = 90;
 
@@ -30,7 +30,7 @@ pub struct Charge {
     pub fee_idr: i64,
     pub has_second_id: bool,
     /// Only in a scenario with refunds.
-    pub(super) method: Option<&'static Method>,
+    pub(crate) method: Option<&'static Method>,
     pub notice_delay_ms: u64,
     /// Sent twice at once, to two nodes.
     pub concurrent: bool,
@@ -56,16 +56,16 @@ pub enum Loss {
 
 /// The buyer, order and amount of a charge.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct ChargeDetails {
-    pub(super) buyer: u32,
+pub(crate) struct ChargeDetails {
+    pub(crate) buyer: u32,
     /// Number among the buyer's charges.
-    pub(super) nth: u32,
-    pub(super) order: OrderId,
-    pub(super) amount_idr: i64,
+    pub(crate) nth: u32,
+    pub(crate) order: OrderId,
+    pub(crate) amount_idr: i64,
 }
 
 impl Charge {
-    pub(super) fn draw(scenario: &Scenario, rng: &mut ChaCha8Rng, of: ChargeDetails) -> Self {
+    pub(crate) fn draw(scenario: &Scenario, rng: &mut ChaCha8Rng, of: ChargeDetails) -> Self {
         let traffic = &scenario.traffic;
         let shares = &scenario.traffic.shares;
         let ChargeDetails { buyer, nth, order, amount_idr } = of;
@@ -99,7 +99,7 @@ impl Charge {
     }
 
     /// A charge that is reported at once, in one unary call.
-    pub(super) const fn plain(payment: PaymentName, order: OrderId, amount_idr: i64) -> Self {
+    pub(crate) const fn plain(payment: PaymentName, order: OrderId, amount_idr: i64) -> Self {
         Self {
             payment,
             order,
@@ -118,12 +118,12 @@ impl Charge {
         }
     }
 
-    pub(super) fn is_of(&self, gateway: Gateway) -> bool {
+    pub(crate) fn is_of(&self, gateway: Gateway) -> bool {
         self.payment.gateway == gateway.name()
     }
 
     /// At Midtrans, this is the id of the transaction.
-    pub(super) fn second_id(&self) -> String {
+    pub(crate) fn second_id(&self) -> String {
         second_id(&self.payment)
     }
 
@@ -139,7 +139,7 @@ impl Charge {
 
     /// A look-up, a repeat and a conflict, each of which names the payment only by its second id.
     /// The payment must have been recorded with both.
-    pub(super) fn calls_by_second_id(&self) -> [(Purpose, Request); 3] {
+    pub(crate) fn calls_by_second_id(&self) -> [(Purpose, Request); 3] {
         let payment = PaymentName {
             gateway: self.payment.gateway.clone(),
             payment_id: self.second_id().into(),
@@ -154,7 +154,7 @@ impl Charge {
     }
 
     /// A second charge with the same details.
-    pub(super) fn repeated(&self, buyer: u32, nth: u32) -> Self {
+    pub(crate) fn repeated(&self, buyer: u32, nth: u32) -> Self {
         let gateway =
             if let Transport::Webhook(gateway) = self.way { gateway } else { GATEWAYS[0] };
         Self {
@@ -188,7 +188,7 @@ fn second_id(payment: &PaymentName) -> String {
 
 /// The gateway's name for a payment. Midtrans uses the merchant's id of the charge, here the order
 /// id plus the charge number.
-pub(super) fn payment_name(gateway: Gateway, buyer: u32, nth: u32, order: OrderId) -> PaymentName {
+pub(crate) fn payment_name(gateway: Gateway, buyer: u32, nth: u32, order: OrderId) -> PaymentName {
     let payment_id = match gateway {
         Gateway::Midtrans => format!("{}-{nth}", order_text(order)),
         Gateway::Xendit => format!("p-{buyer}-{nth}"),

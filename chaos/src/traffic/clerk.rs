@@ -16,21 +16,21 @@
 use std::sync::Arc;
 
 use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use tokio::sync::watch;
-
-use crate::history::{
+use stampede_chaos_history::{
     HistoryClosed, Outcome, PaymentName, Place, ProviderEvent, ProviderStep, Purpose, Read,
     ReadAnswer, Record, RefundSeen, RefundStep, Request, Text,
 };
-use crate::limits;
-use crate::proto::admin::refund_command::Retry;
-use crate::scenario::Share;
-use crate::traffic::Workload;
-use crate::traffic::incidents::UNARY;
-use crate::traffic::restore::ClientRecords;
-use crate::traffic::retry::RetryableCall;
-use crate::util::hash::Map;
+use stampede_chaos_proto::admin::refund_command::Retry;
+use stampede_chaos_scenario::Share;
+use stampede_chaos_util::hash::Map;
+use tokio::sync::watch;
+
+use crate::incidents::UNARY;
+use crate::restore::ClientRecords;
+use crate::retry::RetryableCall;
+use crate::{Workload, limits};
 
 /// One refund in this many is first settled with a wrong amount. After the correct settlement it is
 /// repeated, once identically and once with another reference.
@@ -38,7 +38,7 @@ const CONFLICT_ONE_IN: u32 = 50;
 /// One refund in this many is retried and claimed by a rival first, and another bounces.
 const MISHAP_ONE_IN: u32 = 10;
 /// The batch of every claim. A claim that arrives late is then the clerk's own.
-pub(super) const BATCH: &str = "drill";
+pub(crate) const BATCH: &str = "drill";
 
 /// How far the clerk has come with a refund.
 #[derive(Clone)]
@@ -78,14 +78,19 @@ impl Clerk {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub async fn work(self, stop: watch::Receiver<bool>) -> Result<(), HistoryClosed> {
-        let mut ticks = tokio::time::interval(limits::REFUND_INTERVAL);
-        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        while !*stop.borrow() {
-            ticks.tick().await;
-            self.settle_all_due(&stop).await?;
-        }
-        Ok(())
+    pub fn work(
+        self,
+        stop: watch::Receiver<bool>,
+    ) -> BoxFuture<'static, Result<(), HistoryClosed>> {
+        Box::pin(async move {
+            let mut ticks = tokio::time::interval(limits::REFUND_INTERVAL);
+            ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+            while !*stop.borrow() {
+                ticks.tick().await;
+                self.settle_all_due(&stop).await?;
+            }
+            Ok(())
+        })
     }
 
     /// Handles what is unfinished, and every page of refunds due once.
@@ -282,7 +287,7 @@ impl Clerk {
 }
 
 /// The reference under which a refund is paid out.
-pub(super) fn reference_of(refund: &RefundSeen) -> Text {
+pub(crate) fn reference_of(refund: &RefundSeen) -> Text {
     format!("back-{}", refund.payment.payment_id).into()
 }
 
@@ -291,7 +296,7 @@ fn settlement(payment: &PaymentName, amount_idr: i64, reference: &str) -> Reques
 }
 
 /// Two numbers that depend only on the seed and the payment.
-pub(super) fn draw(seed: u64, payment: &PaymentName) -> [u32; 2] {
+pub(crate) fn draw(seed: u64, payment: &PaymentName) -> [u32; 2] {
     let mut hasher = blake3::Hasher::new();
     hasher
         .update(&seed.to_le_bytes())
@@ -303,7 +308,7 @@ pub(super) fn draw(seed: u64, payment: &PaymentName) -> [u32; 2] {
 }
 
 /// Enters a payout in the provider's books.
-pub(super) fn pay_out(
+pub(crate) fn pay_out(
     market: &Workload,
     refund: &RefundSeen,
     reference: &Text,

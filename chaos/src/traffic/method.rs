@@ -2,23 +2,23 @@
 
 /// A payment method, with its names in the ledger and at each gateway.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Method {
-    pub(super) name: &'static str,
-    pub(super) at_midtrans: &'static str,
-    pub(super) at_xendit: &'static str,
+pub(crate) struct Method {
+    pub(crate) name: &'static str,
+    pub(crate) at_midtrans: &'static str,
+    pub(crate) at_xendit: &'static str,
 }
 
-pub(super) const VIRTUAL_ACCOUNT: Method = Method {
+pub(crate) const VIRTUAL_ACCOUNT: Method = Method {
     name: "virtual_account",
     at_midtrans: "bank_transfer",
     at_xendit: "BCA_VIRTUAL_ACCOUNT",
 };
-pub(super) const SHOPEEPAY: Method =
+pub(crate) const SHOPEEPAY: Method =
     Method { name: "shopeepay", at_midtrans: "shopeepay", at_xendit: "SHOPEEPAY" };
-pub(super) const QRIS: Method = Method { name: "qris", at_midtrans: "qris", at_xendit: "QRIS" };
+pub(crate) const QRIS: Method = Method { name: "qris", at_midtrans: "qris", at_xendit: "QRIS" };
 
 /// Each is as likely as the others.
-pub(super) const METHODS: [Method; 6] = [
+pub(crate) const METHODS: [Method; 6] = [
     VIRTUAL_ACCOUNT,
     SHOPEEPAY,
     QRIS,

@@ -1,13 +1,13 @@
 //! The operator's calls: opening the series, setting policies, and rotating the serial key.
 
 use anyhow::{Context, bail};
+use stampede_chaos_client::Transport;
+use stampede_chaos_history::{HistoryClosed, Outcome, Purpose, Request};
+use stampede_chaos_proto::admin::RefundPolicy;
+use stampede_chaos_scenario::{Policy, Series, Span};
 
-use crate::client::Transport;
-use crate::history::{HistoryClosed, Outcome, Purpose, Request};
-use crate::proto::admin::RefundPolicy;
-use crate::scenario::{Policy, Series, Span};
-use crate::traffic::Workload;
-use crate::traffic::retry::RetryableCall;
+use crate::Workload;
+use crate::retry::RetryableCall;
 
 /// The operator's session. Those of buyers start at 1.
 const SESSION: u32 = 0;
@@ -63,7 +63,7 @@ pub async fn set_policy(market: &Workload, policy: &Policy) -> Result<(), Histor
 
 /// Sets a refund policy that leaves all refunds to the clerk, between versions that must be
 /// refused.
-pub(crate) async fn set_refund_policy(market: &Workload) -> Result<(), HistoryClosed> {
+pub async fn set_refund_policy(market: &Workload) -> Result<(), HistoryClosed> {
     use Purpose::{Conflict, Duplicate, Traffic};
     if !market.client.finds_refund_service().await {
         return Ok(());
@@ -87,7 +87,7 @@ pub(crate) async fn set_refund_policy(market: &Workload) -> Result<(), HistoryCl
 }
 
 /// Rotates the serial key and repeats that, and tries to return to the `old` key.
-pub(crate) async fn rotate_serial_key(
+pub async fn rotate_serial_key(
     market: &Workload,
     old: &str,
     new: &str,
@@ -103,7 +103,7 @@ pub(crate) async fn rotate_serial_key(
     Ok(())
 }
 
-pub(super) async fn send(
+pub(crate) async fn send(
     market: &Workload,
     purpose: Purpose,
     request: Request,

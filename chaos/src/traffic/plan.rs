@@ -4,15 +4,15 @@
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use stampede_chaos_client::Gateway;
+use stampede_chaos_history::{Digest, OrderId, Request, SeriesCode, Text};
+use stampede_chaos_scenario::arrivals::draw;
+use stampede_chaos_scenario::limits::{LATE_PAYMENT_MAX, STAMPS_PER_ORDER_MAX};
+use stampede_chaos_scenario::{Scenario, Share};
 
 use super::charge::{Charge, ChargeDetails, WRONG_BY_IDR};
 use super::incidents::{Incident, draw_incidents};
 use super::method::METHODS;
-use crate::client::Gateway;
-use crate::history::{Digest, OrderId, Request, SeriesCode, Text};
-use crate::limits;
-use crate::scenario::arrivals::draw;
-use crate::scenario::{Scenario, Share};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Buyer {
@@ -193,7 +193,7 @@ fn after_issue(scenario: &Scenario, quantity: u32, rng: &mut ChaCha8Rng) -> Afte
     }
 }
 
-fn series_at(scenario: &Scenario, drawn: u32) -> &crate::scenario::Series {
+fn series_at(scenario: &Scenario, drawn: u32) -> &stampede_chaos_scenario::Series {
     let mut below = 0;
     let found = scenario.traffic.series.iter().find(|series| {
         below += series.share.ppm();
@@ -207,7 +207,7 @@ fn ending(scenario: &Scenario, rng: &mut ChaCha8Rng) -> Ending {
     let drawn = rng.random_range(0..Share::WHOLE);
     let pays_all_the_same = draw(rng, shares.pay_after_cancel);
     let late_by_ms_max =
-        u64::try_from(limits::LATE_PAYMENT_MAX.as_millis()).expect("the limit is a few seconds");
+        u64::try_from(LATE_PAYMENT_MAX.as_millis()).expect("the limit is a few seconds");
     let after_ms = scenario.traffic.payment_window.ms() + rng.random_range(0..=late_by_ms_max);
     let cancel = shares.cancel.ppm();
     let leave = shares.cancel.ppm() + shares.never_pay.ppm();
@@ -242,7 +242,7 @@ impl Buyer {
     /// The same id, one stamp more.
     #[must_use]
     pub fn place_with_other_body(&self) -> Request {
-        let quantity = if self.quantity < limits::STAMPS_PER_ORDER_MAX {
+        let quantity = if self.quantity < STAMPS_PER_ORDER_MAX {
             self.quantity + 1
         } else {
             self.quantity - 1
@@ -260,9 +260,10 @@ impl Buyer {
 mod tests {
     use std::collections::BTreeSet;
 
+    use stampede_chaos_client::Transport;
+
     use super::super::charge::GATEWAYS;
     use super::*;
-    use crate::client::Transport;
 
     #[test]
     fn buyer_is_determined_by_seed_and_number() {

@@ -11,20 +11,20 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
-use tokio::sync::{oneshot, watch};
-
-use crate::client::{Call, CallResult, ExtraRecord};
-use crate::history::{
+use stampede_chaos_client::{Call, CallResult, ExtraRecord};
+use stampede_chaos_history::{
     HistoryClosed, Outcome, PaymentName, ProviderEvent, ProviderStep, Purpose, Record, Request,
 };
-use crate::scenario::Scenario;
-use crate::traffic::Workload;
-use crate::traffic::charge::{Charge, Loss};
-use crate::traffic::refunds::Accounts;
-use crate::traffic::retry::{Backoff, PendingRequest, retry_purpose};
-use crate::traffic::statement::Statement;
-use crate::util::hash::Set;
-use crate::util::task_group::TaskGroup;
+use stampede_chaos_scenario::Scenario;
+use stampede_chaos_util::hash::Set;
+use stampede_chaos_util::task_group::TaskGroup;
+use tokio::sync::{oneshot, watch};
+
+use crate::Workload;
+use crate::charge::{Charge, Loss};
+use crate::refunds::Accounts;
+use crate::retry::{Backoff, PendingRequest, retry_purpose};
+use crate::statement::Statement;
 
 /// Concurrent deliveries. No scenario comes near this limit.
 const DELIVERIES_MAX: u32 = 1 << 20;
@@ -36,9 +36,9 @@ pub struct Provider {
     next_session: AtomicU32,
     /// How long each notification is withheld during a provider fault.
     trouble: watch::Sender<Option<Duration>>,
-    pub(crate) statement: Statement,
+    pub statement: Statement,
     /// Empty unless the nodes pay refunds.
-    pub(super) accounts: Accounts,
+    pub accounts: Accounts,
     /// Payments with an incident. A payout by the clerk would race with its steps.
     kept_from_clerk: Mutex<Set<PaymentName>>,
 }
@@ -73,7 +73,7 @@ impl Default for Provider {
 }
 
 impl Provider {
-    pub(super) fn of(scenario: &Scenario) -> Self {
+    pub fn of(scenario: &Scenario) -> Self {
         Self {
             statement: Statement::new(
                 scenario.traffic.loses_notices() || scenario.disaster.is_some(),
@@ -82,11 +82,11 @@ impl Provider {
         }
     }
 
-    pub(super) fn keep_from_clerk(&self, payment: &PaymentName) {
+    pub(crate) fn keep_from_clerk(&self, payment: &PaymentName) {
         self.kept_from_clerk.lock().insert(payment.clone());
     }
 
-    pub(super) fn is_kept_from_clerk(&self, payment: &PaymentName) -> bool {
+    pub(crate) fn is_kept_from_clerk(&self, payment: &PaymentName) -> bool {
         self.kept_from_clerk.lock().contains(payment)
     }
 
@@ -157,14 +157,14 @@ impl Provider {
     }
 
     /// Allocates a session for a delivery, or for a call by the clerk or the auditor.
-    pub(crate) fn session(&self) -> u32 {
+    pub fn session(&self) -> u32 {
         self.next_session.fetch_add(1, Ordering::Relaxed)
     }
 }
 
 impl Workload {
     /// Enters an amount that belongs to a charge in the provider's books.
-    pub(super) fn book(
+    pub fn book(
         &self,
         charge: &Charge,
         amount_idr: i64,
@@ -310,13 +310,13 @@ impl Delivery {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::traffic::tests::{Recorded, test_workload};
+    use crate::tests::{Recorded, test_workload};
 
     #[tokio::test]
     async fn notification_latency_counts_from_planned_delay() {
         // Accepts connections and never responds, so every attempt times out.
         let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let attempt = crate::scenario::Span::from_millis(5);
+        let attempt = stampede_chaos_scenario::Span::from_millis(5);
         let (market, recorded) = test_workload(&[silent.local_addr().unwrap().port()], |clients| {
             clients.attempt_deadline = attempt
         });

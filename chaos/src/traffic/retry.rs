@@ -6,14 +6,15 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use stampede_chaos_client::{Call, CallResult, ExtraRecord, Transport};
+use stampede_chaos_history::{HistoryClosed, Outcome, Purpose, Request};
+use stampede_chaos_scenario::Clients;
+use stampede_chaos_scenario::limits::ATTEMPTS_MAX;
 use tokio::sync::Semaphore;
 
 use super::Workload;
 use super::restore::ClientRecords;
-use crate::client::{Call, CallResult, ExtraRecord, Transport};
-use crate::history::{HistoryClosed, Outcome, Purpose, Request};
 use crate::limits;
-use crate::scenario::Clients;
 
 /// A needless backoff of this length would use much of the recovery time that V14 allows.
 const LONG_BACKOFF: Duration = Duration::from_millis(500);
@@ -59,12 +60,9 @@ impl Workload {
     ) -> Result<Option<Outcome>, HistoryClosed> {
         let nodes: Vec<u16> = self.client.node_ids().collect();
         let first = nodes[wish.first_node % nodes.len()];
-        tokio::time::timeout(
-            within,
-            self.retry_until(wish, vec![first], limits::ATTEMPTS_MAX, is_known),
-        )
-        .await
-        .unwrap_or(Ok(None))
+        tokio::time::timeout(within, self.retry_until(wish, vec![first], ATTEMPTS_MAX, is_known))
+            .await
+            .unwrap_or(Ok(None))
     }
 
     /// Like [`Self::until_known`], but *not done* is final too.
@@ -89,7 +87,7 @@ impl Workload {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub(super) async fn until_final(&self, wish: RetryableCall) -> Result<Outcome, HistoryClosed> {
+    pub(crate) async fn until_final(&self, wish: RetryableCall) -> Result<Outcome, HistoryClosed> {
         let is_mistake = wish.purpose == Purpose::Mistake;
         let was_unknown = AtomicBool::new(false);
         let is_last = |outcome: &Outcome| {
@@ -149,7 +147,7 @@ impl Workload {
     }
 }
 
-pub(super) const fn is_known(outcome: &Outcome) -> bool {
+pub(crate) const fn is_known(outcome: &Outcome) -> bool {
     !matches!(outcome, Outcome::Unknown { .. } | Outcome::NotDone { .. })
 }
 
@@ -160,7 +158,7 @@ pub(crate) fn retry_purpose(purpose: Purpose) -> Purpose {
 
 /// Limits the concurrent retries of requests whose outcome is unknown. Payments have a limit of
 /// their own, so that none waits behind orders.
-pub(super) struct RetryBudget([Semaphore; 2]);
+pub(crate) struct RetryBudget([Semaphore; 2]);
 
 impl Default for RetryBudget {
     fn default() -> Self {
@@ -294,10 +292,11 @@ impl Backoff {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::OpId;
+    use stampede_chaos_scenario::Span;
+
     use super::*;
-    use crate::history::OpId;
-    use crate::scenario::Span;
-    use crate::traffic::tests::{Recorded, UNUSED_PORT, test_workload};
+    use crate::tests::{Recorded, UNUSED_PORT, test_workload};
 
     /// Backoffs in milliseconds, for a session with a jitter of 75 percent.
     fn pauses(nodes: usize, answer: &CallResult) -> [u128; 8] {

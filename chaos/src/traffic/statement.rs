@@ -4,12 +4,12 @@ use std::io::{self, Write};
 use std::time::{Duration, UNIX_EPOCH};
 
 use parking_lot::Mutex;
+use stampede_chaos_client::Gateway;
+use stampede_chaos_history::{PaymentId, Request, ReversalKind};
+use stampede_chaos_util::hash::Table;
 
 use super::charge::Charge;
 use super::incidents::Reversal;
-use crate::client::Gateway;
-use crate::history::{PaymentId, Request, ReversalKind};
-use crate::util::hash::Table;
 
 /// Midtrans shows times in Western Indonesian Time, without an offset.
 const WIB_OFFSET: Duration = Duration::from_secs(7 * 60 * 60);
@@ -25,7 +25,7 @@ struct Row {
 
 /// By default it keeps nothing, because most scenarios have millions of charges and no use for it.
 #[derive(Default)]
-pub(crate) struct Statement {
+pub struct Statement {
     is_kept: bool,
     rows: Mutex<Table<PaymentId, Row>>,
     /// The notifications that were lost.
@@ -33,11 +33,11 @@ pub(crate) struct Statement {
 }
 
 impl Statement {
-    pub(super) fn new(is_kept: bool) -> Self {
+    pub(crate) fn new(is_kept: bool) -> Self {
         Self { is_kept, ..Self::default() }
     }
 
-    pub(super) fn note_charge(&self, charge: &Charge, charged_ns: u64) {
+    pub(crate) fn note_charge(&self, charge: &Charge, charged_ns: u64) {
         if self.is_kept && charge.is_of(Gateway::Midtrans) {
             let row =
                 Row { charged_ns, amount_idr: charge.amount_idr, returned_idr: 0, kind: None };
@@ -45,40 +45,40 @@ impl Statement {
         }
     }
 
-    pub(super) fn note_reversal(&self, charge: &Charge, reversal: &Reversal) {
+    pub(crate) fn note_reversal(&self, charge: &Charge, reversal: &Reversal) {
         self.note_return(charge, reversal.amount_idr, reversal.kind);
     }
 
-    pub(super) fn note_return(&self, charge: &Charge, amount_idr: i64, kind: ReversalKind) {
+    pub(crate) fn note_return(&self, charge: &Charge, amount_idr: i64, kind: ReversalKind) {
         if let Some(row) = self.rows.lock().get_mut(&charge.payment.payment_id) {
             row.returned_idr = row.returned_idr + amount_idr;
             row.kind = Some(kind);
         }
     }
 
-    pub(super) fn note_undone(&self, charge: &Charge, reversal: &Reversal) {
+    pub(crate) fn note_undone(&self, charge: &Charge, reversal: &Reversal) {
         if let Some(row) = self.rows.lock().get_mut(&charge.payment.payment_id) {
             row.returned_idr -= reversal.amount_idr;
             row.kind = row.kind.filter(|_| row.returned_idr > 0);
         }
     }
 
-    pub(super) fn note_loss(&self, charge: &Charge) {
+    pub(crate) fn note_loss(&self, charge: &Charge) {
         self.lost.lock().push(charge.notice());
     }
 
     /// The requests that reconciliation may send: the same as the lost notifications would have.
-    pub(crate) fn lost_notices(&self) -> Vec<Request> {
+    pub fn lost_notices(&self) -> Vec<Request> {
         self.lost.lock().clone()
     }
 
     /// Writes one row for each charge. Like Midtrans, it shows a reversal as the charge's status.
     /// `epoch_ms` is the Unix time of the run's start.
-    pub(crate) fn write(&self, out: impl Write, epoch_ms: u64) -> io::Result<()> {
+    pub fn write(&self, out: impl Write, epoch_ms: u64) -> io::Result<()> {
         self.write_some(out, epoch_ms, |_| true)
     }
 
-    pub(super) fn write_some(
+    pub(crate) fn write_some(
         &self,
         mut out: impl Write,
         epoch_ms: u64,

@@ -2,16 +2,16 @@
 
 /// One line of a metrics page.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Sample<'a> {
-    pub(crate) name: &'a str,
+pub struct Sample<'a> {
+    pub name: &'a str,
     /// The text between the braces.
     labels: &'a str,
-    pub(crate) value: u64,
+    pub value: u64,
 }
 
 impl<'a> Sample<'a> {
     /// The value of a label, with its escape sequences as written.
-    pub(crate) fn label(&self, wanted: &str) -> Option<&'a str> {
+    pub fn label(&self, wanted: &str) -> Option<&'a str> {
         let mut rest = self.labels;
         loop {
             let (name, quoted) = rest.split_once("=\"")?;
@@ -30,7 +30,7 @@ impl<'a> Sample<'a> {
 }
 
 /// The samples of a page whose values are whole numbers. Other lines are skipped.
-pub(crate) fn samples(page: &str) -> impl Iterator<Item = Sample<'_>> {
+pub fn samples(page: &str) -> impl Iterator<Item = Sample<'_>> {
     page.lines().filter(|line| !line.starts_with('#')).filter_map(|line| {
         let (series, value) = line.rsplit_once(' ')?;
         let (name, labels) =

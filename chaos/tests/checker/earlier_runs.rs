@@ -5,8 +5,8 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use serde_json::Value;
-use stampede_chaos::history::{Outcome, Record, RunFolder};
-use stampede_chaos::run::recheck::recheck;
+use stampede_chaos_history::{Outcome, Record, RunFolder};
+use stampede_chaos_run::recheck::recheck;
 
 use crate::fixtures::{Run, clean};
 

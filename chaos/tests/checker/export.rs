@@ -6,9 +6,9 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::{Value, json};
-use stampede_chaos::history::*;
-use stampede_chaos::proto::admin::{ManualEntry, manual_entry, refund_command};
-use stampede_chaos::proto::v1::{PresentOrder, PresentStamp, PresentState};
+use stampede_chaos_history::*;
+use stampede_chaos_proto::admin::{ManualEntry, manual_entry, refund_command};
+use stampede_chaos_proto::v1::{PresentOrder, PresentStamp, PresentState};
 
 use crate::fixtures::{Rehearsal, Run, Shape, clean, restored};
 

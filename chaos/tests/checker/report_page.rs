@@ -1,8 +1,8 @@
 //! `report.html`: it is self-contained, its links resolve, and it escapes hostile names.
 
-use stampede_chaos::checks::verdict::Ruling;
-use stampede_chaos::history::*;
-use stampede_chaos::run::recheck::recheck;
+use stampede_chaos_checks::verdict::Ruling;
+use stampede_chaos_history::*;
+use stampede_chaos_run::recheck::recheck;
 
 use crate::fixtures::{Run, clean};
 

@@ -3,8 +3,8 @@
 use std::fs;
 use std::process::Command;
 
-use stampede_chaos::checks::verdict::{Objectives, Ruling, Verdict};
-use stampede_chaos::scenario::{Scenario, Span};
+use stampede_chaos_checks::verdict::{Objectives, Ruling, Verdict};
+use stampede_chaos_scenario::{Scenario, Span};
 
 use crate::support::{TOOL, exclusive, node_program};
 

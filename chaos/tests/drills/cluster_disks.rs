@@ -2,8 +2,7 @@
 //!
 //! These tests need root and loop devices.
 
-use std::fs;
-use std::fs::File;
+use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 use std::process::Stdio;
@@ -11,11 +10,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use nix::fcntl::{FallocateFlags, fallocate};
-use stampede_chaos::cluster::{Cluster, Node};
-use stampede_chaos::history::HistoryWriter;
-use stampede_chaos::host::disk::Disk;
-use stampede_chaos::host::undo::{ConfirmedCommands, heal, scan};
-use stampede_chaos::scenario::Scenario;
+use stampede_chaos_cluster::{Cluster, Node};
+use stampede_chaos_history::HistoryWriter;
+use stampede_chaos_host::disk::Disk;
+use stampede_chaos_host::undo::{ConfirmedCommands, heal, scan};
+use stampede_chaos_scenario::Scenario;
 use tokio::io::AsyncReadExt;
 
 use crate::support::requires::has_disks;

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use stampede_chaos::checks::verdict::Verdict;
+use stampede_chaos_checks::verdict::Verdict;
 
 use crate::support::requires::compose_command;
 use crate::support::scenario::ScenarioBuilder;

@@ -3,8 +3,8 @@
 //! Safety holds only if V24 was conclusive: serials were lost, and others sold afterwards.
 
 use serde_json::{Value, json};
-use stampede_chaos::history::RunFolder;
-use stampede_chaos::scenario::Scenario;
+use stampede_chaos_history::RunFolder;
+use stampede_chaos_scenario::Scenario;
 
 use crate::scenarios_hold::{base, run_scenario};
 use crate::support::coverage::assert_covers;

@@ -11,7 +11,7 @@ use std::process::{Command, Stdio};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use stampede_chaos::scenario::BUILT_IN;
+use stampede_chaos_scenario::BUILT_IN;
 
 use crate::scenarios_hold::base;
 use crate::support::{Killed, TOOL, exclusive, node_program, until};

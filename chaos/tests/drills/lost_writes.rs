@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use stampede_chaos::history::{ProcessEvent, ProcessStep, Record};
-use stampede_chaos::testing::RepairSample;
+use stampede_chaos_history::cluster::repair::RepairSample;
+use stampede_chaos_history::{ProcessEvent, ProcessStep, Record};
 
 use crate::scenarios_hold::{base, history, run_scenario};
 use crate::support::scenario::ScenarioBuilder;

@@ -8,9 +8,9 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use stampede_chaos::host::network::{Dialer, Impairment, LinkEffect, LinkState, Network, host};
-use stampede_chaos::host::undo::{Journal, pending, scan};
-use stampede_chaos::scenario::{BackEnd, Share};
+use stampede_chaos_host::undo::{Journal, pending, scan};
+use stampede_chaos_network::{Dialer, Impairment, LinkEffect, LinkState, Network, host};
+use stampede_chaos_scenario::{BackEnd, Share};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};

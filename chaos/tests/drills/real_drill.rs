@@ -11,11 +11,11 @@ use std::process::{Command, Stdio};
 use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use stampede_chaos::checks::verdict::Exit;
-use stampede_chaos::history::{
+use stampede_chaos_checks::verdict::Exit;
+use stampede_chaos_history::{
     HistoryReader, NodeRole, ProcessStep, Record, RunFacts, RunFolder, StatusSample,
 };
-use stampede_chaos::host::undo::{is_mounted, scan};
+use stampede_chaos_host::undo::{is_mounted, scan};
 
 use crate::support::prometheus::{self, Prometheus};
 use crate::support::requires::has_disks;

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
-use stampede_chaos::scenario::Scenario;
+use stampede_chaos_scenario::Scenario;
 
 use crate::scenarios_hold::{base, run_scenario};
 use crate::support::coverage::assert_covers;

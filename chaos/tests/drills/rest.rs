@@ -4,8 +4,8 @@ use std::collections::{BTreeSet, HashMap};
 use std::fs;
 use std::process::Command;
 
-use stampede_chaos::checks::verdict::Verdict;
-use stampede_chaos::history::{HistoryReader, Invoke, Outcome, Purpose, Record, Request};
+use stampede_chaos_checks::verdict::Verdict;
+use stampede_chaos_history::{HistoryReader, Invoke, Outcome, Purpose, Record, Request};
 
 use crate::scenarios_hold::{base, run_scenario};
 use crate::support::{TOOL, shared};

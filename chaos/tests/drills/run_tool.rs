@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use stampede_chaos::cluster::Cluster;
-use stampede_chaos::history::HistoryWriter;
-use stampede_chaos::host::undo::{ProcessIdentity, Undo, is_alive, pending};
-use stampede_chaos::scenario::Scenario;
+use stampede_chaos_cluster::Cluster;
+use stampede_chaos_history::HistoryWriter;
+use stampede_chaos_host::undo::{ProcessIdentity, Undo, is_alive, pending};
+use stampede_chaos_scenario::Scenario;
 
 use crate::support::{Killed, TOOL, shared, stub_node, until, watchdog_of};
 

@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use stampede_chaos::checks::verdict::Verdict;
-use stampede_chaos::history::{
+use stampede_chaos_checks::verdict::Verdict;
+use stampede_chaos_history::{
     FaultEvent, FaultStage, HistoryReader, Invoke, NodeRole, Outcome, Purpose, Record, Request,
     Return, RunFacts, RunFolder, StatusSample,
 };
-use stampede_chaos::scenario::Scenario;
+use stampede_chaos_scenario::Scenario;
 use tempfile::TempDir;
 
 use crate::support::coverage::{DEFAULT_DRILL, assert_covers};

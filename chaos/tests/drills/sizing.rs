@@ -3,8 +3,8 @@
 use std::fs;
 use std::process::Command;
 
-use stampede_chaos::checks::verdict::Verdict;
-use stampede_chaos::history::{RunFacts, RunFolder};
+use stampede_chaos_checks::verdict::Verdict;
+use stampede_chaos_history::{RunFacts, RunFolder};
 
 use crate::support::scenario::ScenarioBuilder;
 use crate::support::{TOOL, exclusive, node_program};

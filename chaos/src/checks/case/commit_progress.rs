@@ -1,7 +1,7 @@
 //! Commit progress over time, as clients saw it. A response that names a log index proves that the
 //! index was committed by then.
 
-use crate::util::hash::Map;
+use stampede_chaos_util::hash::Map;
 
 #[derive(Debug)]
 pub struct CommitProgress {

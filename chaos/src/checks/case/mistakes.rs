@@ -4,10 +4,11 @@
 //! records. Checks that expect one record for each id use this index to tell them apart. The
 //! same holds for a payment that a recovery corrects and records again.
 
+use stampede_chaos_history::{Outcome, Place, Purpose, Request};
+use stampede_chaos_util::hash::Set;
+
 use super::NaturalId;
-use crate::checks::evidence::{Op, Shard};
-use crate::history::{Outcome, Place, Purpose, Request};
-use crate::util::hash::Set;
+use crate::evidence::{Op, Shard};
 
 #[derive(Debug, Default)]
 pub struct Mistakes<'a> {

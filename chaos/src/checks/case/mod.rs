@@ -15,10 +15,11 @@ pub(super) use sightings::IN_A_SCAN;
 pub use sightings::Sighting;
 pub(crate) use transfers::Transfers;
 
-use crate::checks::evidence::{Evidence, Scan, ScanRecords, Shard};
-use crate::history::OrderId;
-use crate::model::serial_code::SerialCodes;
-use crate::util::hash::Set;
+use stampede_chaos_history::OrderId;
+use stampede_chaos_model::serial_code::SerialCodes;
+use stampede_chaos_util::hash::Set;
+
+use crate::evidence::{Evidence, Scan, ScanRecords, Shard};
 
 /// One shard, ready to be checked.
 pub struct Case<'a> {

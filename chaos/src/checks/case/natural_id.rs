@@ -1,13 +1,13 @@
 //! Natural ids (idempotency keys) of writes, and the grouping of calls by them.
 
 use smallvec::SmallVec;
-
-use crate::checks::evidence::Op;
-use crate::history::{
+use stampede_chaos_history::{
     Digest, DocumentCall, OrderId, PaymentName, Place, Purpose, RefundStep, Request, SeriesCode,
     Text,
 };
-use crate::util::hash::Map;
+use stampede_chaos_util::hash::Map;
+
+use crate::evidence::Op;
 
 /// The id that makes a write idempotent.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]

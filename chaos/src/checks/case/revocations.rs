@@ -1,8 +1,9 @@
 //! The calls that may void stamps without naming their order: reversals and corrections.
 
-use crate::checks::evidence::Op;
-use crate::history::{OrderId, PaymentName, Request};
-use crate::util::hash::{Map, Set};
+use stampede_chaos_history::{OrderId, PaymentName, Request, read_requests};
+use stampede_chaos_util::hash::{Map, Set};
+
+use crate::evidence::Op;
 
 /// Each reversal or correction among `ops`, with the order that its payment was reported for.
 #[must_use]
@@ -30,6 +31,21 @@ const fn taken_back(request: &Request) -> Option<&PaymentName> {
         Request::ReversePayment { payment, .. } | Request::CorrectEntry { payment, .. } => {
             Some(payment)
         }
-        _ => None,
+        Request::OpenSeries { .. }
+        | Request::OpenSeriesWithFloor { .. }
+        | Request::PlaceOrder { .. }
+        | Request::RecordPayment { .. }
+        | Request::VoidForSellerFault { .. }
+        | Request::CancelOrder { .. }
+        | Request::VoidOrder { .. }
+        | Request::StampDocument { .. }
+        | Request::SettleRefund { .. }
+        | Request::SetPolicy { .. }
+        | Request::SetRefundPolicy(_)
+        | Request::Refund { .. }
+        | Request::RedeemReceipt { .. }
+        | Request::Document(_)
+        | Request::RotateSerialKey { .. }
+        | read_requests!() => None,
     }
 }

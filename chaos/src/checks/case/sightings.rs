@@ -1,26 +1,29 @@
 //! Sightings: every observation of a serial with its order, in responses (including late ones),
 //! reads and scans.
 
+use stampede_chaos_history::{
+    OrderId, Outcome, ReadAnswer, Request, SerialsSeen, SeriesCode, WriteAnswer,
+};
+
 use super::Case;
-use crate::checks::evidence::{Listed, Page};
-use crate::history::{OrderId, Outcome, ReadAnswer, Request, SerialsSeen, SeriesCode, WriteAnswer};
+use crate::evidence::{Listed, Page};
 
 /// The op number that stands for a scan, which is not a call.
-pub(in crate::checks) const IN_A_SCAN: u64 = 0;
+pub(crate) const IN_A_SCAN: u64 = 0;
 
 /// One observation of a range of serials with its order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Sighting {
-    pub(in crate::checks) series: SeriesCode,
-    pub(in crate::checks) first: u64,
-    pub(in crate::checks) quantity: u32,
-    pub(in crate::checks) order: OrderId,
-    pub(in crate::checks) op: u64,
+    pub(crate) series: SeriesCode,
+    pub(crate) first: u64,
+    pub(crate) quantity: u32,
+    pub(crate) order: OrderId,
+    pub(crate) op: u64,
     /// The count and folded hash of the printed codes. `None` if the source shows no codes: a scan,
     /// a list or a single serial.
-    pub(in crate::checks) codes: Option<(u32, u64)>,
+    pub(crate) codes: Option<(u32, u64)>,
     /// Whether this is one serial of a range, seen in a verification or on a document.
-    pub(in crate::checks) single: bool,
+    pub(crate) single: bool,
 }
 
 impl Sighting {
@@ -41,20 +44,15 @@ impl Sighting {
         Self { codes: None, ..Self::of(serials, order, op) }
     }
 
-    pub(in crate::checks) fn of_one(
-        series: SeriesCode,
-        first: u64,
-        order: OrderId,
-        op: u64,
-    ) -> Self {
+    pub(crate) fn of_one(series: SeriesCode, first: u64, order: OrderId, op: u64) -> Self {
         Self { series, first, quantity: 1, order, op, codes: None, single: true }
     }
 
-    pub(in crate::checks) fn end(&self) -> u64 {
+    pub(crate) fn end(&self) -> u64 {
         self.first.saturating_add(u64::from(self.quantity))
     }
 
-    pub(in crate::checks) fn ops(&self) -> Vec<u64> {
+    pub(crate) fn ops(&self) -> Vec<u64> {
         if self.op == IN_A_SCAN { vec![] } else { vec![self.op] }
     }
 }

@@ -4,10 +4,11 @@
 //! a repeat of the first is refused. Checks use this index to tell that from a fault. It comes from
 //! the log and the provider's books, never from the responses that are being checked.
 
-use crate::checks::evidence::Shard;
-use crate::history::{PaymentName, Place, ProviderStep, RefundStep, Request};
-use crate::model::Answer;
-use crate::util::hash::{Map, Set};
+use stampede_chaos_history::{PaymentName, Place, ProviderStep, RefundStep, Request};
+use stampede_chaos_model::Answer;
+use stampede_chaos_util::hash::{Map, Set};
+
+use crate::evidence::Shard;
 
 #[derive(Debug, Default)]
 pub(crate) struct Transfers<'a> {

@@ -1,13 +1,12 @@
 //! V8 and V17: a request or payment notification takes effect once, however often it is sent.
 
 use smallvec::SmallVec;
+use stampede_chaos_history::{Outcome, Place, Purpose, Request, WriteAnswer, Written};
+use stampede_chaos_model::describe;
 
-use crate::checks::evidence::{CallSummary, Op};
-use crate::checks::{Case, Evidence, Finding, Invariant};
-use crate::history::{Outcome, Place, Purpose, Request, WriteAnswer, Written};
-use crate::model::describe;
-
-use crate::checks::case::NaturalId;
+use crate::case::NaturalId;
+use crate::evidence::{CallSummary, Op};
+use crate::{Case, Evidence, Finding, Invariant};
 
 fn writes<'a>(group: &[&'a Op]) -> impl Iterator<Item = (&'a Op, &'a Written)> {
     let answers = group.iter().flat_map(|op| op.answers.iter().map(move |answer| (*op, answer)));

@@ -11,13 +11,14 @@
 //! the log or never happened, and the log says which, so no search is needed. A mistake in this
 //! reasoning would show in [`super::linearizability_search`], which does not use log positions.
 
+use stampede_chaos_history::{Outcome, Place, ReadAnswer, Request, Written};
+use stampede_chaos_model::describe;
+use stampede_chaos_util::hash::Map;
+
 use super::{linearizability_search, receipts};
-use crate::checks::evidence::{Command, Op};
-use crate::checks::replay::differences::answer_difference;
-use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
-use crate::history::{Outcome, Place, ReadAnswer, Request, Written};
-use crate::model::describe;
-use crate::util::hash::Map;
+use crate::evidence::{Command, Op};
+use crate::replay::differences::answer_difference;
+use crate::{Case, Evidence, Finding, Invariant, Replay};
 
 pub(crate) fn finding() -> Finding {
     Finding::of(Invariant::Linearizability)
@@ -60,7 +61,10 @@ fn place_of(outcome: &Outcome) -> Option<(Place, bool)> {
     match outcome {
         Outcome::Written(written) => Some((written.receipt.place, !written.receipt.replayed)),
         Outcome::Refused { place: Some(place), .. } => Some((*place, true)),
-        _ => None,
+        Outcome::Read(_)
+        | Outcome::Refused { .. }
+        | Outcome::NotDone { .. }
+        | Outcome::Unknown { .. } => None,
     }
 }
 

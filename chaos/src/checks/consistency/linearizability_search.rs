@@ -9,17 +9,17 @@
 
 mod recovery;
 
-use crate::util::hash::{Map, Set};
-
-use crate::checks::case::revocations;
-use crate::checks::evidence::Op;
-use crate::checks::{Case, Finding};
-use crate::history::wire::uploads::ACCOUNT_MARK;
-use crate::history::{
+use stampede_chaos_history::wire::uploads::ACCOUNT_MARK;
+use stampede_chaos_history::{
     Consistency, OrderId, OrderState, Outcome, PaymentName, PaymentOutcome, Place, Purpose,
-    ReadAnswer, Request, WriteAnswer,
+    ReadAnswer, Request, WriteAnswer, read_requests,
 };
-use crate::model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED, order_text};
+use stampede_chaos_model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED, order_text};
+use stampede_chaos_util::hash::{Map, Set};
+
+use crate::case::revocations;
+use crate::evidence::Op;
+use crate::{Case, Finding};
 
 /// The most calls of one order that a search can handle. Each takes one bit of a mask.
 const CALLS_MAX: usize = 64;
@@ -158,7 +158,18 @@ fn order_of(request: &Request) -> Option<OrderId> {
         | Request::VoidForSellerFault { order }
         | Request::StampDocument { order, .. }
         | Request::GetOrder { order, consistency: Consistency::Linearizable } => Some(*order),
-        _ => None,
+        Request::OpenSeries { .. }
+        | Request::OpenSeriesWithFloor { .. }
+        | Request::ReversePayment { .. }
+        | Request::CorrectEntry { .. }
+        | Request::SettleRefund { .. }
+        | Request::SetPolicy { .. }
+        | Request::SetRefundPolicy(_)
+        | Request::Refund { .. }
+        | Request::RedeemReceipt { .. }
+        | Request::Document(_)
+        | Request::RotateSerialKey { .. }
+        | read_requests!() => None,
     }
 }
 
@@ -348,7 +359,22 @@ fn step(mut state: State, call: &Call) -> Option<State> {
             },
             _ => None,
         },
-        _ => None,
+        Request::OpenSeries { .. }
+        | Request::OpenSeriesWithFloor { .. }
+        | Request::SettleRefund { .. }
+        | Request::SetPolicy { .. }
+        | Request::SetRefundPolicy(_)
+        | Request::Refund { .. }
+        | Request::RedeemReceipt { .. }
+        | Request::GetPayment { .. }
+        | Request::VerifySerial { .. }
+        | Request::GetPolicy
+        | Request::ListRefundsDue { .. }
+        | Request::ListOrders(_)
+        | Request::ListPayments(_)
+        | Request::Document(_)
+        | Request::Query(_)
+        | Request::RotateSerialKey { .. } => None,
     }
 }
 

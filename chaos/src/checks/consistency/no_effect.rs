@@ -8,14 +8,17 @@
 //! A refusal must also give a reason that the protocol lists, and a log position: only the ledger
 //! refuses a valid request, and it does so at a position in the log.
 
+use stampede_chaos_history::wire::uploads::ACCOUNT_MARK;
+use stampede_chaos_history::{
+    DocumentCall, Invoke, Outcome, Place, Purpose, RefundStep, Request, read_requests,
+};
+use stampede_chaos_model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED, describe};
+
 use super::receipts::{self, was_sent_before_commit};
-use crate::checks::case::{CommitProgress, NaturalId};
-use crate::checks::evidence::call_timing::DISK_LOW;
-use crate::checks::evidence::{Command, Op};
-use crate::checks::{Case, Finding, Invariant};
-use crate::history::wire::uploads::ACCOUNT_MARK;
-use crate::history::{DocumentCall, Invoke, Outcome, Place, Purpose, RefundStep, Request};
-use crate::model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED, describe};
+use crate::case::{CommitProgress, NaturalId};
+use crate::evidence::call_timing::DISK_LOW;
+use crate::evidence::{Command, Op};
+use crate::{Case, Finding, Invariant};
 
 /// The refusal reason for a notification that its gateway did not sign.
 const FORGED: &str = "FORGED";
@@ -109,7 +112,21 @@ fn is_of_paying_provider(case: &Case, request: &Request) -> bool {
         Request::Refund { payment, step } => {
             matches!(**step, RefundStep::FailTransfer(_)) && case.transfers.is_automatic(payment)
         }
-        _ => false,
+        Request::OpenSeries { .. }
+        | Request::OpenSeriesWithFloor { .. }
+        | Request::PlaceOrder { .. }
+        | Request::RecordPayment { .. }
+        | Request::CorrectEntry { .. }
+        | Request::VoidForSellerFault { .. }
+        | Request::CancelOrder { .. }
+        | Request::VoidOrder { .. }
+        | Request::StampDocument { .. }
+        | Request::SetPolicy { .. }
+        | Request::SetRefundPolicy(_)
+        | Request::RedeemReceipt { .. }
+        | Request::Document(_)
+        | Request::RotateSerialKey { .. }
+        | read_requests!() => false,
     }
 }
 
@@ -212,7 +229,19 @@ fn is_new_work(invoke: &Invoke) -> bool {
         | Request::VoidOrder { .. }
         | Request::StampDocument { .. }
         | Request::Document(_) => invoke.batch != 0,
-        _ => false,
+        Request::OpenSeries { .. }
+        | Request::OpenSeriesWithFloor { .. }
+        | Request::RecordPayment { .. }
+        | Request::ReversePayment { .. }
+        | Request::CorrectEntry { .. }
+        | Request::VoidForSellerFault { .. }
+        | Request::SettleRefund { .. }
+        | Request::SetPolicy { .. }
+        | Request::SetRefundPolicy(_)
+        | Request::Refund { .. }
+        | Request::RedeemReceipt { .. }
+        | Request::RotateSerialKey { .. }
+        | read_requests!() => false,
     }
 }
 

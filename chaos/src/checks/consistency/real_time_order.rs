@@ -1,10 +1,11 @@
 //! Real-time order of all calls, for V10 and V11. A call must not be ordered before one that had
 //! completed when it was sent.
 
+use stampede_chaos_util::hash::Map;
+
 use super::{linearizability, sessions};
-use crate::checks::evidence::{CallSummary, Known, RequestKind};
-use crate::checks::{Evidence, Finding};
-use crate::util::hash::Map;
+use crate::evidence::{CallSummary, Known, RequestKind};
+use crate::{Evidence, Finding};
 
 /// The highest index so far and the op whose response reported it, or (0, 0) if there is none.
 type Floor = (u64, u32);
@@ -99,10 +100,11 @@ fn session_is_monotonic(call: &CallSummary, (index, op): Floor, finding: &mut Fi
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::{Consistency, Outcome, Read, ReadAnswer, Request, WriteAnswer};
+
     use super::*;
-    use crate::checks::evidence::Op;
-    use crate::checks::fixtures::{call, place, written};
-    use crate::history::{Consistency, Outcome, Read, ReadAnswer, Request, WriteAnswer};
+    use crate::evidence::Op;
+    use crate::fixtures::{call, place, written};
 
     const FIRST_WRITE: u64 = 10;
 

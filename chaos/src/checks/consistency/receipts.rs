@@ -1,10 +1,11 @@
 //! The parts of V9 and V11 for `RedeemReceipt`, which the log shows as one or two other commands.
 
-use crate::checks::case::CommitProgress;
-use crate::checks::evidence::{Command, Op};
-use crate::checks::{Case, Finding};
-use crate::history::{Digest, OrderId, Outcome, Place, Request, SeriesCode, WriteAnswer};
-use crate::model::{Answer, describe};
+use stampede_chaos_history::{Digest, OrderId, Outcome, Place, Request, SeriesCode, WriteAnswer};
+use stampede_chaos_model::{Answer, describe};
+
+use crate::case::CommitProgress;
+use crate::evidence::{Command, Op};
+use crate::{Case, Finding};
 
 type Subject<'a> = (OrderId, Option<&'a (Digest, SeriesCode, u64)>);
 
@@ -55,7 +56,10 @@ pub(super) fn responses_match_the_log(case: &Case, finding: &mut Finding) {
             let place = match outcome {
                 Outcome::Written(written) => written.receipt.place,
                 Outcome::Refused { place: Some(place), .. } => *place,
-                _ => continue,
+                Outcome::Read(_)
+                | Outcome::Refused { .. }
+                | Outcome::NotDone { .. }
+                | Outcome::Unknown { .. } => continue,
             };
             finding.checked += 1;
             if case
@@ -112,10 +116,11 @@ pub(super) fn was_sent_before_commit(op: &Op, place: Place, reach: &CommitProgre
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_model::Reply;
+
     use super::*;
-    use crate::checks::Evidence;
-    use crate::checks::fixtures::{ORDER, at, call, refused, run_check, shard_with, written};
-    use crate::model::Reply;
+    use crate::Evidence;
+    use crate::fixtures::{ORDER, at, call, refused, run_check, shard_with, written};
 
     fn receipt() -> Request {
         Request::RedeemReceipt {

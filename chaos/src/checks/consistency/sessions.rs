@@ -1,14 +1,15 @@
 //! V10: an order makes only valid state transitions, and a session never reads backwards.
 
-use crate::checks::case::{IN_A_SCAN, Transfers};
-use crate::checks::evidence::{Listed, Loss, Op, Page};
-use crate::checks::{Case, Finding, Invariant};
-use crate::history::{
+use stampede_chaos_history::{
     OrderId, OrderState, Outcome, PaymentOutcome, PaymentSeen, Place, Read, ReadAnswer, RefundSeen,
-    Request, WriteAnswer, Written,
+    Request, WriteAnswer, Written, read_requests,
 };
-use crate::model::order_text;
-use crate::util::hash::Set;
+use stampede_chaos_model::order_text;
+use stampede_chaos_util::hash::Set;
+
+use crate::case::{IN_A_SCAN, Transfers};
+use crate::evidence::{Listed, Loss, Op, Page};
+use crate::{Case, Finding, Invariant};
 
 /// One observation of an order's state at a log position.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -167,9 +168,21 @@ impl Observations<'_> {
                     ReadAnswer::SerialVoided { order, .. } if !revocable.contains(order) => {
                         self.see_after(*order, *read_index, OrderState::Voided, id)
                     }
-                    _ => {}
+                    ReadAnswer::Absent
+                    | ReadAnswer::SerialForged
+                    | ReadAnswer::SerialUnknown
+                    | ReadAnswer::SerialInGap
+                    | ReadAnswer::SerialVoided { .. }
+                    | ReadAnswer::Policy(_)
+                    | ReadAnswer::RefundsDue { .. }
+                    | ReadAnswer::Orders { .. }
+                    | ReadAnswer::Payments { .. }
+                    | ReadAnswer::Report(_) => {}
                 },
-                _ => {}
+                Outcome::Written(_)
+                | Outcome::Refused { .. }
+                | Outcome::NotDone { .. }
+                | Outcome::Unknown { .. } => {}
             }
         }
     }
@@ -214,7 +227,16 @@ fn state_after_write(request: &Request, answer: &WriteAnswer) -> Option<(OrderId
             _ => None,
         },
         Request::StampDocument { order, .. } => Some((*order, OrderState::Issued)),
-        _ => None,
+        Request::OpenSeries { .. }
+        | Request::OpenSeriesWithFloor { .. }
+        | Request::SettleRefund { .. }
+        | Request::SetPolicy { .. }
+        | Request::SetRefundPolicy(_)
+        | Request::Refund { .. }
+        | Request::RedeemReceipt { .. }
+        | Request::Document(_)
+        | Request::RotateSerialKey { .. }
+        | read_requests!() => None,
     }
 }
 
@@ -265,17 +287,18 @@ const fn after(log_index: u64) -> Place {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::{
+        Consistency, OrderSeen, RefundReason, RefundStep, ReversalKind, ReversedAmount,
+    };
+    use stampede_chaos_model::LoggedCommand;
+
     use super::*;
-    use crate::checks::Evidence;
-    use crate::checks::evidence::Command;
-    use crate::checks::fixtures::{
+    use crate::Evidence;
+    use crate::evidence::Command;
+    use crate::fixtures::{
         ORDER, OTHER_ORDER, at, call, ledger, name, order, pay, payment, place, read, refund,
         refused, run_check, shard_with, written,
     };
-    use crate::history::{
-        Consistency, OrderSeen, RefundReason, RefundStep, ReversalKind, ReversedAmount,
-    };
-    use crate::model::LoggedCommand;
 
     #[test]
     fn only_these_transitions_are_valid() {

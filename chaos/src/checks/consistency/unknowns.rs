@@ -1,15 +1,15 @@
 //! V12: after the heal, a caller can resolve every unknown outcome within a bound, using the id
 //! that it holds. A write that the tool's lookup reports as absent never takes effect later.
 
-use crate::util::hash::{Map, Set};
-
-use crate::checks::case::NaturalId;
-use crate::checks::evidence::{Command, Op};
-use crate::checks::{Case, Finding, Invariant};
-use crate::history::{
+use stampede_chaos_history::{
     DocumentCall, OrderState, Outcome, PaymentName, Phase, Purpose, ReadAnswer, Request,
 };
-use crate::util::stats::MS;
+use stampede_chaos_util::hash::{Map, Set};
+use stampede_chaos_util::stats::MS;
+
+use crate::case::NaturalId;
+use crate::evidence::{Command, Op};
+use crate::{Case, Finding, Invariant};
 
 /// The record whose lookup reveals the outcome of a call.
 #[derive(PartialEq, Eq, Hash)]

@@ -14,17 +14,19 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::io;
 
+use stampede_chaos_history::wire::uploads::{Check, Ending, Entry, Response};
+use stampede_chaos_history::{DelimitedReader, RunFolder};
+use stampede_chaos_model::describe;
+use stampede_chaos_model::serial_code::SerialCodes;
+use stampede_chaos_proto::admin::ScanLedgerResponse;
+use stampede_chaos_proto::v1::{SerialStatus, UsedStamp};
+
 use self::observed::{Account, Attempt, Observed, Stamp};
-pub(crate) use self::results::DocumentResults;
 use super::case::CommitProgress;
 use super::liveness::timeline;
 use super::{Evidence, Finding, Invariant};
-use crate::history::wire::uploads::{Check, Ending, Entry, Response};
-use crate::history::{DelimitedReader, RunFolder};
-use crate::model::describe;
-use crate::model::serial_code::SerialCodes;
-use crate::proto::admin::ScanLedgerResponse;
-use crate::proto::v1::{SerialStatus, UsedStamp};
+
+pub(crate) use self::results::DocumentResults;
 
 /// Returns `None` unless the scenario has sealers.
 pub(crate) fn documents_are_stamped_once(

@@ -5,13 +5,14 @@
 use std::collections::BTreeMap;
 use std::io;
 
+use stampede_chaos_history::wire::uploads::{ACCOUNT_MARK, Call, Check, Ending, Upload, sha256};
+use stampede_chaos_history::{Digest, Place, series_code, wire};
+use stampede_chaos_model::serial_code::SerialCodes;
+use stampede_chaos_proto::admin::scan_ledger_response::Item;
+use stampede_chaos_proto::v1::UsedStamp;
+use stampede_chaos_util::hash::Map;
+
 use super::signature::{self, CODE_KEY};
-use crate::history::wire::uploads::{ACCOUNT_MARK, Call, Check, Ending, Upload, sha256};
-use crate::history::{Digest, Place, series_code, wire};
-use crate::model::serial_code::SerialCodes;
-use crate::proto::admin::scan_ledger_response::Item;
-use crate::proto::v1::UsedStamp;
-use crate::util::hash::Map;
 
 /// The most that a sealer may add to a document with few links and fields.
 pub(super) const UPDATE_BYTES_MAX: usize = 15_000;

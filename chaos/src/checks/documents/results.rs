@@ -4,20 +4,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use stampede_chaos_history::wire::uploads::{CONNECTION_BROKEN, Ending};
+use stampede_chaos_scenario::FaultKind;
+use stampede_chaos_util::stats::{Spread, grouped, ms};
 
 use super::observed::{Account, Attempt, Observed};
-use crate::checks::liveness::timeline::Window;
-use crate::history::wire::uploads::{CONNECTION_BROKEN, Ending};
-use crate::scenario::FaultKind;
-use crate::util::stats::{Spread, grouped, ms};
+use crate::liveness::timeline::Window;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct DocumentResults {
+pub struct DocumentResults {
     /// The durations of the attempts that got a stamped file.
     pub(crate) upload_ms: Option<Spread>,
     /// The number of `uploads`, `stamps` and `seals`, of each mishap, and of the buyers with each
     /// use case.
-    pub(crate) counts: BTreeMap<String, u64>,
+    pub counts: BTreeMap<String, u64>,
 }
 
 impl DocumentResults {
@@ -63,7 +63,7 @@ impl DocumentResults {
         }
     }
 
-    pub(crate) fn count(&self, name: &str) -> u64 {
+    pub fn count(&self, name: &str) -> u64 {
         self.counts.get(name).copied().unwrap_or(0)
     }
 }

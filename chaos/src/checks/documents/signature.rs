@@ -14,8 +14,7 @@ use der::{Decode, Encode, SliceReader};
 use ring::signature::{ECDSA_P256_SHA256_ASN1, UnparsedPublicKey};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
-
-use crate::history::wire::uploads::sha256;
+use stampede_chaos_history::wire::uploads::sha256;
 
 /// Opens the part of a signature dictionary that names its stamp.
 pub(super) const CODE_KEY: &str = "/Stampede_Code(";

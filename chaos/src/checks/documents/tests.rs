@@ -9,15 +9,15 @@ use der::asn1::{ObjectIdentifier, OctetString, SetOfVec};
 use der::{Any, Encode};
 use ring::rand::SystemRandom;
 use ring::signature::{ECDSA_P256_SHA256_ASN1_SIGNING, EcdsaKeyPair, KeyPair};
+use stampede_chaos_history::wire::uploads::{CONNECTION_BROKEN, Call, Listing, Upload, sha256};
+use stampede_chaos_proto::admin::scan_ledger_response::Item;
+use stampede_chaos_proto::admin::{Seal, Seals, Stamping};
+use stampede_chaos_proto::v1::{Order, Position, VerifySerialResponse};
 
 use super::observed::UPDATE_BYTES_MAX;
 use super::signature::{CODE_KEY, MESSAGE_DIGEST};
 use super::timeline::Window;
 use super::*;
-use crate::history::wire::uploads::{CONNECTION_BROKEN, Call, Listing, Upload, sha256};
-use crate::proto::admin::scan_ledger_response::Item;
-use crate::proto::admin::{Seal, Seals, Stamping};
-use crate::proto::v1::{Order, Position, VerifySerialResponse};
 
 const ACCOUNT: &str = "account-documents-1";
 const ORDER: &str = "order-1";

@@ -1,9 +1,8 @@
 //! One call with its request and response.
 
 use smallvec::SmallVec;
-
-use crate::history::coded::{Coded, Decoded, coded_struct};
-use crate::history::{Invoke, Outcome};
+use stampede_chaos_history::coded::{Coded, Decoded, coded_struct};
+use stampede_chaos_history::{Invoke, Outcome};
 
 /// A call and its responses.
 #[derive(Debug, Clone, PartialEq)]

@@ -1,8 +1,9 @@
 //! Compact summary of each call for the whole-run checks: its times, its outcome and its log
 //! position. The full request and response are in the shards.
 
+use stampede_chaos_history::{Outcome, PaymentOutcome, Purpose, Request};
+
 use super::call::{Answered, Op};
-use crate::history::{Outcome, PaymentOutcome, Purpose, Request};
 
 /// The error reason of a call that was shed.
 const OVERLOADED: &str = "OVERLOADED";
@@ -183,6 +184,6 @@ pub(super) const fn shown_index(outcome: &Outcome) -> Option<u64> {
         Outcome::Written(written) => Some(written.receipt.place.log_index),
         Outcome::Refused { place: Some(place), .. } => Some(place.log_index),
         Outcome::Read(read) => read.read_index,
-        _ => None,
+        Outcome::Refused { .. } | Outcome::NotDone { .. } | Outcome::Unknown { .. } => None,
     }
 }

@@ -4,6 +4,11 @@
 use std::path::Path;
 
 use smallvec::SmallVec;
+use stampede_chaos_history::{
+    HistoryReader, Invoke, OpId, Outcome, PaymentName, Phase, ProviderEvent, ProviderStep, Purpose,
+    Read, ReadAnswer, Record, Request, Return, WriteAnswer, Written,
+};
+use stampede_chaos_util::hash::Map;
 
 use super::Evidence;
 use super::call::{Answered, Op};
@@ -13,12 +18,7 @@ use super::reads::IndexBuckets;
 use super::shard_keys::ShardKeys;
 use super::shards::{Listed, Page, Piece};
 use super::spill::Sorter;
-use crate::history::{
-    HistoryReader, Invoke, OpId, Outcome, PaymentName, Phase, ProviderEvent, ProviderStep, Purpose,
-    Read, ReadAnswer, Record, Request, Return, WriteAnswer, Written,
-};
 use crate::limits;
-use crate::util::hash::Map;
 
 /// The largest accepted gap in op numbers. They are consecutive from 1 unless the history is torn.
 const NUMBERS_LOST_MAX: usize = 1 << 20;
@@ -228,7 +228,10 @@ impl<'a> Calls<'a> {
                 }) if op.invoke.batch != 0 => {
                     self.batched.push((op.invoke.batch, op.nth, serials.quantity));
                 }
-                _ => {}
+                Outcome::Written(_)
+                | Outcome::Refused { .. }
+                | Outcome::NotDone { .. }
+                | Outcome::Unknown { .. } => {}
             }
         }
         op.invoke.request.use_first_id();
@@ -250,7 +253,17 @@ impl<'a> Calls<'a> {
             | ReadAnswer::SerialUnconfirmed { order, .. }
             | ReadAnswer::SerialStamped { order, .. }
             | ReadAnswer::SerialVoided { order, .. } => Some(self.keys.of_order(order)),
-            _ => None,
+            ReadAnswer::Absent
+            | ReadAnswer::Order(_)
+            | ReadAnswer::Payment(_)
+            | ReadAnswer::SerialForged
+            | ReadAnswer::SerialUnknown
+            | ReadAnswer::SerialInGap
+            | ReadAnswer::Policy(_)
+            | ReadAnswer::RefundsDue { .. }
+            | ReadAnswer::Orders { .. }
+            | ReadAnswer::Payments { .. }
+            | ReadAnswer::Report(_) => None,
         }
     }
 
@@ -276,7 +289,18 @@ impl<'a> Calls<'a> {
                     self.sorter.put(shard, &piece(Page::Refund(refund.clone())));
                 }
             }
-            _ => {}
+            ReadAnswer::Absent
+            | ReadAnswer::Order(_)
+            | ReadAnswer::Payment(_)
+            | ReadAnswer::SerialForged
+            | ReadAnswer::SerialUnknown
+            | ReadAnswer::SerialInGap
+            | ReadAnswer::SerialIssued { .. }
+            | ReadAnswer::SerialUnconfirmed { .. }
+            | ReadAnswer::SerialStamped { .. }
+            | ReadAnswer::SerialVoided { .. }
+            | ReadAnswer::Policy(_)
+            | ReadAnswer::Report(_) => {}
         }
     }
 
@@ -307,9 +331,9 @@ impl<'a> Calls<'a> {
 
 /// Returns the batched calls whose codes did not fit in the response. A response lists codes in the
 /// order of its commands, and has either all codes of an issue or none.
-fn beyond_the_codes(mut batched: Vec<(u64, u32, u32)>) -> crate::util::hash::Set<u32> {
+fn beyond_the_codes(mut batched: Vec<(u64, u32, u32)>) -> stampede_chaos_util::hash::Set<u32> {
     batched.sort_unstable();
-    let mut beyond = crate::util::hash::Set::default();
+    let mut beyond = stampede_chaos_util::hash::Set::default();
     for batch in batched.chunk_by(|one, two| one.0 == two.0) {
         let mut room = limits::RESPONSE_CODES_MAX;
         for (_, nth, quantity) in batch {

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
 use smallvec::SmallVec;
+use stampede_chaos_history::{HistoryReader, Outcome, Place, Record, RunFolder};
+use stampede_chaos_model::{Entry, Log};
 
 use super::{Answered, Op};
-use crate::checks::Finding;
-use crate::history::{HistoryReader, Outcome, Place, Record, RunFolder};
-use crate::model::{Entry, Log};
+use crate::Finding;
 
 /// The most calls, and the most log entries, that the report shows.
 const READ_MAX: usize = 500;

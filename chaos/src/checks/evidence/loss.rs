@@ -5,16 +5,17 @@
 //! left no trace, and every other response must still be true of the new cluster. What the lost
 //! responses revealed is kept here for V24.
 
-use super::call::Answered;
-use super::call_timing::{CallSummary, Known, OutcomeKind, shown_index};
-use super::open_orders::OpenOrders;
-use crate::history::restore::RecoveryFacts;
-use crate::history::{
+use stampede_chaos_history::restore::RecoveryFacts;
+use stampede_chaos_history::{
     Invoke, OrderId, OrderSeen, Outcome, PaymentName, ReadAnswer, Record, Request, RestoreFacts,
     SeriesCode, Text, WriteAnswer,
 };
-use crate::model::Log;
-use crate::util::hash::{Map, Set};
+use stampede_chaos_model::Log;
+use stampede_chaos_util::hash::{Map, Set};
+
+use super::call::Answered;
+use super::call_timing::{CallSummary, Known, OutcomeKind, shown_index};
+use super::open_orders::OpenOrders;
 
 /// The *not done* reason that replaces a lost response.
 const LOST: &str = "LOST_IN_RESTORE";
@@ -146,7 +147,9 @@ impl Loss {
                 self.note_lost_read(invoke.op.0, &read.answer);
                 OutcomeKind::Read
             }
-            _ => OutcomeKind::RefusedThere,
+            Outcome::Refused { .. } | Outcome::NotDone { .. } | Outcome::Unknown { .. } => {
+                OutcomeKind::RefusedThere
+            }
         };
         self.responses.insert(invoke.op.0, kind);
     }

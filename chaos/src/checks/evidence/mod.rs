@@ -23,13 +23,16 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
-use crate::history::restore::RecoveryFacts;
-use crate::history::{
+use stampede_chaos_history::restore::RecoveryFacts;
+use stampede_chaos_history::{
     EarlierRun, FaultEvent, Footprint, MachineSync, Phase, ProcessEvent, RealTotals, RestoreFacts,
     RunFacts, RunFolder, SeriesCode, StatusSample, Text,
 };
-use crate::model::Log;
-use crate::util::hash::{Map, Set};
+use stampede_chaos_model::Log;
+use stampede_chaos_util::hash::{Map, Set};
+
+use calls::Calls;
+use reads::IndexBuckets;
 
 pub use call::{Answered, Op};
 pub use call_timing::{CallSummary, Known, OutcomeKind, RequestKind};
@@ -41,9 +44,6 @@ pub use scans::{Common, Scan, ScanRecords, ScanSorter, Scanned};
 pub use shard_keys::ShardKeys;
 pub use shards::{Command, Expiry, Listed, Page, Piece, Shard, Shards};
 pub use spill::{Scratch, Sorted, Sorter};
-
-use calls::Calls;
-use reads::IndexBuckets;
 
 #[derive(Debug, Default)]
 pub struct Evidence {
@@ -217,10 +217,7 @@ impl Evidence {
 }
 
 /// Runs `here` on this thread and `there` on another, and returns both results.
-pub(crate) fn join<A, B: Send>(
-    here: impl FnOnce() -> A,
-    there: impl FnOnce() -> B + Send,
-) -> (A, B) {
+pub fn join<A, B: Send>(here: impl FnOnce() -> A, there: impl FnOnce() -> B + Send) -> (A, B) {
     std::thread::scope(|scope| {
         let there = scope.spawn(there);
         (here(), there.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)))

@@ -1,7 +1,9 @@
 //! Orders that a restore kept without their payment, and that got their stamps afterwards.
 
-use crate::history::{Announcement, OrderId, Outcome, Request, WriteAnswer, Written, series_text};
-use crate::util::hash::Set;
+use stampede_chaos_history::{
+    Announcement, OrderId, Outcome, Request, WriteAnswer, Written, series_text,
+};
+use stampede_chaos_util::hash::Set;
 
 #[derive(Debug, Default)]
 pub(crate) struct OpenOrders {

@@ -2,11 +2,12 @@
 
 use std::io;
 
+use stampede_chaos_history::coded::{Coded, Decoded, coded_struct};
+use stampede_chaos_history::{EventSeen, Place, Query, Read, ReadAnswer, Report, Request};
+use stampede_chaos_proto::v1::PresentState;
+
 use super::call::Op;
 use super::spill::{Scratch, Sorted, Sorter};
-use crate::history::coded::{Coded, Decoded, coded_struct};
-use crate::history::{EventSeen, Place, Query, Read, ReadAnswer, Report, Request};
-use crate::proto::v1::PresentState;
 
 /// The log is divided into this many ranges, one per bucket. The last bucket also holds the reads
 /// beyond the log's end.
@@ -169,8 +170,9 @@ impl Reads {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::ReadAnswer;
+
     use super::*;
-    use crate::history::ReadAnswer;
 
     #[test]
     fn reads_of_a_long_log_are_loaded_in_small_parts() {

@@ -5,18 +5,21 @@ use std::hash::Hash;
 use std::io;
 use std::path::Path;
 
+use stampede_chaos_history::coded::{Coded, Decoded, Malformed, coded_enum};
+use stampede_chaos_history::{
+    CorrectionSeen, DelimitedReader, Digest, OrderId, OrderSeen, PaymentName, PaymentSeen, Place,
+    PolicySeen, RefundSeen, RunFolder, StampingSeen, wire,
+};
+use stampede_chaos_proto::admin::scan_ledger_response::Item;
+use stampede_chaos_proto::admin::{
+    Approval, ScanHeader, ScanLedgerResponse, Seals, Series, Stamping,
+};
+use stampede_chaos_util::hash::Map;
+
 use super::Evidence;
 use super::prefetch::ahead;
 use super::shard_keys::{AT_ONCE, ShardKeys};
 use super::spill::{Sorted, Sorter};
-use crate::history::coded::{Coded, Decoded, Malformed, coded_enum};
-use crate::history::{
-    CorrectionSeen, DelimitedReader, Digest, OrderId, OrderSeen, PaymentName, PaymentSeen, Place,
-    PolicySeen, RefundSeen, RunFolder, StampingSeen, wire,
-};
-use crate::proto::admin::scan_ledger_response::Item;
-use crate::proto::admin::{Approval, ScanHeader, ScanLedgerResponse, Seals, Series, Stamping};
-use crate::util::hash::Map;
 
 /// One replica's scan, without the records that belong to orders. Those are in the shards.
 #[derive(Debug, Clone)]
@@ -75,7 +78,7 @@ impl ScanRecords {
             Scanned::Order(seen) => {
                 let id = seen.order;
                 keep(&mut self.orders, id, seen, doubled, || {
-                    format!("order {}", crate::model::order_text(id))
+                    format!("order {}", stampede_chaos_model::order_text(id))
                 });
             }
             Scanned::Payment(seen) => {
@@ -92,7 +95,8 @@ impl ScanRecords {
                 keep(&mut self.refunds, name.clone(), seen, doubled, || text(&name));
             }
             Scanned::Stamping(order, document, seen) => {
-                let text = || format!("stamping of order {}", crate::model::order_text(order));
+                let text =
+                    || format!("stamping of order {}", stampede_chaos_model::order_text(order));
                 keep(&mut self.stampings, (order, document), seen, doubled, text);
             }
             Scanned::Correction(seen) => {

@@ -7,9 +7,10 @@ use std::hash::{BuildHasher, Hash};
 use std::path::Path;
 
 use rustc_hash::FxBuildHasher;
-
-use crate::history::{HistoryReader, OrderId, PaymentName, ProviderEvent, ProviderStep, Request};
-use crate::util::hash::{Map, Set};
+use stampede_chaos_history::{
+    HistoryReader, OrderId, PaymentName, ProviderEvent, ProviderStep, Request,
+};
+use stampede_chaos_util::hash::{Map, Set};
 
 /// Look-ups per batch. The table does not fit in the CPU cache, and cache misses overlap only in a
 /// tight loop.

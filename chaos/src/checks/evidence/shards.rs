@@ -5,15 +5,16 @@
 use std::io;
 use std::ops::Range;
 
+use stampede_chaos_history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
+use stampede_chaos_history::{
+    Digest, OrderId, OrderSeen, PaymentSeen, Place, ProviderEvent, RefundSeen, Request, Text,
+};
+use stampede_chaos_model::{Answer, Reply};
+use stampede_chaos_util::hash::{Map, Set};
+
 use super::call::{Answered, Op};
 use super::scans::{ScanRecords, Scanned};
 use super::spill::{Loaded, Sorted};
-use crate::history::coded::{Coded, Decoded, Malformed, coded_enum, coded_struct};
-use crate::history::{
-    Digest, OrderId, OrderSeen, PaymentSeen, Place, ProviderEvent, RefundSeen, Request, Text,
-};
-use crate::model::{Answer, Reply};
-use crate::util::hash::{Map, Set};
 
 /// Bytes of history per shard. A dozen checks pass over each shard, so it should fit in the CPU
 /// cache.
@@ -257,7 +258,7 @@ impl Shard {
         }
     }
 
-    pub(in crate::checks) fn index_commands(&mut self) {
+    pub(crate) fn index_commands(&mut self) {
         for (at, Command { place, request, reply }) in self.commands.iter().enumerate() {
             if !matches!(request, Request::Document(_)) {
                 self.at.insert(*place, at);
@@ -327,9 +328,10 @@ impl Shard {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::StampingSeen;
+
     use super::*;
-    use crate::checks::evidence::{Scratch, Sorter};
-    use crate::history::StampingSeen;
+    use crate::evidence::{Scratch, Sorter};
 
     /// The last group is not full.
     const COUNT: u8 = 70;

@@ -20,7 +20,7 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 
-use crate::history::coded::Coded;
+use stampede_chaos_history::coded::Coded;
 
 /// The size at which a buffer is written as a run. A sorter holds up to four buffers.
 const RUN_BYTES: usize = if cfg!(test) { 1 << 10 } else { 16 << 20 };

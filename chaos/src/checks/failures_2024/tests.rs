@@ -1,18 +1,19 @@
 //! Tests of the checks for the five failures of 2024.
 
-use super::*;
-use crate::checks::evidence::Op;
-use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, at, call, name, order, pay, payment, records, refund, scan, shard_with,
-    unknown, with_case, written,
-};
-use crate::history::{
+use stampede_chaos_history::{
     FaultEvent, FaultStage, NodeRole, OrderState, PaymentSeen, ProcessEvent, ProcessStep, Receipt,
     RefundReason, RefundSeen, RunFacts, StampingSeen, Written,
 };
-use crate::model::Reply;
-use crate::scenario::FaultKind;
-use crate::util::stats::MS;
+use stampede_chaos_model::Reply;
+use stampede_chaos_scenario::FaultKind;
+use stampede_chaos_util::stats::MS;
+
+use super::*;
+use crate::evidence::Op;
+use crate::fixtures::{
+    AMOUNT_IDR, ORDER, at, call, name, order, pay, payment, records, refund, scan, shard_with,
+    unknown, with_case, written,
+};
 
 /// How often each was tried and how often it happened.
 type Tally = (u64, u64);
@@ -272,7 +273,7 @@ fn orders_and_payments_both_continue_during_an_outage() {
         }
         evidence.facts.bounds.first_success_ms = 10;
         for (request, [accepted, not]) in
-            [(crate::checks::fixtures::place(3), orders), (pay("one"), payments)]
+            [(crate::fixtures::place(3), orders), (pay("one"), payments)]
         {
             let done = written(5, WriteAnswer::Cancelled);
             let calls = vec![(done, accepted), (unknown(), not)]
@@ -299,7 +300,7 @@ fn orders_and_payments_both_continue_during_an_outage() {
 #[test]
 fn failures_include_the_findings_of_their_invariants() {
     let due = Request::ListRefundsDue { page_size: 1, page_token: "".into(), after: None };
-    let read = crate::checks::fixtures::read(crate::history::ReadAnswer::Absent);
+    let read = crate::fixtures::read(stampede_chaos_history::ReadAnswer::Absent);
     let other = |op| CallSummary::of(&call(op, [1, 2], pay("one"), read.clone()));
     let unanswered = CallSummary::of(&call(4, [1, 2], due.clone(), unknown()));
     let summaries =
@@ -349,8 +350,7 @@ fn replayed_response_counts_as_accepted() {
     };
     assert_eq!(call(1, [1, 2], pay("one"), Outcome::Written(replayed)).accepted_at(), Some(5));
     assert_eq!(
-        call(1, [1, 2], pay("one"), crate::checks::fixtures::refused("PAYMENT_ID_REUSED"))
-            .accepted_at(),
+        call(1, [1, 2], pay("one"), crate::fixtures::refused("PAYMENT_ID_REUSED")).accepted_at(),
         None
     );
 }

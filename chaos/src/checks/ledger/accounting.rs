@@ -4,11 +4,12 @@
 
 use std::collections::BTreeMap;
 
-use crate::checks::evidence::{Evidence, ScanRecords};
-use crate::checks::{Case, Finding, Invariant};
-use crate::history::{OrderState, SerialsSeen, SeriesCode};
-use crate::model::{order_text, series_code, series_text};
-use crate::proto::admin::Series;
+use stampede_chaos_history::{OrderState, SerialsSeen, SeriesCode};
+use stampede_chaos_model::{order_text, series_code, series_text};
+use stampede_chaos_proto::admin::Series;
+
+use crate::evidence::{Evidence, ScanRecords};
+use crate::{Case, Finding, Invariant};
 
 /// The serials that the orders of one series hold.
 #[derive(Debug, Default)]

@@ -4,13 +4,14 @@
 
 use std::collections::BTreeSet;
 
-use crate::checks::evidence::{Op, Scan, ScanRecords};
-use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
-use crate::history::{
+use stampede_chaos_history::{
     Digest, FailureSeen, OrderState, Outcome, PaymentOutcome, Place, Purpose, RefundStep, Request,
-    Text, WriteAnswer, Written, undone_reversals,
+    Text, WriteAnswer, Written, read_requests, undone_reversals,
 };
-use crate::model::{order_text, series_text};
+use stampede_chaos_model::{order_text, series_text};
+
+use crate::evidence::{Op, Scan, ScanRecords};
+use crate::{Case, Evidence, Finding, Invariant, Replay};
 
 fn finding() -> Finding {
     Finding::of(Invariant::Durability)
@@ -273,7 +274,20 @@ fn find_lost_return(records: &ScanRecords, request: &Request, place: Place) -> O
                 format!("what a receipt put back for order {} is missing", order_text(*order))
             })
         }
-        _ => None,
+        Request::OpenSeries { .. }
+        | Request::OpenSeriesWithFloor { .. }
+        | Request::PlaceOrder { .. }
+        | Request::RecordPayment { .. }
+        | Request::VoidForSellerFault { .. }
+        | Request::CancelOrder { .. }
+        | Request::VoidOrder { .. }
+        | Request::StampDocument { .. }
+        | Request::SettleRefund { .. }
+        | Request::SetPolicy { .. }
+        | Request::SetRefundPolicy(_)
+        | Request::Document(_)
+        | Request::RotateSerialKey { .. }
+        | read_requests!() => None,
     }
 }
 

@@ -10,14 +10,15 @@
 //! order may still await payment if its window ended long before, by the ledger's clock or the
 //! tool's, while the cluster was accepting writes.
 
-use crate::checks::case::NaturalId;
-use crate::checks::evidence::Scan;
-use crate::checks::{Case, Finding, Invariant};
-use crate::history::{OrderId, OrderSeen, OrderState, Phase};
-use crate::limits;
-use crate::model::{Answer, order_text};
-use crate::util::hash::Set;
-use crate::util::stats::MS;
+use stampede_chaos_history::{OrderId, OrderSeen, OrderState, Phase};
+use stampede_chaos_model::{Answer, order_text};
+use stampede_chaos_scenario::limits::CLOCK_SLACK_MS;
+use stampede_chaos_util::hash::Set;
+use stampede_chaos_util::stats::MS;
+
+use crate::case::NaturalId;
+use crate::evidence::Scan;
+use crate::{Case, Finding, Invariant, limits};
 
 #[must_use]
 pub fn orders_expire_in_time(case: &Case) -> Finding {
@@ -37,7 +38,7 @@ pub fn orders_expire_in_time(case: &Case) -> Finding {
         let Some(known_ns) = case.reach.committed_by(expired.place.log_index) else { continue };
         let had_ms = known_ns.saturating_sub(first.invoke.at_ns) / MS;
         let window_ms = u64::try_from(expired.window_ms).unwrap_or(0);
-        if had_ms + limits::CLOCK_SLACK_MS < window_ms {
+        if had_ms + CLOCK_SLACK_MS < window_ms {
             finding.violated(&[first.id()], Some(expired.place.log_index), || {
                 format!(
                     "an order with a payment window of {window_ms} ms had expired {had_ms} ms \
@@ -110,14 +111,15 @@ fn placed(case: &Case) -> Set<OrderId> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_model::Reply;
+    use stampede_chaos_proto::admin::Totals;
+
     use super::*;
-    use crate::checks::Evidence;
-    use crate::checks::evidence::{Command, Expiry};
-    use crate::checks::fixtures::{
+    use crate::Evidence;
+    use crate::evidence::{Command, Expiry};
+    use crate::fixtures::{
         ORDER, at, call, order, place, records, run_check, scan, shard_with, unknown,
     };
-    use crate::model::Reply;
-    use crate::proto::admin::Totals;
 
     const WINDOW_MS: i64 = 60_000;
 
@@ -143,7 +145,7 @@ mod tests {
 
     #[test]
     fn window_counts_from_the_first_call() {
-        let slack_ms = limits::CLOCK_SLACK_MS;
+        let slack_ms = CLOCK_SLACK_MS;
         assert_eq!(check(true, true, Some(62_000)), (1, 0));
         // Clocks of one machine may differ by so much.
         assert_eq!(check(true, true, Some(62_000 - slack_ms)), (1, 0));

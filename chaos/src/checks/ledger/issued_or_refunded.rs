@@ -1,17 +1,18 @@
 //! V5: every payment has either issued stamps or a refund, never both, across all responses and
 //! scans.
 
-use super::reversals::{fits_undone_reversal, money_is_given_once};
-use crate::checks::case::{IN_A_SCAN, Mistakes, Transfers};
-use crate::checks::evidence::{Listed, Op, Page, Scan, ScanRecords};
-use crate::checks::{Case, Evidence, Finding, Invariant};
-use crate::history::{
+use stampede_chaos_history::{
     OrderId, OrderSeen, OrderState, Outcome, PaymentName, PaymentOutcome, PaymentSeen, Place, Read,
     ReadAnswer, RefundReason, RefundSeen, Request, SettlementSeen, WriteAnswer, Written,
     undone_reversals, withdrawn_idr,
 };
-use crate::model::order_text;
-use crate::util::hash::{Map, Set};
+use stampede_chaos_model::order_text;
+use stampede_chaos_util::hash::{Map, Set};
+
+use super::reversals::{fits_undone_reversal, money_is_given_once};
+use crate::case::{IN_A_SCAN, Mistakes, Transfers};
+use crate::evidence::{Listed, Op, Page, Scan, ScanRecords};
+use crate::{Case, Evidence, Finding, Invariant};
 
 /// A payment or a refund. Those that a wrong entry or a correction made have that position too,
 /// because they share the name with another record. So has a refund that may fall due again.
@@ -155,7 +156,7 @@ impl<'a> Observations<'a> {
                     self.see_write(finding, &op.invoke.request, written, op.id())
                 }
                 Outcome::Read(read) => self.see_read(finding, read, op.id()),
-                _ => {}
+                Outcome::Refused { .. } | Outcome::NotDone { .. } | Outcome::Unknown { .. } => {}
             }
         }
     }

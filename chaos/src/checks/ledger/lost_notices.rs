@@ -4,11 +4,12 @@
 //! It applies only to a scenario that can lose notifications. V7 compares each recovered payment
 //! with its charge.
 
-use crate::checks::evidence::Command;
-use crate::checks::failures_2024::has_stamps_or_money;
-use crate::checks::{Case, Evidence, Finding, Invariant};
-use crate::history::{ProviderStep, ReconcileRun};
-use crate::model::{Answer, describe};
+use stampede_chaos_history::{ProviderStep, ReconcileRun};
+use stampede_chaos_model::{Answer, describe};
+
+use crate::evidence::Command;
+use crate::failures_2024::has_stamps_or_money;
+use crate::{Case, Evidence, Finding, Invariant};
 
 fn finding() -> Finding {
     Finding::of(Invariant::LostNotices)

@@ -1,13 +1,14 @@
 //! V6: the money totals balance at every observed index, so no money was lost or created.
 
-use super::reversals::given_idr;
-use crate::checks::evidence::ScanRecords;
-use crate::checks::{Case, Evidence, Finding, Invariant, Replay};
-use crate::history::{
+use stampede_chaos_history::{
     CorrectionSeen, LedgerTotals, OrderState, PaymentOutcome, PaymentSeen, undone_reversals, wire,
     withdrawn_idr,
 };
-use crate::util::hash::Map;
+use stampede_chaos_util::hash::Map;
+
+use super::reversals::given_idr;
+use crate::evidence::ScanRecords;
+use crate::{Case, Evidence, Finding, Invariant, Replay};
 
 /// The sums over the records of each scan, by node. The policy version is not included.
 #[derive(Debug, Default)]

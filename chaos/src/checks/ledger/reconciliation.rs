@@ -9,14 +9,14 @@
 use std::cell::LazyCell;
 
 use smallvec::SmallVec;
-
-use crate::checks::case::NaturalId;
-use crate::checks::evidence::Op;
-use crate::checks::{Case, Finding, Invariant};
-use crate::history::{
+use stampede_chaos_history::{
     Outcome, PaymentName, ProviderEvent, ProviderStep, RefundSeen, Request, Text,
 };
-use crate::util::hash::{Map, Set};
+use stampede_chaos_util::hash::{Map, Set};
+
+use crate::case::NaturalId;
+use crate::evidence::Op;
+use crate::{Case, Finding, Invariant};
 
 #[must_use]
 pub fn provider_and_ledger_agree(case: &Case) -> Finding {

@@ -1,12 +1,13 @@
 //! Part of V7: each payment has the fee that the provider added, and the reversals that it made and
 //! that have not failed.
 
-use crate::checks::case::NaturalId;
-use crate::checks::{Case, Finding};
-use crate::history::{
+use stampede_chaos_history::{
     PaymentName, PaymentSeen, ProviderStep, Request, ReversalKind, Text, undone_reversals,
 };
-use crate::util::hash::Map;
+use stampede_chaos_util::hash::Map;
+
+use crate::case::NaturalId;
+use crate::{Case, Finding};
 
 /// What the provider's books say about one charge.
 #[derive(Default)]

@@ -2,12 +2,13 @@
 //!
 //! These rules use only the scanned records, so they also guard the model.
 
-use crate::checks::Finding;
-use crate::checks::evidence::ScanRecords;
-use crate::history::{
+use stampede_chaos_history::{
     OrderSeen, OrderState, PaymentOutcome, PaymentSeen, RefundReason, RefundSeen, undone_reversals,
     withdrawn_idr,
 };
+
+use crate::Finding;
+use crate::evidence::ScanRecords;
 
 /// The order that this payment issued.
 fn issued_by<'a>(records: &'a ScanRecords, payment: &PaymentSeen) -> Option<&'a OrderSeen> {

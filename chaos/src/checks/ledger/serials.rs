@@ -3,20 +3,18 @@
 //! Both checks work on the [`Sighting`]s of a shard.
 
 use smallvec::SmallVec;
-
-use crate::checks::case::IN_A_SCAN;
-use crate::checks::evidence::Op;
-use crate::checks::evidence::loss::LostSerials;
-use crate::checks::{Case, Finding, Invariant};
-use crate::history::restore::SpareSale;
-use crate::history::{
+use stampede_chaos_history::restore::SpareSale;
+use stampede_chaos_history::{
     CodesSeen, Digest, OrderId, Outcome, Query, ReadAnswer, Report, Request, SeriesCode,
     WriteAnswer,
 };
-use crate::model::{order_id, order_text, series_code, series_text};
-use crate::util::hash::{Map, Set};
+use stampede_chaos_model::{order_id, order_text, series_code, series_text};
+use stampede_chaos_util::hash::{Map, Set};
 
-use crate::checks::case::Sighting;
+use crate::case::{IN_A_SCAN, Sighting};
+use crate::evidence::Op;
+use crate::evidence::loss::LostSerials;
+use crate::{Case, Finding, Invariant};
 
 /// A range of serials that was observed with an order, and the first op that observed it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -392,11 +390,12 @@ impl<'a> Requested<'a> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::{PaymentOutcome, SerialsSeen};
+    use stampede_chaos_model::serial_code::SerialCodes;
+
     use super::*;
-    use crate::checks::evidence::Evidence;
-    use crate::checks::fixtures::{self, FIRST_NUMBER, KEY, QUANTITY, SERIES};
-    use crate::history::{PaymentOutcome, SerialsSeen};
-    use crate::model::serial_code::SerialCodes;
+    use crate::evidence::Evidence;
+    use crate::fixtures::{self, FIRST_NUMBER, KEY, QUANTITY, SERIES};
 
     fn claim((first, end): (u64, u64), order: u8, op: u64) -> Claim {
         Claim { series: *b"A24", first, end, order: [order; 16], op }

@@ -6,13 +6,12 @@ use std::collections::BTreeSet;
 use std::io;
 
 use serde::{Deserialize, Serialize};
+use stampede_chaos_history::RunFolder;
+use stampede_chaos_scenario::Alerts;
+use stampede_chaos_util::stats::{duration, timestamp};
 
 use super::fault_times::FaultTimes;
-use crate::checks::Finding;
-use crate::history::RunFolder;
-use crate::limits;
-use crate::scenario::Alerts;
-use crate::util::stats::{duration, timestamp};
+use crate::{Finding, limits};
 
 const FILE: &str = "alerts.json";
 

@@ -7,12 +7,12 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use stampede_chaos_history::{OrderId, Outcome, Request, WriteAnswer, Written};
+use stampede_chaos_util::hash::Set;
+use stampede_chaos_util::stats::{MS, float, grouped};
 
 use super::timeline::arrivals_start;
-use crate::checks::{Case, Evidence, Finding, Invariant};
-use crate::history::{OrderId, Outcome, Request, WriteAnswer, Written};
-use crate::util::hash::Set;
-use crate::util::stats::{MS, float, grouped};
+use crate::{Case, Evidence, Finding, Invariant};
 
 /// The acknowledged issues and stampings in the bulk load's series, and the time of the last.
 #[derive(Debug, Clone, Copy, Default)]

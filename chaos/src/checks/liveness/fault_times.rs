@@ -15,14 +15,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
+use stampede_chaos_history::{FaultStage, NodeRole, Text};
+use stampede_chaos_util::stats::{MS, Spread, ms};
 
 use super::recovery::{self, WINDOW_NS};
 use super::timeline::{self, Acknowledged};
-use crate::checks::Evidence;
-use crate::checks::evidence::OutcomeKind;
-use crate::history::{FaultStage, NodeRole, Text};
-use crate::util::stats::MS;
-use crate::util::stats::{Spread, ms};
+use crate::Evidence;
+use crate::evidence::OutcomeKind;
 
 /// The step of the search for a fast second, and thus the resolution of *recovered*.
 const STEP_NS: u64 = 100 * MS;
@@ -243,14 +242,14 @@ pub fn by_kind(times: &[FaultTimes]) -> Vec<KindTimes> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use smallvec::smallvec;
-
-    use crate::checks::evidence::{Answered, CallSummary, Op};
-    use crate::history::{
+    use stampede_chaos_history::{
         Bounds, FaultEvent, Invoke, OpId, Outcome, Place, ProcessEvent, ProcessStep, Purpose,
         Receipt, Request, RunFacts, StatusSample, WriteAnswer, Written,
     };
+
+    use super::*;
+    use crate::evidence::{Answered, CallSummary, Op};
 
     /// A write with its send and response times in milliseconds.
     fn write(sent_ms: u64, ended_ms: u64, outcome: Outcome) -> CallSummary {

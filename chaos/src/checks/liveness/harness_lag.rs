@@ -2,10 +2,10 @@
 
 use std::ops::Range;
 
-use crate::checks::Evidence;
-use crate::history::Purpose;
-use crate::limits;
-use crate::util::stats::MS;
+use stampede_chaos_history::Purpose;
+use stampede_chaos_util::stats::MS;
+
+use crate::{Evidence, limits};
 
 /// The reason, if any, why slowness in `window` may be due to the tool or the machine.
 pub(crate) fn lag_excuse(evidence: &Evidence, window: Range<u64>) -> Option<String> {

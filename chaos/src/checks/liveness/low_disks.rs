@@ -7,12 +7,13 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use stampede_chaos_history::{FaultStage, Purpose};
+use stampede_chaos_scenario::FaultKind;
+
 use super::harness_lag::lag_excuse;
 use super::timeline::{Window, due_ns};
-use crate::checks::evidence::{CallSummary, Known, RequestKind};
-use crate::checks::{Evidence, Finding};
-use crate::history::{FaultStage, Purpose};
-use crate::scenario::FaultKind;
+use crate::evidence::{CallSummary, Known, RequestKind};
+use crate::{Evidence, Finding};
 
 pub(crate) fn check_responses(evidence: &Evidence, windows: &[Window], finding: &mut Finding) {
     for window in windows.iter().filter(|window| *window.kind == *FaultKind::LowDiskAll.name()) {
@@ -108,14 +109,15 @@ fn check_calls(
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-    use crate::checks::fixtures;
-    use crate::checks::liveness::recovery::bounded_recovery;
-    use crate::checks::liveness::timeline::windows;
-    use crate::history::{
+    use stampede_chaos_history::{
         Bounds, FaultEvent, NodeRole, Outcome, PaymentOutcome, RunFacts, StatusSample, WriteAnswer,
     };
-    use crate::util::stats::MS;
+    use stampede_chaos_util::stats::MS;
+
+    use super::*;
+    use crate::fixtures;
+    use crate::liveness::recovery::bounded_recovery;
+    use crate::liveness::timeline::windows;
 
     fn order(times_ms: [u64; 2], reason: &str) -> CallSummary {
         CallSummary::of(&fixtures::call(

@@ -15,16 +15,15 @@ use std::ops::Range;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use stampede_chaos_history::wire::portals::FLOOD_MULTIPLE;
+use stampede_chaos_history::{Phase, Purpose};
+use stampede_chaos_scenario::limits::{CAPACITY_PROBE_LENGTH, CAPACITY_PROBE_WARM_UP};
+use stampede_chaos_util::stats::{MS, tenths};
 
 use super::harness_lag::{lag_excuse, share_on_time};
 use super::shedding::payments_are_admitted;
-use crate::checks::evidence::{CallSummary, Known, RequestKind};
-use crate::checks::{Evidence, Finding, Invariant};
-use crate::history::wire::portals::FLOOD_MULTIPLE;
-use crate::history::{Phase, Purpose};
-use crate::limits;
-use crate::util::stats::MS;
-use crate::util::stats::tenths;
+use crate::evidence::{CallSummary, Known, RequestKind};
+use crate::{Evidence, Finding, Invariant};
 
 /// The first of this many parts of the surge is not counted.
 const SETTLING_PARTS: u64 = 4;
@@ -133,7 +132,7 @@ fn per_s(times_ns: &[u64], within: &Range<u64>) -> f64 {
 fn probed_capacity(times_ns: &[u64], arrivals_ns: u64) -> f64 {
     let Some(first_ns) = times_ns.first() else { return 0.0 };
     let after = |time: Duration| (first_ns + time.as_secs() * 1_000 * MS).min(arrivals_ns);
-    per_s(times_ns, &(after(limits::CAPACITY_PROBE_WARM_UP)..after(limits::CAPACITY_PROBE_LENGTH)))
+    per_s(times_ns, &(after(CAPACITY_PROBE_WARM_UP)..after(CAPACITY_PROBE_LENGTH)))
 }
 
 /// The rate of the best stretch of `length_ns` that lies entirely in `within`.
@@ -144,9 +143,10 @@ fn peak(times_ns: &[u64], within: &Range<u64>, length_ns: u64) -> f64 {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::MachineSync;
+
     use super::*;
-    use crate::checks::evidence::OutcomeKind;
-    use crate::history::MachineSync;
+    use crate::evidence::OutcomeKind;
 
     const S: u64 = 1_000 * MS;
 

@@ -12,18 +12,18 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use stampede_chaos_history::{Bounds, FaultStage, ProcessStep, Purpose};
+use stampede_chaos_scenario::{FaultEffect, FaultKind};
+use stampede_chaos_util::stats::{MS, percentile};
+
 use super::harness_lag::lag_excuse;
 use super::timeline::{
     Acknowledged, Window, arrivals_end, arrivals_start, due_ns, windows, without_majority,
 };
 use super::{low_disks, write_stalls};
-use crate::checks::evidence::{CallSummary, Known};
-use crate::checks::replication::corruption::SIGKILL;
-use crate::checks::{Evidence, Finding, Invariant};
-use crate::history::{Bounds, FaultStage, ProcessStep, Purpose};
-use crate::scenario::{FaultEffect, FaultKind};
-use crate::util::stats::MS;
-use crate::util::stats::percentile;
+use crate::evidence::{CallSummary, Known};
+use crate::replication::corruption::SIGKILL;
+use crate::{Evidence, Finding, Invariant};
 
 /// Width of a latency window.
 pub(crate) const WINDOW_NS: u64 = 1_000 * MS;

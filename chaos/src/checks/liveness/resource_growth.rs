@@ -11,10 +11,10 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use stampede_chaos_history::{Footprint, Phase};
+use stampede_chaos_util::stats::{float, grouped, percentile};
 
-use crate::checks::{Evidence, Finding, Invariant};
-use crate::history::{Footprint, Phase};
-use crate::util::stats::{float, grouped, percentile};
+use crate::{Evidence, Finding, Invariant};
 
 /// Samples that a third needs for its median to mean something.
 const SAMPLES_MIN: usize = 5;
@@ -172,8 +172,9 @@ fn orders_issued(evidence: &Evidence, node: u16, at_ns: u64) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::{LedgerTotals, StatusSample};
+
     use super::*;
-    use crate::history::{LedgerTotals, StatusSample};
 
     /// One node, sampled at the times 0 to 89, that issues ten orders between samples. `alter`
     /// receives the time.

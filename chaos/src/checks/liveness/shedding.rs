@@ -15,9 +15,10 @@
 //! A payment that times out in the queue is rejected only at its deadline. The evidence for it is
 //! an order that was sent later and completed earlier.
 
-use crate::checks::evidence::{CallSummary, Known, RequestKind};
-use crate::checks::{Evidence, Finding};
-use crate::util::stats::MS;
+use stampede_chaos_util::stats::MS;
+
+use crate::evidence::{CallSummary, Known, RequestKind};
+use crate::{Evidence, Finding};
 
 /// The longest time from sending an order to shedding a payment for which the order counts as
 /// evidence. The gap between the two limits cannot fill this fast. For this system's 38,000
@@ -162,9 +163,10 @@ impl<'a> AdmittedOrders<'a> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::Purpose;
+
     use super::*;
-    use crate::checks::evidence::OutcomeKind;
-    use crate::history::Purpose;
+    use crate::evidence::OutcomeKind;
 
     fn call(
         op: u32,

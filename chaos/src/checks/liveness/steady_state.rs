@@ -8,13 +8,14 @@
 
 use std::ops::Range;
 
+use stampede_chaos_history::{FaultStage, Purpose};
+use stampede_chaos_util::hash::Map;
+use stampede_chaos_util::stats::MS;
+
 use super::timeline::{Acknowledged, arrivals_end, arrivals_start};
 use super::{harness_lag, recovery};
-use crate::checks::evidence::{CallSummary, Known, RequestKind};
-use crate::checks::{Evidence, Finding, Invariant};
-use crate::history::{FaultStage, Purpose};
-use crate::util::hash::Map;
-use crate::util::stats::MS;
+use crate::evidence::{CallSummary, Known, RequestKind};
+use crate::{Evidence, Finding, Invariant};
 
 /// The required fraction of the share that was served in time before the faults.
 const SERVED_AGAIN: f64 = 0.95;

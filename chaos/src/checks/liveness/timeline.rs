@@ -4,15 +4,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use crate::checks::Evidence;
-use crate::checks::evidence::{CallSummary, Op, OutcomeKind, RequestKind};
-use crate::history::{
+use stampede_chaos_history::{
     FaultStage, NodeRole, OrderId, Outcome, PaymentOutcome, Phase, ProcessStep, Purpose, Request,
     Text,
 };
-use crate::scenario::{FaultEffect, FaultKind};
-use crate::util::hash::Map;
-pub use crate::util::stats::MS;
+use stampede_chaos_scenario::{FaultEffect, FaultKind};
+use stampede_chaos_util::hash::Map;
+
+use crate::Evidence;
+use crate::evidence::{CallSummary, Op, OutcomeKind, RequestKind};
+
+pub use stampede_chaos_util::stats::MS;
 
 /// A pause belongs to a kill if it begins within so long after it.
 const PAUSE_HORIZON_NS: u64 = 10_000 * MS;
@@ -329,9 +331,10 @@ pub fn write_pauses(evidence: &Evidence, writes: &[Acknowledged]) -> Vec<u64> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::cluster::repair::RepairSample;
+    use stampede_chaos_history::{FaultEvent, ProcessEvent, RunFacts, StatusSample};
+
     use super::*;
-    use crate::history::cluster::repair::RepairSample;
-    use crate::history::{FaultEvent, ProcessEvent, RunFacts, StatusSample};
 
     fn fault(at_ns: u64, stage: FaultStage, kind: FaultKind, node: u16) -> FaultEvent {
         numbered(1, at_ns, stage, kind, node)
@@ -543,12 +546,12 @@ mod tests {
 
     #[test]
     fn issue_time_is_the_first_acknowledgement() {
-        use crate::checks::fixtures::{ORDER, call, pay, place, unknown, written};
-        use crate::history::WriteAnswer;
+        use crate::fixtures::{ORDER, call, pay, place, unknown, written};
+        use stampede_chaos_history::WriteAnswer;
         let paid = |outcome| written(5, WriteAnswer::Recorded { outcome, serials: None });
         let applied = || paid(PaymentOutcome::Applied);
         let other = Request::RecordPayment {
-            payment: crate::checks::fixtures::name("two"),
+            payment: crate::fixtures::name("two"),
             order: [2; 16],
             amount_idr: 1,
             details: None,
@@ -580,7 +583,7 @@ mod tests {
 
     #[test]
     fn last_new_order_ends_the_arrivals() {
-        use crate::checks::fixtures::{call, pay, place, unknown};
+        use crate::fixtures::{call, pay, place, unknown};
         let summary = |at_ns, purpose, request| {
             let mut op = call(1, [at_ns, at_ns], request, unknown());
             op.invoke.purpose = purpose;

@@ -7,12 +7,13 @@ use std::collections::BTreeSet;
 use std::iter::once;
 use std::ops::Range;
 
+use stampede_chaos_history::{FaultEvent, FaultStage, Purpose};
+use stampede_chaos_scenario::FaultKind;
+use stampede_chaos_util::stats::MS;
+
 use super::timeline::{Acknowledged, Window, arrivals_end, without_majority};
-use crate::checks::Evidence;
-use crate::checks::evidence::CallSummary;
-use crate::history::{FaultEvent, FaultStage, Purpose};
-use crate::scenario::FaultKind;
-use crate::util::stats::MS;
+use crate::Evidence;
+use crate::evidence::CallSummary;
 
 /// Finds the periods longer than `bounds.first_success` in which a client waited and no write
 /// succeeded, each with the last fault before it.

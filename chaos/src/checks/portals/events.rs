@@ -6,14 +6,14 @@
 
 use std::collections::BTreeMap;
 
+use stampede_chaos_history::wire::portals::{Delivery, Progress, Reaction, Secret, Seen};
+use stampede_chaos_proto::v1::Event;
+use stampede_chaos_util::hash::Map;
+use stampede_chaos_util::stats::{Spread, float};
+
 use super::signature::{event_in, is_signed_with};
 use super::{Expected, PortalResults};
-use crate::checks::Finding;
-use crate::history::wire::portals::{Delivery, Progress, Reaction, Secret, Seen};
-use crate::limits;
-use crate::proto::v1::Event;
-use crate::util::hash::Map;
-use crate::util::stats::{Spread, float};
+use crate::{Finding, limits};
 
 /// An event of the model: its portal, and its index among that portal's.
 type Known<'a> = (&'a str, usize);

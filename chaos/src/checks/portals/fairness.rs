@@ -4,14 +4,17 @@
 //! first attempt counts, and only if its response came in time. The capacity is the rate at which
 //! the ledger decided the orders of all portals during the flood.
 
+use stampede_chaos_history::wire::portals::{
+    FLOOD_MULTIPLE, KEPT_PPM, PORTALS, portal_index, portal_name,
+};
+use stampede_chaos_history::{Phase, Purpose};
+use stampede_chaos_scenario::Share;
+use stampede_chaos_util::stats::{float, percent, tenths};
+
 use super::results::{FloodResult, Kept};
-use crate::checks::evidence::{CallSummary, Known, OutcomeKind, RequestKind};
-use crate::checks::liveness::harness_lag::{lag_excuse, share_on_time};
-use crate::checks::{Evidence, Finding};
-use crate::history::wire::portals::{FLOOD_MULTIPLE, KEPT_PPM, PORTALS, portal_index, portal_name};
-use crate::history::{Phase, Purpose};
-use crate::scenario::Share;
-use crate::util::stats::{float, percent, tenths};
+use crate::evidence::{CallSummary, Known, OutcomeKind, RequestKind};
+use crate::liveness::harness_lag::{lag_excuse, share_on_time};
+use crate::{Evidence, Finding};
 
 /// The share of the scenario's multiple that the tool must really offer.
 const OFFERED_SHARE_MIN: f64 = 0.8;

@@ -15,15 +15,19 @@ mod tests;
 use std::collections::BTreeMap;
 use std::io;
 
-pub(crate) use self::quotas::orders_obey_quotas;
-pub(crate) use self::results::PortalResults;
+use stampede_chaos_history::wire::portals::{
+    DELIVERY_MS, Entry, FLOOD_MULTIPLE, KEPT_PPM, PORTALS, Seen,
+};
+use stampede_chaos_history::{DelimitedReader, Place, RunFolder};
+use stampede_chaos_model::{self as model, Answer, Ledger, LoggedCommand, Reply, is_quota_refusal};
+use stampede_chaos_proto::admin::{ListQuotasResponse, SetQuotaRequest};
+use stampede_chaos_proto::v1::Event;
+
 use super::liveness::timeline;
 use super::{Evidence, Finding, Invariant};
-use crate::history::wire::portals::{DELIVERY_MS, Entry, FLOOD_MULTIPLE, KEPT_PPM, PORTALS, Seen};
-use crate::history::{DelimitedReader, Place, RunFolder};
-use crate::model::{self, Answer, Ledger, LoggedCommand, Reply, is_quota_refusal};
-use crate::proto::admin::{ListQuotasResponse, SetQuotaRequest};
-use crate::proto::v1::Event;
+
+pub(crate) use self::quotas::orders_obey_quotas;
+pub use self::results::PortalResults;
 
 /// What the model derives from the log.
 #[derive(Default)]

@@ -1,12 +1,13 @@
 //! The safety part of V33: quotas refuse exactly the orders that exceed them, and `SetQuota` and
 //! `ListQuotas` agree with the model.
 
+use stampede_chaos_history::wire::portals::{QuotaSet, Seen};
+use stampede_chaos_history::{Outcome, Request, wire};
+use stampede_chaos_model::{Answer, Reply, is_quota_refusal};
+use stampede_chaos_proto::admin::ListQuotasResponse;
+
 use super::Expected;
-use crate::checks::{Case, Finding, Invariant};
-use crate::history::wire::portals::{QuotaSet, Seen};
-use crate::history::{Outcome, Request, wire};
-use crate::model::{Answer, Reply, is_quota_refusal};
-use crate::proto::admin::ListQuotasResponse;
+use crate::{Case, Finding, Invariant};
 
 /// Returns `None` unless the log sets a quota. V11 makes the same comparison, without the name.
 pub(crate) fn orders_obey_quotas(case: &Case) -> Option<Finding> {
@@ -19,7 +20,13 @@ pub(crate) fn orders_obey_quotas(case: &Case) -> Option<Finding> {
             Some(Outcome::Refused { reason, place: Some(place), .. }) => {
                 (*place, Some(reason.as_str()))
             }
-            _ => continue,
+            Some(
+                Outcome::Read(_)
+                | Outcome::Refused { place: None, .. }
+                | Outcome::NotDone { .. }
+                | Outcome::Unknown { .. },
+            )
+            | None => continue,
         };
         let Some(command) =
             case.lot.at(place).filter(|command| command.request == op.invoke.request)

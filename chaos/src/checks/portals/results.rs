@@ -3,37 +3,36 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-
-use crate::model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED};
-use crate::util::stats::{Spread, grouped};
+use stampede_chaos_model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED};
+use stampede_chaos_util::stats::{Spread, grouped};
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct PortalResults {
+pub struct PortalResults {
     /// The number of each quota's refusals, of `events`, and of the deliveries with each reaction.
     pub(crate) counts: BTreeMap<String, u64>,
     /// By portal, the time from an event to its first accepted delivery.
     pub(crate) delivery_ms: BTreeMap<String, Spread>,
-    pub(crate) flood: Option<FloodResult>,
+    pub flood: Option<FloodResult>,
 }
 
 /// Rates are orders a second, during the flood.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct FloodResult {
+pub struct FloodResult {
     /// By the noisy portal, with its retries.
     pub(crate) offered_per_s: f64,
     /// Accepted or refused by the ledger, for all portals.
     pub(crate) capacity_per_s: f64,
-    pub(crate) multiple: f64,
-    pub(crate) others: Vec<Kept>,
+    pub multiple: f64,
+    pub others: Vec<Kept>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Kept {
+pub struct Kept {
     pub(crate) portal: String,
     pub(crate) offered_per_s: f64,
     /// Accepted at the first attempt.
     pub(crate) served_per_s: f64,
-    pub(crate) kept_percent: f64,
+    pub kept_percent: f64,
 }
 
 impl PortalResults {
@@ -46,7 +45,7 @@ impl PortalResults {
     }
 
     /// The lines of the summary and the report, each with its label.
-    pub(crate) fn lines(&self) -> Vec<(&'static str, String)> {
+    pub fn lines(&self) -> Vec<(&'static str, String)> {
         let count = |name| grouped(self.count(name));
         let of_portals = count(PORTAL_QUOTA_EXCEEDED);
         let of_accounts = count(ACCOUNT_QUOTA_EXCEEDED);

@@ -4,9 +4,8 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use ring::hmac;
 use serde_json::Value;
-
-use crate::history::wire::portals::Delivery;
-use crate::proto::v1::{Event, PaymentName, Position, StampedDocument};
+use stampede_chaos_history::wire::portals::Delivery;
+use stampede_chaos_proto::v1::{Event, PaymentName, Position, StampedDocument};
 
 /// The signature that `secret` gives a delivery, as it appears in the header.
 pub(super) fn signature(

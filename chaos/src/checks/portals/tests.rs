@@ -1,17 +1,17 @@
 //! Tests of V32 and V33: a clean record holds, and each alteration of it is reported by name.
 
 use serde_json::json;
+use stampede_chaos_history::wire::portals::{Delivery, Page, Progress, QuotaSet, Reaction, Secret};
+use stampede_chaos_history::{Outcome, Phase, Purpose, Request, WriteAnswer};
+use stampede_chaos_model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED};
+use stampede_chaos_proto::admin::quota_limit::Limit;
+use stampede_chaos_proto::admin::{PortalQuota, QuotaLimit, QuotaTerms};
+use stampede_chaos_proto::v1::{Position, ReadMark};
 
 use super::signature::{is_signed_with, signature};
 use super::*;
-use crate::checks::evidence::{CallSummary, Command, Known, OutcomeKind, RequestKind};
-use crate::checks::fixtures::{self, SERIES, at, name};
-use crate::history::wire::portals::{Delivery, Page, Progress, QuotaSet, Reaction, Secret};
-use crate::history::{Outcome, Phase, Purpose, Request, WriteAnswer};
-use crate::model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED};
-use crate::proto::admin::quota_limit::Limit;
-use crate::proto::admin::{PortalQuota, QuotaLimit, QuotaTerms};
-use crate::proto::v1::{Position, ReadMark};
+use crate::evidence::{CallSummary, Command, Known, OutcomeKind, RequestKind};
+use crate::fixtures::{self, SERIES, at, name};
 
 const SECRETS: [&str; 2] = ["whsec_b2xk", "whsec_bmV3"];
 /// Entry n is at n times this many milliseconds.

@@ -1,10 +1,9 @@
 //! Comparison of observed records and responses with the checker's model.
 
-use crate::history::{
+use stampede_chaos_history::{
     OrderId, OrderSeen, Outcome, PaymentName, PaymentSeen, PolicySeen, RefundSeen, WriteAnswer,
 };
-use crate::model::describe;
-use crate::model::{Answer, Ledger, Order, Payment, Policy, Refund};
+use stampede_chaos_model::{Answer, Ledger, Order, Payment, Policy, Refund, describe};
 
 /// The first field in which the observed order differs from the model's.
 #[must_use]
@@ -195,7 +194,30 @@ pub fn answer_difference(expected: &Answer, outcome: &Outcome) -> Option<String>
                 reversed.reversal.effect == *seen
             }
             (Answer::Corrected(correction), WriteAnswer::Corrected(seen)) => correction == seen,
-            _ => false,
+            (
+                Answer::SeriesOpened
+                | Answer::Placed { .. }
+                | Answer::Recorded { .. }
+                | Answer::Cancelled
+                | Answer::Voided { .. }
+                | Answer::Stamped { .. }
+                | Answer::RefundSettled
+                | Answer::PolicySet
+                | Answer::Reversed(_)
+                | Answer::Corrected(_)
+                | Answer::StepTaken
+                | Answer::Claimed { .. }
+                | Answer::TransferFailed(_)
+                | Answer::Expired { .. }
+                | Answer::RestoreRecorded
+                | Answer::OfOtherLedger
+                | Answer::SerialsSkipped { .. }
+                | Answer::Recovered { .. }
+                | Answer::Refused { .. }
+                | Answer::StampUsed { .. }
+                | Answer::SealRecorded,
+                _,
+            ) => false,
         },
         _ => false,
     };

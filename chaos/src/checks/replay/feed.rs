@@ -6,12 +6,13 @@
 use std::cmp::Reverse;
 use std::collections::VecDeque;
 
-use crate::checks::Finding;
-use crate::checks::case::CommitProgress;
-use crate::checks::evidence::reads::FeedPage;
-use crate::history::{EventSeen, Place, wire};
-use crate::model::{Ledger, LoggedCommand, Reply};
-use crate::util::hash::Map;
+use stampede_chaos_history::{EventSeen, Place, wire};
+use stampede_chaos_model::{Ledger, LoggedCommand, Reply};
+use stampede_chaos_util::hash::Map;
+
+use crate::Finding;
+use crate::case::CommitProgress;
+use crate::evidence::reads::FeedPage;
 
 struct Page {
     op: u64,
@@ -107,8 +108,9 @@ impl FeedCheck {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::{PaymentName, Request};
+
     use super::*;
-    use crate::history::{PaymentName, Request};
 
     /// Three orders are paid, at the times 10, 20 and 30. Returns their events, and the number of
     /// violations in `pages`.

@@ -4,13 +4,13 @@ use std::collections::BinaryHeap;
 use std::ops::Bound::{Excluded, Unbounded};
 
 use indexmap::map::Slice;
-
-use super::differences::{order_difference, whole_payment_difference, whole_refund_difference};
-use crate::history::{
+use stampede_chaos_history::{
     OrderList, OrderSeen, PaymentList, PaymentName, PaymentSeen, PaymentState, Period,
     withdrawn_idr,
 };
-use crate::model::{Ledger, Order, Payment, Refund, order_text};
+use stampede_chaos_model::{Ledger, Order, Payment, Refund, order_text};
+
+use super::differences::{order_difference, whole_payment_difference, whole_refund_difference};
 
 pub(crate) fn orders_mismatch(
     ledger: &Ledger,

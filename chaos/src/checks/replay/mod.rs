@@ -20,21 +20,22 @@ use std::io;
 use std::path::Path;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
+use stampede_chaos_history::{LedgerTotals, OrderId, Place, Request};
+use stampede_chaos_model::serial_code::SerialCodes;
+use stampede_chaos_model::{Answer, Entry, Ledger, LoggedCommand, Reply};
+use stampede_chaos_util::hash::Map;
+
 use self::feed::FeedCheck;
 use self::present::PresentCheck;
 use self::refund_pages::RefundPages;
 use self::sharding::CommandSorter;
 use self::watch_stream::WatchCheck;
 use super::Finding;
-use crate::checks::case::log_is_short;
-use crate::checks::evidence::reads::{AT_THE_END, ReadAt};
-use crate::checks::evidence::{
+use crate::case::log_is_short;
+use crate::evidence::reads::{AT_THE_END, ReadAt};
+use crate::evidence::{
     Evidence, Expiry, Parts, Reads, ScanSorter, Scratch, ShardKeys, Sorter, ahead,
 };
-use crate::history::{LedgerTotals, OrderId, Place, Request};
-use crate::model::serial_code::SerialCodes;
-use crate::model::{Answer, Entry, Ledger, LoggedCommand, Reply};
-use crate::util::hash::Map;
 
 /// Entries are passed between threads in batches of this many commands.
 const BATCH_COMMANDS: usize = 512;

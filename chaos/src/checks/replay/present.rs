@@ -5,11 +5,14 @@
 
 use std::cmp::Reverse;
 
-use crate::checks::Finding;
-use crate::history::{OrderId, PaymentName, Place, Request, wire};
-use crate::model::{Answer, Ledger, LoggedCommand, Reply, Serial};
-use crate::proto::v1::{PresentPayment, PresentRefund, PresentStamp, PresentState, SerialStatus};
-use crate::util::hash::Map;
+use stampede_chaos_history::{OrderId, PaymentName, Place, Request, read_requests, wire};
+use stampede_chaos_model::{Answer, Ledger, LoggedCommand, Reply, Serial};
+use stampede_chaos_proto::v1::{
+    PresentPayment, PresentRefund, PresentStamp, PresentState, SerialStatus,
+};
+use stampede_chaos_util::hash::Map;
+
+use crate::Finding;
 
 /// What a command is about.
 enum Subject {
@@ -108,7 +111,20 @@ impl Subject {
                 Request::SettleRefund { payment, .. } | Request::ReversePayment { payment, .. },
                 _,
             ) => Self::Payment(payment.clone(), None),
-            _ => return None,
+            (
+                Request::OpenSeries { .. }
+                | Request::OpenSeriesWithFloor { .. }
+                | Request::CorrectEntry { .. }
+                | Request::StampDocument { .. }
+                | Request::SetPolicy { .. }
+                | Request::SetRefundPolicy(_)
+                | Request::Refund { .. }
+                | Request::RedeemReceipt { .. }
+                | Request::Document(_)
+                | Request::RotateSerialKey { .. }
+                | read_requests!(),
+                _,
+            ) => return None,
         })
     }
 
@@ -169,10 +185,11 @@ impl Subject {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_proto::v1::{OrderState, PresentOrder};
+
     use super::super::execute;
     use super::*;
-    use crate::checks::fixtures::{AMOUNT_IDR, ORDER, SERIES, at, name, place};
-    use crate::proto::v1::{OrderState, PresentOrder};
+    use crate::fixtures::{AMOUNT_IDR, ORDER, SERIES, at, name, place};
 
     /// An order is placed at index 2, repeated at 3 and paid at 4.
     fn faults(seen: PresentState) -> Vec<String> {

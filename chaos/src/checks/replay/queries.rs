@@ -2,14 +2,15 @@
 
 mod console;
 
-use super::differences::{order_difference, whole_refund_difference};
-use super::reads::serial_mismatch;
-use crate::history::{
+use stampede_chaos_history::{
     Digest, OrderId, OrderSeen, OrderState, Query, ReadAnswer, RefundSeen, Report, SeriesCode,
     SeriesSeen, StampSeen, StockSeen, Text, order_text,
 };
-use crate::model::serial_code::SerialCodes;
-use crate::model::{Ledger, Order, Series};
+use stampede_chaos_model::serial_code::SerialCodes;
+use stampede_chaos_model::{Ledger, Order, Series};
+
+use super::differences::{order_difference, whole_refund_difference};
+use super::reads::serial_mismatch;
 
 /// The ledger's accounts must be indexed.
 pub(super) fn mismatch(
@@ -221,9 +222,10 @@ fn counts((series, it): (SeriesCode, &Series)) -> SeriesSeen {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::{Consistency, PaymentName, Place, Request};
+    use stampede_chaos_model::{DocumentCommand, LoggedCommand};
+
     use super::*;
-    use crate::history::{Consistency, PaymentName, Place, Request};
-    use crate::model::{DocumentCommand, LoggedCommand};
 
     const SERIES: SeriesCode = *b"A24";
 

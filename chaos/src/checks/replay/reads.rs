@@ -2,14 +2,15 @@
 
 use std::ops::Bound::{Excluded, Unbounded};
 
+use stampede_chaos_history::{
+    Digest, OrderId, OrderState, PaymentName, Place, Read, ReadAnswer, RefundSeen, Request,
+    SeriesCode, write_requests,
+};
+use stampede_chaos_model::serial_code::SerialCodes;
+use stampede_chaos_model::{Issued, Ledger, Order, Serial, order_text, series_text};
+
 use super::differences::{order_difference, policy_difference, whole_refund_difference};
 use super::lists;
-use crate::history::{
-    Digest, OrderId, OrderState, PaymentName, Place, Read, ReadAnswer, RefundSeen, Request,
-    SeriesCode,
-};
-use crate::model::serial_code::SerialCodes;
-use crate::model::{Issued, Ledger, Order, Serial, order_text, series_text};
 
 pub(crate) fn mismatch(
     ledger: &Ledger,
@@ -48,7 +49,15 @@ pub(crate) fn mismatch(
                 lists::payments_mismatch(ledger, list, payments, !next_page_token.is_empty())
             })
         }
-        _ => Some("the response is of a different kind than the request".into()),
+        (
+            Request::GetPolicy
+            | Request::ListRefundsDue { .. }
+            | Request::ListOrders(_)
+            | Request::ListPayments(_)
+            | Request::Query(_)
+            | write_requests!(),
+            _,
+        ) => Some("the response is of a different kind than the request".into()),
     };
     fault.or_else(|| time_mismatch(ledger, read))
 }

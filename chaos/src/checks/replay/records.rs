@@ -2,15 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use stampede_chaos_history::{Digest, OrderId, OrderSeen, PaymentName, Place, StampingSeen, wire};
+use stampede_chaos_model::{Ledger, Series, Stamping, order_text, series_code, series_text};
+use stampede_chaos_proto::admin::{self, ScanHeader};
+use stampede_chaos_util::hash::{Map, Set};
+
 use super::differences::{
     order_difference, policy_difference, whole_payment_difference, whole_refund_difference,
 };
-use crate::checks::Finding;
-use crate::checks::evidence::{Common, ScanSorter, Scanned, ShardKeys};
-use crate::history::{Digest, OrderId, OrderSeen, PaymentName, Place, StampingSeen, wire};
-use crate::model::{Ledger, Series, Stamping, order_text, series_code, series_text};
-use crate::proto::admin::{self, ScanHeader};
-use crate::util::hash::{Map, Set};
+use crate::Finding;
+use crate::evidence::{Common, ScanSorter, Scanned, ShardKeys};
 
 /// Compares in both directions: every scanned record is in the model, and every record of the model
 /// was scanned. A scan that cannot be read to its end gives an empty finding, because it is a gap
@@ -319,11 +320,12 @@ fn same_series(model: &Series, seen: &admin::Series) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::Request;
+    use stampede_chaos_model::{DocumentCommand, LoggedCommand};
+    use stampede_chaos_proto::v1;
+
     use super::*;
-    use crate::checks::fixtures::{ORDER, OTHER_ORDER, at, ledger};
-    use crate::history::Request;
-    use crate::model::{DocumentCommand, LoggedCommand};
-    use crate::proto::v1;
+    use crate::fixtures::{ORDER, OTHER_ORDER, at, ledger};
 
     #[test]
     fn seals_are_compared_in_both_directions() {

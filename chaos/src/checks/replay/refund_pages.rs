@@ -5,10 +5,11 @@
 
 use std::ops::Bound::{Excluded, Unbounded};
 
-use crate::checks::evidence::reads::ReadAt;
-use crate::history::{Place, ReadAnswer, Request, Text};
-use crate::model::Ledger;
-use crate::util::hash::Map;
+use stampede_chaos_history::{Place, ReadAnswer, Request, Text};
+use stampede_chaos_model::Ledger;
+use stampede_chaos_util::hash::Map;
+
+use crate::evidence::reads::ReadAt;
 
 /// For each page token, the last refund that its page may have passed over.
 #[derive(Debug, Default)]
@@ -53,13 +54,14 @@ impl RefundPages {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::{Read, RefundStep, wire};
+    use stampede_chaos_model::LoggedCommand;
+    use stampede_chaos_model::scanned::scanned_refund;
+    use stampede_chaos_model::serial_code::SerialCodes;
+
     use super::*;
-    use crate::checks::fixtures::{KEY, at, ledger, name, pay};
-    use crate::checks::replay::reads::mismatch;
-    use crate::history::{Read, RefundStep, wire};
-    use crate::model::LoggedCommand;
-    use crate::model::serial_code::SerialCodes;
-    use crate::testing::scanned_refund;
+    use crate::fixtures::{KEY, at, ledger, name, pay};
+    use crate::replay::reads::mismatch;
 
     struct Listing(Ledger, RefundPages);
 

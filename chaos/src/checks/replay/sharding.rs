@@ -1,12 +1,13 @@
 //! Sorting of the replayed commands into the shards of the calls that sent them.
 
+use stampede_chaos_history::{DocumentCall, OrderId, Place, Request, series_code, wire};
+use stampede_chaos_model::serial_code::SerialCodes;
+use stampede_chaos_model::{Answer, DocumentCommand, LoggedCommand, Reply, Serial, receipt_of};
+use stampede_chaos_proto::admin::recovery_command::Command as Recovery;
+use stampede_chaos_util::hash::Map;
+
 use super::Executed;
-use crate::checks::evidence::{Command, Piece, ShardKeys, Sorter};
-use crate::history::{DocumentCall, OrderId, Place, Request, series_code, wire};
-use crate::model::serial_code::SerialCodes;
-use crate::model::{Answer, DocumentCommand, LoggedCommand, Reply, Serial, receipt_of};
-use crate::proto::admin::recovery_command::Command as Recovery;
-use crate::util::hash::Map;
+use crate::evidence::{Command, Piece, ShardKeys, Sorter};
 
 pub(super) struct CommandSorter<'a> {
     pub(super) links: &'a ShardKeys,
@@ -64,7 +65,12 @@ impl CommandSorter<'_> {
                         );
                     }
                 }
-                _ => {}
+                LoggedCommand::ExpireOrders { .. }
+                | LoggedCommand::RecordRestore { .. }
+                | LoggedCommand::SkipSerials { .. }
+                | LoggedCommand::OfOtherLedger
+                | LoggedCommand::SetQuota(_)
+                | LoggedCommand::Endpoint => {}
             }
         }
     }

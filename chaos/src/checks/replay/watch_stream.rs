@@ -3,11 +3,12 @@
 
 use std::path::Path;
 
+use stampede_chaos_history::DelimitedReader;
+use stampede_chaos_model::{Log, command_events};
+use stampede_chaos_proto::admin::{LedgerEntry, LedgerEvent, WatchLedgerResponse};
+
 use super::Executed;
-use crate::checks::{Finding, Invariant};
-use crate::history::DelimitedReader;
-use crate::model::{Log, command_events};
-use crate::proto::admin::{LedgerEntry, LedgerEvent, WatchLedgerResponse};
+use crate::{Finding, Invariant};
 
 /// Compares the recorded watch stream with the log, entry by entry.
 pub(super) struct WatchCheck {

@@ -10,13 +10,14 @@
 //! A node that is started with another node's id or data also exits with a dedicated code, and so
 //! does a node whose disk fails.
 
+use stampede_chaos_history::cluster::repair::ListedRepair;
+use stampede_chaos_history::{Phase, ProcessEvent, ProcessStep, StatusSample};
+use stampede_chaos_scenario::FaultEffect;
+use stampede_chaos_util::stats::MS;
+
 use super::periods::{FaultPeriod, fault_periods};
 use super::raft;
-use crate::checks::{Evidence, Finding, Invariant};
-use crate::history::cluster::repair::ListedRepair;
-use crate::history::{Phase, ProcessEvent, ProcessStep, StatusSample};
-use crate::scenario::FaultEffect;
-use crate::util::stats::MS;
+use crate::{Evidence, Finding, Invariant};
 
 /// The node's exit codes (`docs/reference/cli.md`) for data that is corrupted, and for data that
 /// does not belong to the node.
@@ -239,8 +240,9 @@ fn keeps_vote_and_log(
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole};
+
     use super::*;
-    use crate::history::{FaultEvent, FaultStage, NodeRole};
 
     fn event(fault: u32, stage: FaultStage, kind: &str, node: u16, at_ns: u64) -> FaultEvent {
         FaultEvent {

@@ -4,9 +4,10 @@
 
 use std::collections::BTreeSet;
 
-use crate::checks::{Evidence, Finding, Invariant};
-use crate::history::{FaultStage, NodeRole, ProcessStep, StatusSample};
-use crate::scenario::{FaultEffect, FaultKind};
+use stampede_chaos_history::{FaultStage, NodeRole, ProcessStep, StatusSample};
+use stampede_chaos_scenario::{FaultEffect, FaultKind};
+
+use crate::{Evidence, Finding, Invariant};
 
 /// A disk that was lost.
 struct Loss {
@@ -181,8 +182,9 @@ fn old_id_stays_unused(evidence: &Evidence, loss: &Loss, old: u64, finding: &mut
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::{Appended, FaultEvent, ProcessEvent};
+
     use super::*;
-    use crate::history::{Appended, FaultEvent, ProcessEvent};
 
     /// A status of node 3.
     fn status(at_ns: u64, member: u64, role: NodeRole, term: u64) -> StatusSample {

@@ -2,9 +2,10 @@
 
 use std::ops::RangeInclusive;
 
-use crate::checks::Evidence;
-use crate::history::FaultStage;
-use crate::scenario::FaultKind;
+use stampede_chaos_history::FaultStage;
+use stampede_chaos_scenario::FaultKind;
+
+use crate::Evidence;
 
 /// A fault's number, its node, and the period in which the node's files were corrupted or not its
 /// own.
@@ -19,7 +20,7 @@ pub(super) fn fault_periods(
     let begun = of_damage().filter(|event| event.stage == FaultStage::Injected);
     begun
         .map(|begun| {
-            let is_its_end = |event: &&crate::history::FaultEvent| {
+            let is_its_end = |event: &&stampede_chaos_history::FaultEvent| {
                 event.stage == FaultStage::Healed
                     && (event.fault, event.node) == (begun.fault, begun.node)
             };

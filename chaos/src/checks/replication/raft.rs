@@ -7,15 +7,15 @@
 //! - Committed entries never change. This is checked where an entry was exported more than once;
 //!   elsewhere the digests of V13 cover it.
 
-use crate::util::hash::Map;
-use crate::util::stats::MS;
+use stampede_chaos_history::cluster::repair::ListedRepair;
+use stampede_chaos_history::{NodeRole, Outcome, ProcessEvent, ProcessStep, StatusSample};
+use stampede_chaos_scenario::FaultEffect;
+use stampede_chaos_util::hash::Map;
+use stampede_chaos_util::stats::MS;
 
 use super::lost_disks::Losses;
 use super::periods::fault_periods;
-use crate::checks::{Case, Evidence, Finding, Invariant};
-use crate::history::cluster::repair::ListedRepair;
-use crate::history::{NodeRole, Outcome, ProcessEvent, ProcessStep, StatusSample};
-use crate::scenario::FaultEffect;
+use crate::{Case, Evidence, Finding, Invariant};
 
 fn finding() -> Finding {
     Finding::of(Invariant::RaftSafety)
@@ -224,9 +224,10 @@ pub fn response_terms_are_current(case: &Case) -> Finding {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::{Appended, FaultEvent, FaultStage};
+    use stampede_chaos_scenario::FaultKind;
+
     use super::*;
-    use crate::history::{Appended, FaultEvent, FaultStage};
-    use crate::scenario::FaultKind;
 
     fn sample(term: u64, voted_for: u64, leader: u64) -> StatusSample {
         StatusSample { node: 2, term, voted_for, leader, ..StatusSample::default() }

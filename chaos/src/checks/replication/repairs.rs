@@ -5,14 +5,15 @@
 
 use std::ops::RangeInclusive;
 
+use stampede_chaos_history::cluster::repair::ListedRepair;
+use stampede_chaos_history::{FaultEvent, FaultStage, NodeRole, ProcessStep, StatusSample};
+use stampede_chaos_scenario::{FaultEffect, FaultKind};
+use stampede_chaos_util::hash::Map;
+use stampede_chaos_util::stats::MS;
+
 use super::corruption::{CORRUPT, UNUSABLE};
 use super::periods::{FaultPeriod, fault_periods};
-use crate::checks::{Evidence, Finding, Invariant};
-use crate::history::cluster::repair::ListedRepair;
-use crate::history::{FaultEvent, FaultStage, NodeRole, ProcessStep, StatusSample};
-use crate::scenario::{FaultEffect, FaultKind};
-use crate::util::hash::Map;
-use crate::util::stats::MS;
+use crate::{Evidence, Finding, Invariant};
 
 /// A status of a process can be recorded this long after its exit.
 const LATE_STATUS_NS: u64 = 1_000 * MS;

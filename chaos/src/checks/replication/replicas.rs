@@ -1,9 +1,9 @@
 //! V13: replicas have the same digest at the same index, and each replica's records match its
 //! digest. A live drill scans only its own ledger, whose records do not add up to the digest.
 
-use crate::util::hash::{Map, Set};
+use stampede_chaos_util::hash::{Map, Set};
 
-use crate::checks::{Evidence, Finding, Invariant};
+use crate::{Evidence, Finding, Invariant};
 
 #[must_use]
 pub fn replicas_agree(evidence: &Evidence) -> Finding {
@@ -84,10 +84,11 @@ fn no_digest_is_skipped(evidence: &Evidence, finding: &mut Finding) {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::{RunFacts, StatusSample};
+
     use super::*;
-    use crate::checks::evidence::Scan;
-    use crate::checks::fixtures::scan;
-    use crate::history::{RunFacts, StatusSample};
+    use crate::evidence::Scan;
+    use crate::fixtures::scan;
 
     fn sample(node: u16, applied_index: u64, digest: &str) -> StatusSample {
         StatusSample { node, applied_index, digest: digest.into(), ..StatusSample::default() }

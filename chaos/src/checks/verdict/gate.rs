@@ -8,7 +8,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::{Exit, Ruling, Verdict};
-use crate::checks::Finding;
+use crate::Finding;
 
 /// The verdicts that decide the exit code.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, clap::ValueEnum)]

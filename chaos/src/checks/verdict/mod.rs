@@ -9,23 +9,22 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use stampede_chaos_history::{Phase, Purpose, Sizing};
+use stampede_chaos_util::stats::{MS, Spread, float, ms, percent, percentile, tenths};
 
-use crate::checks::documents::DocumentResults;
-use crate::checks::evidence::{CallSummary, OutcomeKind};
-use crate::checks::failures_2024::{Failure2024, failures_2024};
-use crate::checks::ledger::payouts::RefundResults;
-use crate::checks::live::{Narrowed, narrowed};
-use crate::checks::liveness::alerts::AlertSpan;
-use crate::checks::liveness::bulk::BulkResult;
-use crate::checks::liveness::fault_times::{FaultTimes, fault_times};
-use crate::checks::liveness::overload::{Goodput, goodput};
-use crate::checks::liveness::resource_growth::{Growth, growths};
-use crate::checks::liveness::timeline::{self, Acknowledged};
-use crate::checks::portals::PortalResults;
-use crate::checks::{Evidence, Finding, Replay, ShardResults, coverage};
-use crate::history::{Phase, Purpose, Sizing};
-use crate::util::stats::MS;
-use crate::util::stats::{Spread, float, ms, percent, percentile, tenths};
+use crate::documents::DocumentResults;
+use crate::evidence::{CallSummary, OutcomeKind};
+use crate::failures_2024::{Failure2024, failures_2024};
+use crate::ledger::payouts::RefundResults;
+use crate::live::{Narrowed, narrowed};
+use crate::liveness::alerts::AlertSpan;
+use crate::liveness::bulk::BulkResult;
+use crate::liveness::fault_times::{FaultTimes, fault_times};
+use crate::liveness::overload::{Goodput, goodput};
+use crate::liveness::resource_growth::{Growth, growths};
+use crate::liveness::timeline::{self, Acknowledged};
+use crate::portals::PortalResults;
+use crate::{Evidence, Finding, Replay, ShardResults, coverage};
 
 pub use calls::Calls;
 pub use gate::{FailOn, Objectives};
@@ -154,13 +153,13 @@ pub struct Verdict {
     pub bulk: Option<BulkResult>,
     /// Present if the nodes paid refunds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) refunds: Option<RefundResults>,
+    pub refunds: Option<RefundResults>,
     /// Present if the run had sealers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) documents: Option<DocumentResults>,
+    pub documents: Option<DocumentResults>,
     /// Present if the run had portals.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) portals: Option<PortalResults>,
+    pub portals: Option<PortalResults>,
     /// Number of faults of each kind that took effect.
     pub faults: BTreeMap<String, u64>,
     pub leader_kills: u64,
@@ -461,7 +460,7 @@ mod tests {
                 violations,
                 shown: Vec::new(),
                 inconclusive: inconclusive.iter().map(|why| (*why).to_owned()).collect(),
-                objectives: crate::checks::ObjectiveResults::default(),
+                objectives: crate::ObjectiveResults::default(),
             };
             overall_ruling(&all_findings(&[finding(0, false)], &[failure]))
         };

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
+use stampede_chaos_history::wire::console as reports;
+use stampede_chaos_history::{Outcome, Query, order_text};
+use stampede_chaos_proto::admin::console_service_client::ConsoleServiceClient;
+use stampede_chaos_proto::admin::report_service_client::ReportServiceClient;
+use stampede_chaos_proto::{admin, v1};
+
 use super::{report, stamps_listed};
-use crate::client::{Channel, call};
-use crate::history::wire::console as reports;
-use crate::history::{Outcome, Query, order_text};
-use crate::proto::admin::console_service_client::ConsoleServiceClient;
-use crate::proto::admin::report_service_client::ReportServiceClient;
-use crate::proto::{admin, v1};
+use crate::{Channel, call};
 
 pub(super) async fn query(admin: Channel, query: Query, deadline: Option<Duration>) -> Outcome {
     macro_rules! get {
@@ -101,7 +102,16 @@ pub(super) async fn query(admin: Channel, query: Query, deadline: Option<Duratio
                 sales_read
             )
         }
-        _ => unreachable!("matched by the caller"),
+        Query::GetBalance { .. }
+        | Query::GetStock { .. }
+        | Query::ListAccountOrders { .. }
+        | Query::ListAccountStamps { .. }
+        | Query::CheckStamp { .. }
+        | Query::GetStampQr { .. }
+        | Query::ListEvents { .. }
+        | Query::ListSeries
+        | Query::GetRefundPolicy
+        | Query::ListRefunds { .. } => unreachable!("matched by the caller"),
     }
 }
 

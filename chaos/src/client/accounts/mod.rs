@@ -4,32 +4,33 @@ mod console;
 
 use std::time::Duration;
 
+use stampede_chaos_history::wire::{self, accounts as reports};
+use stampede_chaos_history::{
+    DocumentCall, OrderId, Outcome, Query, ReadAnswer, Report, WriteAnswer, order_id, order_text,
+    series_code,
+};
+use stampede_chaos_proto::admin::admin_service_client::AdminServiceClient;
+use stampede_chaos_proto::admin::refund_service_client::RefundServiceClient;
+use stampede_chaos_proto::v1::document_service_client::DocumentServiceClient;
+use stampede_chaos_proto::v1::event_service_client::EventServiceClient;
+use stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_chaos_proto::v1::stamp_service_client::StampServiceClient;
+use stampede_chaos_proto::{admin, v1};
+
 use super::convert::{self, or_unknown, read, wire_consistency, written};
 use super::{Channel, Receipts, call};
-use crate::history::wire::accounts as reports;
-use crate::history::{
-    DocumentCall, OrderId, Outcome, Query, ReadAnswer, Report, WriteAnswer, order_id, order_text,
-    series_code, wire,
-};
-use crate::proto::admin::admin_service_client::AdminServiceClient;
-use crate::proto::admin::refund_service_client::RefundServiceClient;
-use crate::proto::v1::document_service_client::DocumentServiceClient;
-use crate::proto::v1::event_service_client::EventServiceClient;
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
-use crate::proto::v1::stamp_service_client::StampServiceClient;
-use crate::proto::{admin, v1};
 
 const PNG_SIGNATURE: &[u8] = b"\x89PNG\r\n\x1a\n";
 
 /// The connections to one node's client and admin ports.
 #[derive(Clone)]
-pub(super) struct AccountClients {
-    pub(super) portal: Channel,
-    pub(super) admin: Channel,
+pub(crate) struct AccountClients {
+    pub(crate) portal: Channel,
+    pub(crate) admin: Channel,
 }
 
 impl AccountClients {
-    pub(super) async fn write(
+    pub(crate) async fn write(
         self,
         request: &DocumentCall,
         deadline: Option<Duration>,
@@ -77,7 +78,7 @@ impl AccountClients {
         }
     }
 
-    pub(super) async fn query(self, query: Query, deadline: Option<Duration>) -> Outcome {
+    pub(crate) async fn query(self, query: Query, deadline: Option<Duration>) -> Outcome {
         macro_rules! get {
             ($client:ident, $port:ident, $method:ident, $message:expr, $outcome:expr) => {
                 call!($client::new(self.$port), $method, $message, true, deadline, $outcome)
@@ -182,7 +183,7 @@ impl AccountClients {
     }
 }
 
-pub(super) fn stamp_from_account(request: &DocumentCall) -> v1::StampFromAccountRequest {
+pub(crate) fn stamp_from_account(request: &DocumentCall) -> v1::StampFromAccountRequest {
     let DocumentCall::StampFromAccount { account, document, reference } = request else {
         unreachable!("matched by the caller")
     };
@@ -197,7 +198,7 @@ pub(super) fn stamp_from_account(request: &DocumentCall) -> v1::StampFromAccount
 }
 
 /// Adds the order, which is all that the two responses differ in.
-pub(super) fn with_order(
+pub(crate) fn with_order(
     order: OrderId,
     response: v1::StampDocumentResponse,
 ) -> v1::StampFromAccountResponse {
@@ -223,7 +224,7 @@ pub(super) fn with_order(
     }
 }
 
-pub(super) fn stamp_used(response: v1::StampFromAccountResponse) -> Outcome {
+pub(crate) fn stamp_used(response: v1::StampFromAccountResponse) -> Outcome {
     let number = response.number;
     let code = response.code.into();
     let stamp = order_id(&response.order_id).zip(series_code(&response.series_code));
@@ -232,15 +233,15 @@ pub(super) fn stamp_used(response: v1::StampFromAccountResponse) -> Outcome {
     or_unknown(answer.and_then(|answer| written(response.receipt, answer)), "a stamping")
 }
 
-pub(super) fn report(mark: Option<v1::ReadMark>, report: Option<Report>, what: &str) -> Outcome {
+pub(crate) fn report(mark: Option<v1::ReadMark>, report: Option<Report>, what: &str) -> Outcome {
     or_unknown(report.map(|report| read(mark, ReadAnswer::Report(Box::new(report)))), what)
 }
 
-pub(super) fn balance_read(response: v1::GetBalanceResponse) -> Outcome {
+pub(crate) fn balance_read(response: v1::GetBalanceResponse) -> Outcome {
     report(response.mark, reports::balance(&response), "GetBalance")
 }
 
-pub(super) fn stock_read(response: v1::GetStockResponse) -> Outcome {
+pub(crate) fn stock_read(response: v1::GetStockResponse) -> Outcome {
     report(response.mark, reports::stock(&response), "GetStock")
 }
 
@@ -253,7 +254,7 @@ fn orders_listed(response: v1::ListAccountOrdersResponse) -> Outcome {
     or_unknown(answer.map(|answer| read(response.mark, answer)), "ListAccountOrders")
 }
 
-pub(super) fn stamps_listed(response: v1::ListAccountStampsResponse) -> Outcome {
+pub(crate) fn stamps_listed(response: v1::ListAccountStampsResponse) -> Outcome {
     report(response.mark, reports::stamps(&response), "ListAccountStamps")
 }
 

@@ -6,8 +6,7 @@
 
 use serde::Deserialize;
 use serde_json::{Map, Value};
-
-use crate::proto::v1;
+use stampede_chaos_proto::v1;
 
 type Parsed<T> = Result<T, String>;
 

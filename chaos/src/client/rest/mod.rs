@@ -19,16 +19,16 @@ use hyper::body::Bytes;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE};
 use hyper_util::client::legacy;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
+use stampede_chaos_history::{Consistency, Outcome, Request};
+use stampede_chaos_network::{Connector, External, Role};
 
 use super::channel::DRILL_KEY;
 use super::classify::was_never_sent;
 use super::{CONNECTION_REFUSED, NodeAddress, Receipts};
-use crate::history::{Consistency, Outcome, Request};
-use crate::host::network::{Connector, External, Role};
 use crate::limits;
-
 use response::{Malformed, Response};
-pub(crate) use share::RestShare;
+
+pub use share::RestShare;
 
 const JSON: &str = "application/json";
 const TIMEOUT_HEADER: &str = "stampede-timeout-ms";
@@ -37,7 +37,7 @@ type Pool = legacy::Client<Connector, Full<Bytes>>;
 
 /// The REST client of one node.
 #[derive(Clone)]
-pub(super) struct Rest {
+pub(crate) struct Rest {
     address: String,
     portal: Pool,
     /// Records and reads payments, in the same role as over gRPC.
@@ -46,12 +46,12 @@ pub(super) struct Rest {
 }
 
 /// Whether the call uses the clerk's connections.
-pub(super) const fn is_about_payment(request: &Request) -> bool {
+pub(crate) const fn is_about_payment(request: &Request) -> bool {
     matches!(request, Request::RecordPayment { .. } | Request::GetPayment { .. })
 }
 
 impl Rest {
-    pub(super) fn new(NodeAddress { client, door: dialer, .. }: &NodeAddress) -> Self {
+    pub(crate) fn new(NodeAddress { client, door: dialer, .. }: &NodeAddress) -> Self {
         // Each attempt is one call in the history, so the pool must not retry it.
         let pool = |role| {
             legacy::Client::builder(TokioExecutor::new())
@@ -73,7 +73,7 @@ impl Rest {
     ///
     /// # Errors
     /// The node's response arrived whole, but violates the protocol.
-    pub(super) async fn call(
+    pub(crate) async fn call(
         &self,
         request: &Request,
         deadline: Option<Duration>,
@@ -153,14 +153,14 @@ fn unknown(why: &dyn Display) -> Outcome {
 
 /// Reads an order to find out whether the node serves REST at its client address. Returns why not.
 /// Any problem details will do, so the node needs no leader.
-pub(crate) async fn rest_problem(node: &NodeAddress) -> Option<String> {
+pub async fn rest_problem(node: &NodeAddress) -> Option<String> {
     let read = Request::GetOrder { order: [0; 16], consistency: Consistency::Stale };
     let why =
         match tokio::time::timeout(limits::ADMIN_DEADLINE, Rest::new(node).exchange(&read, None))
             .await
         {
             Ok(Ok(response)) => response.outcome(&read).err()?.to_string(),
-            Ok(Err(outcome)) => crate::model::describe::outcome(&outcome),
+            Ok(Err(outcome)) => stampede_chaos_model::describe::outcome(&outcome),
             Err(_) => "no response".to_owned(),
         };
     Some(format!("node {} does not serve REST at {} ({why})", node.node, node.client))

@@ -1,9 +1,11 @@
 //! The path and JSON body of each REST call.
 
 use serde_json::{Value, json};
+use stampede_chaos_history::{
+    Consistency, Digest, DocumentCall, Query, Request, order_text, series_text,
+};
 
-use crate::client::convert;
-use crate::history::{Consistency, Digest, DocumentCall, Query, Request, order_text, series_text};
+use crate::convert;
 
 /// Returns the path with its query, and the body of a POST.
 pub(super) fn route(request: &Request) -> (String, Option<Value>) {
@@ -65,7 +67,23 @@ pub(super) fn route(request: &Request) -> (String, Option<Value>) {
             Query::GetStock { consistency } => (format!("/v1/stock{}", query(*consistency)), None),
             other => unreachable!("this read goes over gRPC: {other:?}"),
         },
-        other => unreachable!("only calls of the public API go through REST: {other:?}"),
+        other @ (Request::OpenSeries { .. }
+        | Request::OpenSeriesWithFloor { .. }
+        | Request::ReversePayment { .. }
+        | Request::CorrectEntry { .. }
+        | Request::VoidForSellerFault { .. }
+        | Request::SettleRefund { .. }
+        | Request::SetPolicy { .. }
+        | Request::SetRefundPolicy(_)
+        | Request::Refund { .. }
+        | Request::RedeemReceipt { .. }
+        | Request::GetPolicy
+        | Request::ListRefundsDue { .. }
+        | Request::ListOrders(_)
+        | Request::ListPayments(_)
+        | Request::RotateSerialKey { .. }) => {
+            unreachable!("only calls of the public API go through REST: {other:?}")
+        }
     }
 }
 

@@ -8,20 +8,20 @@ use hyper::header::CONTENT_TYPE;
 use hyper::http::response::Parts;
 use serde::Deserialize;
 use serde_json::Value;
+use stampede_chaos_history::{DocumentCall, Outcome, Query, Request};
+use stampede_chaos_proto::v1::PresentState;
 
 use super::JSON;
 use super::messages::{self, Object};
-use crate::client::classify::outcome_of_error;
-use crate::client::{accounts, convert};
-use crate::history::{DocumentCall, Outcome, Query, Request};
-use crate::proto::v1::PresentState;
+use crate::classify::outcome_of_error;
+use crate::{accounts, convert};
 
 const PROBLEM_JSON: &str = "application/problem+json";
 
 /// The way in which a response violates the protocol.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub(in crate::client) struct Malformed(pub(super) String);
+pub(crate) struct Malformed(pub(super) String);
 
 pub(super) struct Response {
     pub(super) status: StatusCode,
@@ -121,13 +121,31 @@ fn result(request: &Request, body: &[u8]) -> Result<Outcome, String> {
             DocumentCall::StampDocument { order, .. } => {
                 accounts::with_order(order, messages::stamped(json)?)
             }
-            _ => messages::stamped_from_account(json)?,
+            DocumentCall::StampFromAccount { .. } | DocumentCall::RecordSeal { .. } => {
+                messages::stamped_from_account(json)?
+            }
         }),
         Request::Query(query) if matches!(**query, Query::GetBalance { .. }) => {
             accounts::balance_read(messages::balance(json)?)
         }
         Request::Query(_) => accounts::stock_read(messages::stock(json)?),
-        other => unreachable!("only calls of the public API go through REST: {other:?}"),
+        other @ (Request::OpenSeries { .. }
+        | Request::OpenSeriesWithFloor { .. }
+        | Request::ReversePayment { .. }
+        | Request::CorrectEntry { .. }
+        | Request::VoidForSellerFault { .. }
+        | Request::SettleRefund { .. }
+        | Request::SetPolicy { .. }
+        | Request::SetRefundPolicy(_)
+        | Request::Refund { .. }
+        | Request::RedeemReceipt { .. }
+        | Request::GetPolicy
+        | Request::ListRefundsDue { .. }
+        | Request::ListOrders(_)
+        | Request::ListPayments(_)
+        | Request::RotateSerialKey { .. }) => {
+            unreachable!("only calls of the public API go through REST: {other:?}")
+        }
     };
     // A success is unknown only if it lacks a message that it must have.
     if let Outcome::Unknown { why } = outcome { Err(why.into()) } else { Ok(outcome) }

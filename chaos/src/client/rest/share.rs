@@ -2,17 +2,17 @@
 
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
+use stampede_chaos_history::{DocumentCall, Query, Request};
+use stampede_chaos_scenario::Share;
+use stampede_chaos_scenario::arrivals::draw;
 
-use crate::client::{Call, Transport};
-use crate::history::{DocumentCall, Query, Request};
-use crate::scenario::Share;
-use crate::scenario::arrivals::draw;
+use crate::{Call, Transport};
 
 /// `traffic.shares.through_rest`, and the run's seed.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct RestShare {
-    pub(crate) share: Share,
-    pub(crate) seed: u64,
+pub struct RestShare {
+    pub share: Share,
+    pub seed: u64,
 }
 
 impl RestShare {
@@ -20,7 +20,7 @@ impl RestShare {
     ///
     /// Each attempt has a generator of its own. Retries therefore cross between the protocols, and
     /// the seed's other choices are the same with and without REST.
-    pub(crate) fn transport(self, call: &Call, attempt: u32) -> Transport {
+    pub fn transport(self, call: &Call, attempt: u32) -> Transport {
         let Transport::Unary { deadline_on_wire } = call.way else { return call.way };
         let Some((kind, subject)) = identity(call).filter(|_| self.share > Share::default()) else {
             return call.way;
@@ -55,15 +55,32 @@ fn identity(call: &Call) -> Option<(u8, u64)> {
         {
             9
         }
-        _ => return None,
+        Request::OpenSeries { .. }
+        | Request::OpenSeriesWithFloor { .. }
+        | Request::ReversePayment { .. }
+        | Request::CorrectEntry { .. }
+        | Request::VoidForSellerFault { .. }
+        | Request::SettleRefund { .. }
+        | Request::SetPolicy { .. }
+        | Request::SetRefundPolicy(_)
+        | Request::Refund { .. }
+        | Request::RedeemReceipt { .. }
+        | Request::GetPolicy
+        | Request::ListRefundsDue { .. }
+        | Request::ListOrders(_)
+        | Request::ListPayments(_)
+        | Request::Document(_)
+        | Request::Query(_)
+        | Request::RotateSerialKey { .. } => return None,
     };
     Some((kind, call.session.into()))
 }
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::Purpose;
+
     use super::*;
-    use crate::history::Purpose;
 
     const UNARY: Transport = Transport::Unary { deadline_on_wire: true };
     const REST: Transport = Transport::Rest { deadline_on_wire: true };

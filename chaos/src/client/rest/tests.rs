@@ -1,17 +1,19 @@
 //! Tests of the REST client against scripted responses on loopback.
 
 use serde_json::{Value, json};
+use stampede_chaos_history::{
+    PaymentName, PaymentOutcome, Place, Purpose, Read, ReadAnswer, Receipt, Record, WriteAnswer,
+    Written,
+};
+use stampede_chaos_network::Dialer;
+use stampede_chaos_scenario::limits::DELAY_MAX;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::sync::mpsc;
 
 use super::*;
-use crate::client::{Call, CallResult, Transport};
-use crate::history::{
-    PaymentName, PaymentOutcome, Place, Purpose, Read, ReadAnswer, Receipt, WriteAnswer, Written,
-};
-use crate::host::network::Dialer;
-use crate::traffic::tests::{UNUSED_PORT, test_workload};
+use crate::tests::{UNUSED_PORT, test_client};
+use crate::{Call, CallResult, Transport};
 
 const PROBLEM: &str = "application/problem+json";
 const CANCEL: Request = Request::CancelOrder { order: [1; 16] };
@@ -224,8 +226,8 @@ async fn request_carries_drill_key_and_deadline() {
 #[tokio::test]
 async fn malformed_response_is_unknown_and_a_problem_of_the_run() {
     let (port, _) = serve(http(200, JSON, &"{}")).await;
-    let (market, recorded) =
-        test_workload(&[port], |clients| clients.attempt_deadline = limits::DELAY_MAX.into());
+    let (client, recorded) =
+        test_client(port, |clients| clients.attempt_deadline = DELAY_MAX.into());
     let way = Transport::Rest { deadline_on_wire: false };
     let call = Call {
         session: 1,
@@ -235,11 +237,12 @@ async fn malformed_response_is_unknown_and_a_problem_of_the_run() {
         request: pay(),
         way,
     };
-    let sent = market.client.send(call, None).await;
+    let sent = client.send(call, None).await;
     assert!(matches!(sent, Ok(CallResult::Sent(_, Outcome::Unknown { .. }))), "{sent:?}");
     assert_eq!(
-        market.client.oddities(),
+        client.oddities(),
         ["node 1 sent a malformed REST response: status 200: outcome: missing"]
     );
-    assert!(recorded.read(market).await.invokes[0].through_rest);
+    let records = recorded.read(client).await;
+    assert!(matches!(&records[0], Record::Invoke(invoke) if invoke.through_rest));
 }

@@ -4,20 +4,19 @@
 //! (`drill_ledger.proto`). An external node is never drained without one.
 
 use anyhow::{Context, ensure};
+use stampede_chaos_client::NodeAddress;
+use stampede_chaos_host::undo::{ConfirmedCommands, UndoCommand};
+use stampede_chaos_proto::admin::SetDrainedRequest;
 use tokio::time::timeout;
 
 use super::{DRILL_IDS, in_drill, until_served};
-use crate::client::NodeAddress;
-use crate::cluster::{AdminApi, Cluster, Node, NodeUnavailable, admin_client};
-use crate::host::undo::{ConfirmedCommands, UndoCommand};
-use crate::limits;
-use crate::proto::admin::SetDrainedRequest;
+use crate::{AdminApi, Cluster, Node, NodeUnavailable, admin_client, limits};
 
 impl Node {
     /// # Errors
     /// [`NodeUnavailable`] if the node refuses or does not respond. Any other error means that the
     /// undo journal cannot be written.
-    pub(crate) async fn set_drained(&self, drained: bool) -> anyhow::Result<()> {
+    pub async fn set_drained(&self, drained: bool) -> anyhow::Result<()> {
         let runner = self.commands().map(|commands| &commands.runner);
         let undo = undo_of(&self.address());
         runner.filter(|_| drained).map_or(Ok(()), |runner| runner.mark_pending(&undo))?;
@@ -46,7 +45,7 @@ fn undo_of(node: &NodeAddress) -> UndoCommand {
 }
 
 /// Lets a clean-up undo a drill's drain of `node`.
-pub(in crate::cluster) fn confirm_undo(node: &NodeAddress, confirmed: &mut ConfirmedCommands) {
+pub(crate) fn confirm_undo(node: &NodeAddress, confirmed: &mut ConfirmedCommands) {
     let line = undo_of(node).command;
     let node = in_drill(node, DRILL_IDS.start);
     let undrain = move || {
@@ -57,7 +56,7 @@ pub(in crate::cluster) fn confirm_undo(node: &NodeAddress, confirmed: &mut Confi
 }
 
 /// Checks that every node lets this drill undo a drain, by undoing one that is not there.
-pub(in crate::cluster) async fn check_undo(cluster: &Cluster) -> anyhow::Result<()> {
+pub(crate) async fn check_undo(cluster: &Cluster) -> anyhow::Result<()> {
     ensure!(
         cluster.live().is_some(),
         "a drain needs a cluster with drill ledgers: form and upgrade it, or remove the fault"

@@ -9,20 +9,19 @@
 //! first log index, its drill id and the fingerprint.
 
 use anyhow::Context;
+use stampede_chaos_client::{Channel, issuance_client};
+use stampede_chaos_history::{EarlierRun, LiveFacts, Retried, wire};
+use stampede_chaos_proto::admin::ListPaymentsRequest;
+use stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_chaos_proto::v1::{
+    GetOrderRequest, Order, Payment, PaymentOutcome, PlaceOrderRequest, Position, Receipt,
+    RecordPaymentRequest, SerialRange,
+};
 use tonic::Status;
 use tonic_types::StatusExt;
 
 use super::{in_drill, until_answered, until_served};
-use crate::client::{Channel, issuance_client};
-use crate::cluster::{AdminApi, Cluster, admin_client};
-use crate::history::{EarlierRun, LiveFacts, Retried, wire};
-use crate::limits;
-use crate::proto::admin::ListPaymentsRequest;
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
-use crate::proto::v1::{
-    GetOrderRequest, Order, Payment, PaymentOutcome, PlaceOrderRequest, Position, Receipt,
-    RecordPaymentRequest, SerialRange,
-};
+use crate::{AdminApi, Cluster, admin_client, limits};
 
 const REGISTER_DRILL_ID: u64 = 1;
 const REGISTER_GATEWAY: &str = "drill-runs";
@@ -33,7 +32,7 @@ type Issuance = IssuanceServiceClient<Channel>;
 ///
 /// # Errors
 /// The cluster does not serve a call in time.
-pub(crate) async fn retry(cluster: &Cluster, seed: u64) -> anyhow::Result<Vec<EarlierRun>> {
+pub async fn retry(cluster: &Cluster, seed: u64) -> anyhow::Result<Vec<EarlierRun>> {
     let register = Ledger::of(cluster, REGISTER_DRILL_ID)
         .first_payments(limits::EARLIER_RUNS_LISTED_MAX)
         .await?;
@@ -75,7 +74,7 @@ pub(crate) async fn retry(cluster: &Cluster, seed: u64) -> anyhow::Result<Vec<Ea
 ///
 /// # Errors
 /// The cluster does not serve a call in time.
-pub(crate) async fn register(cluster: &Cluster, live: LiveFacts) -> anyhow::Result<()> {
+pub async fn register(cluster: &Cluster, live: LiveFacts) -> anyhow::Result<()> {
     let requests = Ledger::of(cluster, live.drill_id).first_requests().await?;
     let entry = RecordPaymentRequest {
         gateway: REGISTER_GATEWAY.to_owned(),
@@ -338,7 +337,7 @@ mod tests {
             ..Order::default()
         };
         let payment = Payment {
-            name: Some(crate::proto::v1::PaymentName {
+            name: Some(stampede_chaos_proto::v1::PaymentName {
                 gateway: "g".into(),
                 payment_id: "p".into(),
             }),

@@ -5,14 +5,14 @@ use http_body_util::Empty;
 use hyper::body::Bytes;
 use hyper_util::client::legacy;
 use hyper_util::rt::TokioExecutor;
+use stampede_chaos_client::limits::ADMIN_DEADLINE;
+use stampede_chaos_client::{NodeAddress, rest_problem};
+use stampede_chaos_network::Connector;
+use stampede_chaos_proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole, Totals};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::{DRILL_IDS, first_status, in_drill, lease, obstacle};
-use crate::client::{NodeAddress, rest_problem};
-use crate::cluster::{ClusterFile, admin_client};
-use crate::host::network::Connector;
-use crate::limits;
-use crate::proto::admin::{GetStatusRequest, GetStatusResponse, NodeRole, Totals};
+use crate::{ClusterFile, admin_client, limits};
 
 pub struct Health {
     statuses: Vec<GetStatusResponse>,
@@ -115,7 +115,7 @@ impl Health {
         self.has_serial_key && (is_empty || obstacle(&self.statuses, DRILL_IDS.start).is_some())
     }
 
-    pub(crate) fn has_drill_ledgers(&self) -> bool {
+    pub fn has_drill_ledgers(&self) -> bool {
         obstacle(&self.statuses, DRILL_IDS.start).is_none()
     }
 
@@ -164,13 +164,11 @@ impl Health {
 }
 
 /// Asks each node of the file once for its id.
-pub(in crate::cluster) async fn reported_ids(file: &ClusterFile) -> Vec<Option<u16>> {
+pub(crate) async fn reported_ids(file: &ClusterFile) -> Vec<Option<u16>> {
     let ask = async |address: NodeAddress| {
         let mut admin = admin_client(&address.admin, &address.door);
-        let status = timeout(limits::ADMIN_DEADLINE, admin.get_status(GetStatusRequest {}))
-            .await
-            .ok()?
-            .ok()?;
+        let status =
+            timeout(ADMIN_DEADLINE, admin.get_status(GetStatusRequest {})).await.ok()?.ok()?;
         u16::try_from(status.get_ref().node_id).ok().filter(|id| *id > 0)
     };
     join_all(file.nodes.iter().map(|node| ask(in_drill(&node.address, DRILL_IDS.start)))).await
@@ -186,11 +184,8 @@ async fn webhook_problem(node: &NodeAddress) -> Option<String> {
         .build::<_, Empty<Bytes>>(Connector(node.door.for_webhooks()));
     let ask = async {
         anyhow::Ok(
-            timeout(
-                limits::ADMIN_DEADLINE,
-                client.get(format!("http://{}/", node.webhook).parse()?),
-            )
-            .await??,
+            timeout(ADMIN_DEADLINE, client.get(format!("http://{}/", node.webhook).parse()?))
+                .await??,
         )
     };
     ask.await.err().map(|error| {
@@ -200,8 +195,9 @@ async fn webhook_problem(node: &NodeAddress) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_proto::admin::Member;
+
     use super::*;
-    use crate::proto::admin::Member;
 
     fn health(change: impl FnOnce(&mut GetStatusResponse)) -> Health {
         let members = vec![Member { node_id: 2, heard: true, ..Member::default() }];

@@ -10,21 +10,20 @@ use std::thread::JoinHandle;
 use anyhow::{Context, anyhow, bail};
 use futures_util::FutureExt as _;
 use futures_util::future::select_ok;
+use stampede_chaos_client::{Channel, NodeAddress, issuance_client};
+use stampede_chaos_proto::admin::{GetStatusRequest, ListOrdersRequest, OpenSeriesRequest};
+use stampede_chaos_proto::v1::issuance_service_client::IssuanceServiceClient;
+use stampede_chaos_proto::v1::{
+    CancelOrderRequest, Command, OrderState, PlaceOrderRequest, SubmitBatchRequest, command,
+    command_result,
+};
 use tokio::sync::{oneshot, watch};
 use tokio::time::{sleep, timeout};
 use tonic::{Response, Status};
 use tonic_types::StatusExt as _;
 
 use super::{LEVEL_MIN, in_drill, survey, until_answered, until_served};
-use crate::client::{Channel, NodeAddress, issuance_client};
-use crate::cluster::{AdminApi, ClusterFile, admin_client};
-use crate::limits;
-use crate::proto::admin::{GetStatusRequest, ListOrdersRequest, OpenSeriesRequest};
-use crate::proto::v1::issuance_service_client::IssuanceServiceClient;
-use crate::proto::v1::{
-    CancelOrderRequest, Command, OrderState, PlaceOrderRequest, SubmitBatchRequest, command,
-    command_result,
-};
+use crate::{AdminApi, ClusterFile, admin_client, limits};
 
 const LEASE_DRILL_ID: u64 = 2;
 const SERIES: &str = "RVN";
@@ -38,14 +37,14 @@ const TAKEN: &str = "STOCK_EXHAUSTED";
      the lease of a killed drill expires within {} s",
     limits::LEASE_DURATION.as_secs()
 )]
-pub(crate) struct LeaseHeld {
+pub struct LeaseHeld {
     holder: String,
 }
 
 /// A lease that is renewed until it is dropped. It has a thread of its own, so that it outlasts the
 /// run's clean-up.
 #[derive(Default)]
-pub(crate) struct Lease(Option<Renewer>);
+pub struct Lease(Option<Renewer>);
 
 struct Renewer {
     stop: oneshot::Sender<()>,
@@ -58,7 +57,7 @@ impl Lease {
     ///
     /// # Errors
     /// [`LeaseHeld`], or the cluster does not serve the calls.
-    pub(crate) fn acquire(file: &ClusterFile) -> anyhow::Result<Self> {
+    pub fn acquire(file: &ClusterFile) -> anyhow::Result<Self> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
         let Some(mut orders) = runtime.block_on(Orders::place_first(file))? else {
             return Ok(Self::default());
@@ -79,7 +78,7 @@ impl Lease {
     }
 
     /// Waits until another drill has taken the lease, and returns the reason to stop this one.
-    pub(crate) async fn lost(&self) -> String {
+    pub async fn lost(&self) -> String {
         if let Some(renewer) = &self.0
             && renewer.is_lost.clone().wait_for(|is_lost| *is_lost).await.is_ok()
         {
@@ -228,7 +227,7 @@ async fn in_time<T>(
 
 /// Refuses a drill early, with reads only. Only [`Lease::acquire`] settles a race, so a lease that
 /// cannot be read counts as free here.
-pub(in crate::cluster) async fn ensure_free(file: &ClusterFile) -> Result<(), LeaseHeld> {
+pub(crate) async fn ensure_free(file: &ClusterFile) -> Result<(), LeaseHeld> {
     holder(file).await.ok().flatten().map_or(Ok(()), Err)
 }
 
@@ -236,7 +235,7 @@ pub(in crate::cluster) async fn ensure_free(file: &ClusterFile) -> Result<(), Le
 ///
 /// # Errors
 /// No node answers.
-pub(crate) async fn holder(file: &ClusterFile) -> anyhow::Result<Option<LeaseHeld>> {
+pub async fn holder(file: &ClusterFile) -> anyhow::Result<Option<LeaseHeld>> {
     anyhow::ensure!(!file.nodes.is_empty(), "the cluster file lists no nodes");
     let answers = lease_ledger(file)
         .into_iter()

@@ -6,25 +6,28 @@
 //! requests of earlier drills, and `lease` keeps two drills from running at once.
 
 pub(super) mod drain;
-pub(crate) mod earlier_runs;
+pub mod earlier_runs;
 pub(super) mod health;
-pub(crate) mod lease;
+pub mod lease;
 
 use std::ops::Range;
 
 use anyhow::{Context, anyhow, bail};
 use futures_util::future::try_join_all;
 use rand::RngExt;
+use stampede_chaos_client::limits::ADMIN_DEADLINE;
+use stampede_chaos_client::{GatewaySecrets, NodeAddress, channel, outcome_of_status};
+use stampede_chaos_history::{LiveFacts, Outcome};
+use stampede_chaos_proto::admin::drill_ledger_service_client::DrillLedgerServiceClient;
+use stampede_chaos_proto::admin::{
+    GetStatusRequest, GetStatusResponse, GetWebhookSecretRequest, NodeRole,
+};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Code, Response, Status};
 
 use super::remote::{ensure_id, ensure_members};
 use super::{ClusterFile, admin_client};
-use crate::client::{GatewaySecrets, NodeAddress, channel, outcome_of_status};
-use crate::history::{LiveFacts, Outcome};
 use crate::limits;
-use crate::proto::admin::drill_ledger_service_client::DrillLedgerServiceClient;
-use crate::proto::admin::{GetStatusRequest, GetStatusResponse, GetWebhookSecretRequest, NodeRole};
 
 /// The key of every drill ledger's printed codes. It is published, and makes no valid stamp.
 const PUBLIC_SERIAL_KEY: [u8; 32] = *b"stampede test stamps, not valid.";
@@ -35,12 +38,12 @@ const LEVEL_MIN: u32 = 1;
 
 /// The ledger of one live drill.
 pub(crate) struct DrillLedger {
-    pub(super) facts: LiveFacts,
+    pub(crate) facts: LiveFacts,
     /// The secret of the drill's own webhook routes.
-    pub(super) gateways: GatewaySecrets,
+    pub(crate) gateways: GatewaySecrets,
 }
 
-pub(super) fn public_serial_key() -> String {
+pub(crate) fn public_serial_key() -> String {
     blake3::Hash::from_bytes(PUBLIC_SERIAL_KEY).to_hex().to_string()
 }
 
@@ -50,7 +53,7 @@ pub(super) fn public_serial_key() -> String {
 /// # Errors
 /// A node does not respond or denies the call, the nodes are not those of the file, or neither kind
 /// of drill is possible.
-pub(super) async fn survey(file: &ClusterFile) -> anyhow::Result<Option<DrillLedger>> {
+pub(crate) async fn survey(file: &ClusterFile) -> anyhow::Result<Option<DrillLedger>> {
     #[expect(
         clippy::disallowed_methods,
         reason = "a run that repeats a seed needs an empty ledger too"
@@ -143,7 +146,7 @@ async fn until_answered<C: Clone, T, F: Future<Output = Result<Response<T>, Stat
 ) -> anyhow::Result<Result<T, Status>> {
     let end = Instant::now() + limits::READY_DEADLINE;
     for client in clients.iter().cycle() {
-        let failure = match timeout(limits::ADMIN_DEADLINE, call(client.clone())).await {
+        let failure = match timeout(ADMIN_DEADLINE, call(client.clone())).await {
             Ok(Ok(response)) => return Ok(Ok(response.into_inner())),
             Ok(Err(status))
                 if matches!(outcome_of_status(&status, false), Outcome::Refused { .. }) =>

@@ -10,16 +10,17 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use serde::Deserialize;
+use stampede_chaos_client::limits::FORM_DEADLINE;
+use stampede_chaos_history::Announcement;
+use stampede_chaos_history::restore::{GapBasis, RecoveryStep};
+use stampede_chaos_scenario::{DisasterKind, Scenario, merge};
 use tokio::process::Command;
 use toml::Table;
 
 use super::config::{self, SURVIVOR, TARGET};
 use super::member_commands::{run_command, run_to_end, tls_arguments};
 use super::{Cluster, Node};
-use crate::history::Announcement;
-use crate::history::restore::{GapBasis, RecoveryStep};
 use crate::limits;
-use crate::scenario::{DisasterKind, Scenario, merge};
 
 pub(crate) use spare::Spare;
 
@@ -28,7 +29,7 @@ const ARCHIVE: &str = "audit";
 
 /// A folder beside those of the nodes, which stands for a volume with a backup target.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Storage {
+pub enum Storage {
     /// The old cluster's, where its nodes look for it.
     Old,
     /// The same folder, while they cannot reach it.
@@ -62,7 +63,7 @@ impl Storage {
 }
 
 /// What a new cluster is made from.
-pub(crate) enum RestoreSource {
+pub enum RestoreSource {
     /// A backup target.
     Backup(PathBuf),
     /// The data directories of stopped nodes.
@@ -71,12 +72,12 @@ pub(crate) enum RestoreSource {
 
 /// What the operator tells a restore besides its source.
 #[derive(Default)]
-pub(crate) struct RestoreTerms {
+pub struct RestoreTerms {
     /// Without serial leases, a series that has no floor is sealed.
-    pub(crate) floors: BTreeMap<String, u64>,
-    pub(crate) hold: bool,
+    pub floors: BTreeMap<String, u64>,
+    pub hold: bool,
     /// The cluster id of an earlier restore that was never started.
-    pub(crate) unused_restore: Option<String>,
+    pub unused_restore: Option<String>,
 }
 
 impl RestoreTerms {
@@ -88,10 +89,10 @@ impl RestoreTerms {
 }
 
 /// The output of a restore.
-pub(crate) struct Restored {
-    pub(crate) announced: Announcement,
+pub struct Restored {
+    pub announced: Announcement,
     /// By series. An earlier release names none.
-    pub(crate) bases: BTreeMap<String, GapBasis>,
+    pub bases: BTreeMap<String, GapBasis>,
 }
 
 impl Restored {
@@ -127,7 +128,7 @@ struct CreatedBackup {
 }
 
 /// The scenario's settings for each node, with a backup target if its disaster needs one.
-pub(super) fn node_settings(scenario: &Scenario, run: &Path) -> anyhow::Result<Table> {
+pub(crate) fn node_settings(scenario: &Scenario, run: &Path) -> anyhow::Result<Table> {
     let mut settings = scenario.cluster.config.clone();
     if scenario.disaster.as_ref().is_some_and(|disaster| disaster.kind == DisasterKind::LoseAll) {
         merge(&mut settings, &Storage::Old.create(&run.join("nodes"))?);
@@ -141,7 +142,7 @@ fn text(path: &Path) -> anyhow::Result<&str> {
 
 /// The last log index that a target's archive reaches from `index` without a gap, going by the
 /// names of its segments: `audit/FIRST-LAST-HASH`.
-pub(crate) fn archived_through(target: &Path, index: u64) -> std::io::Result<u64> {
+pub fn archived_through(target: &Path, index: u64) -> std::io::Result<u64> {
     let files = match std::fs::read_dir(target.join(ARCHIVE)) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(index),
         files => files?.collect::<Result<Vec<_>, _>>()?,
@@ -164,7 +165,7 @@ fn segment_span(name: &str) -> Option<(u64, u64)> {
 
 impl Node {
     /// Runs `backup create` against this node, and returns the backup's log index.
-    pub(crate) async fn back_up(&self) -> anyhow::Result<u64> {
+    pub async fn back_up(&self) -> anyhow::Result<u64> {
         let target = self.storage(Storage::Old)?.join(TARGET);
         let printed = self
             .operate(&["backup", "create", text(&target)?, "--admin", &self.address().admin])
@@ -176,7 +177,7 @@ impl Node {
 
     /// Moves the backup target out of all nodes' reach, possibly in the middle of a write. Returns
     /// its new path.
-    pub(crate) fn cut_off_backups(&self) -> anyhow::Result<PathBuf> {
+    pub fn cut_off_backups(&self) -> anyhow::Result<PathBuf> {
         let unreachable = self.storage(Storage::CutOff)?;
         std::fs::rename(self.storage(Storage::Old)?, &unreachable)
             .context("moving the backup target")?;
@@ -184,7 +185,7 @@ impl Node {
     }
 
     /// Undoes [`Self::cut_off_backups`] as a mount would, and returns the target's path.
-    pub(crate) fn reconnect_backups(&self) -> anyhow::Result<PathBuf> {
+    pub fn reconnect_backups(&self) -> anyhow::Result<PathBuf> {
         let reachable = self.storage(Storage::Old)?;
         if reachable.exists() {
             std::fs::rename(&reachable, self.storage(Storage::MountPoint)?)
@@ -196,12 +197,12 @@ impl Node {
     }
 
     /// Gives this node a new backup target, from its next start.
-    pub(crate) fn use_new_storage(&self, storage: Storage) -> anyhow::Result<()> {
+    pub fn use_new_storage(&self, storage: Storage) -> anyhow::Result<()> {
         self.reconfigure(&storage.create(self.nodes_folder()?)?)
     }
 
     /// Moves the data directory of this stopped node aside, and returns its new path.
-    pub(crate) fn move_data_aside(&self) -> anyhow::Result<PathBuf> {
+    pub fn move_data_aside(&self) -> anyhow::Result<PathBuf> {
         ensure!(
             !self.is_running(),
             "cannot move the data of node {} while it is running",
@@ -214,18 +215,15 @@ impl Node {
     }
 
     /// Runs `init` against this node, which was restored.
-    pub(crate) async fn init_restored(&self) -> anyhow::Result<()> {
-        let timeout = format!("{}s", limits::FORM_DEADLINE.as_secs());
+    pub async fn init_restored(&self) -> anyhow::Result<()> {
+        let timeout = format!("{}s", FORM_DEADLINE.as_secs());
         self.operate(&["init", "--admin", &self.address().admin, "--timeout", &timeout])
             .await
             .map(drop)
     }
 
     /// Runs `backup restore` into this node's data directory. Returns `None` if it is refused.
-    pub(crate) async fn restore_unless_refused(
-        &self,
-        target: &Path,
-    ) -> anyhow::Result<Option<Restored>> {
+    pub async fn restore_unless_refused(&self, target: &Path) -> anyhow::Result<Option<Restored>> {
         let local = self.local()?;
         let (mut command, shown) = self.command(&[
             "backup",
@@ -273,7 +271,7 @@ impl Node {
     }
 
     /// Gives the node a second serial key from its next start on.
-    pub(crate) fn add_serial_key(&self, seed: u64) -> anyhow::Result<()> {
+    pub fn add_serial_key(&self, seed: u64) -> anyhow::Result<()> {
         let path = self.local()?.files.directory.join("serial-2.key");
         std::fs::write(&path, config::serial_key(seed))
             .with_context(|| format!("writing {}", path.display()))?;
@@ -309,7 +307,7 @@ impl Cluster {
     ///
     /// # Errors
     /// A command failed, or `recover apply` did not keep what `recover plan` had said.
-    pub(crate) async fn restore(
+    pub async fn restore(
         &self,
         node: &Node,
         source: &RestoreSource,

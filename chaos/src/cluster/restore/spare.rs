@@ -8,17 +8,17 @@ use std::net::Ipv4Addr;
 use std::sync::atomic::AtomicBool;
 
 use anyhow::{Context, ensure};
+use stampede_chaos_scenario::merge;
 use tokio::process::Command;
 
 use super::{Storage, TARGET, text};
-use crate::cluster::config::{self, Member};
-use crate::cluster::local::{Files, LocalProcess, NodeResources};
-use crate::cluster::node::Control;
-use crate::cluster::ports::{self, Claim, Ports};
-use crate::cluster::{Cluster, Node};
-use crate::scenario::merge;
+use crate::config::{self, Member};
+use crate::local::{Files, LocalProcess, NodeResources};
+use crate::node::Control;
+use crate::ports::{self, Claim, Ports};
+use crate::{Cluster, Node};
 
-pub(crate) struct Spare {
+pub struct Spare {
     nodes: Vec<Node>,
     _ports: Claim,
 }
@@ -26,7 +26,7 @@ pub(crate) struct Spare {
 impl Cluster {
     /// Writes the configuration of the spare nodes, and changes the peer addresses with which the
     /// other nodes start next. None of them may restart before the disaster.
-    pub(crate) fn prepare_spare(&self) -> anyhow::Result<&Spare> {
+    pub fn prepare_spare(&self) -> anyhow::Result<&Spare> {
         let own =
             &self.ports.as_ref().context("spare nodes need a cluster that the tool started")?.ports;
         let claim = ports::claim(u16::try_from(own.len())?)?;
@@ -40,7 +40,7 @@ impl Cluster {
         Ok(self.spare.get_or_init(|| Spare { nodes, _ports: claim }))
     }
 
-    pub(crate) fn spare(&self) -> anyhow::Result<&Spare> {
+    pub fn spare(&self) -> anyhow::Result<&Spare> {
         self.spare.get().context("there are no spare nodes")
     }
 }
@@ -90,17 +90,17 @@ fn spare_of(node: &Node, member: &Member, members: &[Member]) -> anyhow::Result<
 }
 
 impl Spare {
-    pub(crate) fn nodes(&self) -> &[Node] {
+    pub fn nodes(&self) -> &[Node] {
         &self.nodes
     }
 
     /// The spare node that has the id and the peer address of `node`.
-    pub(crate) fn of(&self, node: &Node) -> &Node {
+    pub fn of(&self, node: &Node) -> &Node {
         self.nodes.iter().find(|spare| spare.id() == node.id()).expect("every node has a spare one")
     }
 
     /// Gives its spare node a copy of the data of a running node, like a snapshot of its volume.
-    pub(crate) async fn copy_disk(&self, node: &Node) -> anyhow::Result<()> {
+    pub async fn copy_disk(&self, node: &Node) -> anyhow::Result<()> {
         let from = node.data()?;
         let to = self.of(node).data()?;
         node.pause().await?;
@@ -113,7 +113,7 @@ impl Spare {
     }
 
     /// Moves the data of a node that is down to its spare node, which keeps the old backup target.
-    pub(crate) fn take_disk(&self, node: &Node) -> anyhow::Result<()> {
+    pub fn take_disk(&self, node: &Node) -> anyhow::Result<()> {
         let data = node.data()?;
         let spare = self.of(node);
         spare.lose_disk()?;

@@ -10,10 +10,10 @@ use std::path::Path;
 
 use anyhow::Context;
 use serde_json::Value;
+use stampede_chaos_network::switch::sidecar::READY;
 use tempfile::TempDir;
 
 use super::{File, Leftover, NodeEntry, literal, output_of, pick, sidecar};
-use crate::host::network::switch::sidecar::READY;
 
 const PROJECT: &str = "com.docker.compose.project";
 const SERVICE: &str = "com.docker.compose.service";

@@ -4,7 +4,7 @@
 mod compose;
 mod kubernetes;
 pub mod network_policy;
-pub(crate) mod sidecar;
+pub mod sidecar;
 
 use std::collections::BTreeMap;
 use std::io::Write as _;
@@ -99,7 +99,7 @@ impl Target {
     }
 
     /// As [`Self::discover`]. It takes the platform's credentials if it can, and calls no node.
-    pub(crate) fn discover_for_clean_up(&self, tool: &Path) -> anyhow::Result<Option<Discovered>> {
+    pub fn discover_for_clean_up(&self, tool: &Path) -> anyhow::Result<Option<Discovered>> {
         self.find(tool, true, false).or_else(|_| self.find(tool, false, false))
     }
 
@@ -205,7 +205,7 @@ fn take_reported_ids(file: &mut File) -> anyhow::Result<()> {
     Ok(())
 }
 
-pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> std::io::Result<T> {
+pub fn block_on<T>(work: impl Future<Output = T>) -> std::io::Result<T> {
     Ok(tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(work))
 }
 

@@ -8,10 +8,10 @@ use std::time::{Duration, Instant, SystemTime};
 
 use anyhow::{Context, bail, ensure};
 use serde_json::{Value, json};
+use stampede_chaos_network::Impairment;
+use stampede_chaos_network::switch::sidecar::{self, READY, from_netem, to_netem};
 
 use super::{Leftover, block_on, output_of};
-use crate::host::network::Impairment;
-use crate::host::network::switch::sidecar::{self, READY, from_netem, to_netem};
 use crate::limits;
 
 /// The name of the command in the tool's command line.

@@ -11,22 +11,22 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use anyhow::ensure;
-
-use crate::checks::invariant::Invariant::{
+use stampede_chaos_checks::invariant::Invariant::{
     AfterRestore, DiskFaults, DocumentsStampedOnce, Durability, Expiry, Idempotence,
     IssuedOrRefunded, Linearizability, MoneyBalances, Monotonicity, NoEffect, Notifications,
     PortalEvents, PortalShares, RaftSafety, Reconciliation, Recovery, RefundsPaidOnce,
     ReplicasAgree, Restore, SerialAccounting, UniqueSerials,
 };
-use crate::checks::verdict::{Exit, FailOn};
-use crate::cluster::{Binaries, Nodes, remove_data};
-use crate::run;
-use crate::run::drill::drill_watching;
-use crate::run::interrupt::Interrupt;
-use crate::run::outcome::RunResult;
-use crate::run::progress::ProgressMode;
-use crate::say;
-use crate::scenario::Scenario;
+use stampede_chaos_checks::verdict::{Exit, FailOn};
+use stampede_chaos_cluster::{Binaries, Nodes, remove_data};
+use stampede_chaos_run as run;
+use stampede_chaos_run::drill::drill_watching;
+use stampede_chaos_run::interrupt::Interrupt;
+use stampede_chaos_run::outcome::RunResult;
+use stampede_chaos_run::progress::ProgressMode;
+use stampede_chaos_scenario::Scenario;
+use stampede_chaos_util::say;
+
 use table::Row;
 
 /// Seeds tried for each bug before it counts as missed.
@@ -391,7 +391,7 @@ pub struct Options {
 ///
 /// # Errors
 /// A build is missing, or the tool itself failed.
-pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
+pub fn run(options: &Options, interrupt: &Interrupt, revision: &str) -> anyhow::Result<Exit> {
     ensure!(
         options.only.iter().all(|number| PLANTED_BUGS.iter().any(|bug| bug.number == *number)),
         "--only contains a bug that no drill looks for; the numbers are {}",
@@ -405,7 +405,7 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     {
         let mut row = Row::of(bug);
         for find in 0..options.finds {
-            match search_for_bug(options, bug, find * options.seeds + 1, interrupt)? {
+            match search_for_bug(options, bug, find * options.seeds + 1, interrupt, revision)? {
                 SearchResult::Found { by, seconds } => row.add(&by, seconds),
                 SearchResult::Missed => all_well = false,
                 SearchResult::Interrupted => return Ok(Exit::Interrupted),
@@ -419,7 +419,7 @@ pub fn run(options: &Options, interrupt: &Interrupt) -> anyhow::Result<Exit> {
     for seed in 1..=options.clean_runs {
         let index = usize::try_from(seed - 1).unwrap_or_default();
         let scenario = CLEAN_SCENARIOS[index % CLEAN_SCENARIOS.len()];
-        let result = one_run(scenario, seed, &options.sound, interrupt)?;
+        let result = one_run(scenario, seed, &options.sound, interrupt, revision)?;
         if result.exit == Exit::Interrupted {
             return Ok(Exit::Interrupted);
         }
@@ -451,13 +451,14 @@ fn search_for_bug(
     bug: &PlantedBug,
     first_seed: u64,
     interrupt: &Interrupt,
+    revision: &str,
 ) -> anyhow::Result<SearchResult> {
     let node = options.planted.clone();
     let binaries = Binaries { node, planted_bug: Some(bug.number), ..options.sound.clone() };
     let start = Instant::now();
     let mut last = None;
     for seed in (first_seed..).take(usize::try_from(options.seeds).unwrap_or(usize::MAX)) {
-        let result = one_run(bug.scenario, seed, &binaries, interrupt)?;
+        let result = one_run(bug.scenario, seed, &binaries, interrupt, revision)?;
         if result.exit == Exit::Interrupted {
             return Ok(SearchResult::Interrupted);
         }
@@ -502,6 +503,7 @@ fn one_run(
     seed: u64,
     binaries: &Binaries,
     interrupt: &Interrupt,
+    revision: &str,
 ) -> anyhow::Result<RunResult> {
     let (loaded, text) = Scenario::load(scenario)?;
     let command = binaries.run_command(scenario, seed);
@@ -516,7 +518,7 @@ fn one_run(
         metrics: None,
         command,
     };
-    match drill_watching(None, FailOn::Any, &options, interrupt) {
+    match drill_watching(None, FailOn::Any, &options, interrupt, revision) {
         Ok((folder, result)) => {
             // The nodes' data from dozens of runs would fill the disk.
             remove_data(&folder)?;

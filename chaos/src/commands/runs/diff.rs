@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use serde_json::{Value, json};
+use stampede_chaos_checks::Finding;
+use stampede_chaos_checks::liveness::fault_times::by_kind;
+use stampede_chaos_checks::verdict::{Ruling, Verdict};
 
 use super::table::table;
 use super::{Format, PastRun};
-use crate::checks::Finding;
-use crate::checks::liveness::fault_times::by_kind;
-use crate::checks::verdict::{Ruling, Verdict};
 
 /// Hexadecimal digits of a scenario's fingerprint.
 const FINGERPRINT_DIGITS: usize = 12;

@@ -6,12 +6,12 @@ use std::path::Path;
 
 use anyhow::Context;
 use serde_json::{Value, json};
+use stampede_chaos_checks::verdict::Verdict;
+use stampede_chaos_history::RunFolder;
+use stampede_chaos_util::stats::{duration, wall_time};
 
 use super::table::table;
 use super::{Format, PastRun};
-use crate::checks::verdict::Verdict;
-use crate::history::RunFolder;
-use crate::util::stats::{duration, wall_time};
 
 /// Returns the runs, newest first, and an error message for each unreadable one. A corrupt run does
 /// not hide the others.

@@ -1,21 +1,19 @@
 //! The commands that read earlier runs from their folders: `show`, `list` and `diff`.
 //!
-//! They never check a run; [`crate::run::recheck`] does. A run without a verdict is shown as such.
+//! They never check a run; `run::recheck` does. A run without a verdict is shown as such.
 
 pub mod diff;
 pub mod list;
 pub mod show;
 mod table;
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use anyhow::{Context, bail, ensure};
-
-use crate::checks::verdict::{Exit, VERDICT_SCHEMA, Verdict};
-use crate::history::folder::DRILLS;
-use crate::history::{RunFacts, RunFolder};
+use stampede_chaos_checks::verdict::{Exit, VERDICT_SCHEMA, Verdict};
+use stampede_chaos_history::folder::DRILLS;
+use stampede_chaos_history::{RunFacts, RunFolder};
 
 /// Output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]

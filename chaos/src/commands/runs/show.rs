@@ -3,15 +3,15 @@
 use std::fmt::{self, Write};
 
 use serde_json::json;
+use stampede_chaos_checks::Finding;
+use stampede_chaos_checks::limits::MACHINE_SYNC_BYTES;
+use stampede_chaos_checks::liveness::fault_times::{FaultTimes, by_kind};
+use stampede_chaos_checks::liveness::overload::Goodput;
+use stampede_chaos_checks::verdict::{Pause, Verdict};
+use stampede_chaos_util::stats::{Spread, duration, timestamp, wall_time};
 
 use super::table::table;
 use super::{Format, PastRun};
-use crate::checks::Finding;
-use crate::checks::liveness::fault_times::{FaultTimes, by_kind};
-use crate::checks::liveness::overload::Goodput;
-use crate::checks::verdict::{Pause, Verdict};
-use crate::limits;
-use crate::util::stats::{Spread, duration, timestamp, wall_time};
 
 /// Violations of one invariant that are printed; `report.html` has more.
 const VIOLATIONS_SHOWN: usize = 3;
@@ -115,7 +115,7 @@ fn write_statistics(text: &mut String, verdict: &Verdict) -> fmt::Result {
         writeln!(
             text,
             "machine   p50 {p50}, p95 {p95}, max {max} (fsync of {} bytes on the nodes' disk)",
-            limits::MACHINE_SYNC_BYTES
+            MACHINE_SYNC_BYTES
         )?;
     }
     let calls = verdict.calls;

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::scenario::{Rate, Scenario, Span};
+use stampede_chaos_scenario::{Rate, Scenario, Span};
 
 /// Below this, halving the buyers saves nothing.
 const ORDERS_PER_S_MIN: u32 = 10;
@@ -44,9 +44,10 @@ pub(super) fn fewer_buyers(scenario: &Scenario) -> Option<Scenario> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_faults::plan::plan;
+
     use super::*;
-    use crate::commands::shrink::pieces::Pieces;
-    use crate::faults::plan::plan;
+    use crate::shrink::pieces::Pieces;
 
     fn phases(mut scenario: Scenario) -> Vec<u64> {
         let mut phases = Vec::new();

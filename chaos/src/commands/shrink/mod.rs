@@ -18,18 +18,18 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
+use stampede_chaos_checks::invariant::Invariant;
+use stampede_chaos_checks::verdict::Exit;
+use stampede_chaos_cluster::{Binaries, node_version};
+use stampede_chaos_faults::plan::Plan;
+use stampede_chaos_history::Sizing;
+use stampede_chaos_run as run;
+use stampede_chaos_run::interrupt::Interrupt;
+use stampede_chaos_scenario::Scenario;
+use stampede_chaos_util::say;
 
-use crate::checks::invariant::Invariant;
-use crate::checks::verdict::Exit;
-use crate::cluster::{Binaries, node_version};
-use crate::commands::doctor;
-use crate::commands::runs::PastRun;
-use crate::faults::plan::Plan;
-use crate::history::Sizing;
-use crate::run;
-use crate::run::interrupt::Interrupt;
-use crate::say;
-use crate::scenario::Scenario;
+use crate::doctor;
+use crate::runs::PastRun;
 use pieces::Pieces;
 use search::{Found, Trial};
 use trials::{Smallest, Stopped, Tally, Trials};
@@ -122,6 +122,7 @@ pub fn shrink(
     failed: &FailedRun,
     options: &Options,
     interrupt: &Interrupt,
+    revision: &str,
 ) -> anyhow::Result<Exit> {
     if let Some(missing) = doctor::missing(&failed.scenario, &options.binaries.node) {
         say!("this machine cannot run the scenario: it lacks {missing}");
@@ -147,6 +148,7 @@ pub fn shrink(
     let mut trials = Trials {
         binaries: &options.binaries,
         interrupt,
+        revision,
         seed: failed.seed,
         to_reproduce: violations_to_reproduce(&failed.violated),
         folder: folder.clone(),
@@ -283,9 +285,9 @@ fn default_folder(failed: &FailedRun) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use anyhow::anyhow;
+    use stampede_chaos_faults::plan;
 
     use super::*;
-    use crate::faults::plan;
 
     fn failed() -> FailedRun {
         let (scenario, _) = Scenario::load("smoke").unwrap();

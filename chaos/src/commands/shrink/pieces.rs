@@ -5,9 +5,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::faults::plan::{Plan, PlannedFault};
-use crate::limits;
-use crate::scenario::{FaultAt, FaultKind, FaultWhen, Faults, Parameters, Scenario, Span};
+use stampede_chaos_faults::plan::{Plan, PlannedFault};
+use stampede_chaos_scenario::limits::NAME_CHARS_MAX;
+use stampede_chaos_scenario::{FaultAt, FaultKind, FaultWhen, Faults, Parameters, Scenario, Span};
 
 const SMALLEST: &str = "-smallest";
 
@@ -37,8 +37,7 @@ impl Pieces {
             (0..when.faults.len()).map(move |fault| Piece::When { condition, fault })
         });
         let mut whole = scenario.clone();
-        let named: String =
-            whole.name.chars().take(limits::NAME_CHARS_MAX - SMALLEST.len()).collect();
+        let named: String = whole.name.chars().take(NAME_CHARS_MAX - SMALLEST.len()).collect();
         whole.name = named + SMALLEST;
         Self { whole, pieces: timed.chain(conditional).collect() }
     }
@@ -126,11 +125,11 @@ fn retain_with_times<'a>(
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_faults::plan::plan;
+    use stampede_chaos_scenario::{BUILT_IN, Parameters};
+
     use super::*;
-    use crate::commands::shrink::to_toml;
-    use crate::faults::plan::plan;
-    use crate::scenario::BUILT_IN;
-    use crate::scenario::Parameters;
+    use crate::shrink::to_toml;
 
     #[test]
     fn keeping_all_pieces_reproduces_the_schedule() {

@@ -5,23 +5,24 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use anyhow::Context;
+use stampede_chaos_checks::Finding;
+use stampede_chaos_checks::verdict::{Exit, FailOn, Verdict};
+use stampede_chaos_cluster::{Binaries, Nodes, remove_data};
+use stampede_chaos_run as run;
+use stampede_chaos_run::drill::drill_watching;
+use stampede_chaos_run::interrupt::Interrupt;
+use stampede_chaos_run::outcome::RunResult;
+use stampede_chaos_run::progress::ProgressMode;
+use stampede_chaos_scenario::Scenario;
+use stampede_chaos_util::say;
 
 use super::search::{Trial, repeated};
 use super::to_toml;
-use crate::checks::Finding;
-use crate::checks::verdict::{Exit, FailOn, Verdict};
-use crate::cluster::{Binaries, Nodes, remove_data};
-use crate::run;
-use crate::run::drill::drill_watching;
-use crate::run::interrupt::Interrupt;
-use crate::run::outcome::RunResult;
-use crate::run::progress::ProgressMode;
-use crate::say;
-use crate::scenario::Scenario;
 
 pub(super) struct Trials<'a> {
     pub(super) binaries: &'a Binaries,
     pub(super) interrupt: &'a Interrupt,
+    pub(super) revision: &'a str,
     pub(super) seed: u64,
     /// A run reproduces the failure if it violates one of these checks.
     pub(super) to_reproduce: BTreeSet<String>,
@@ -147,7 +148,8 @@ impl Trials<'_> {
             metrics: None,
             command,
         };
-        let (folder, result) = drill_watching(None, FailOn::Any, &options, self.interrupt)?;
+        let (folder, result) =
+            drill_watching(None, FailOn::Any, &options, self.interrupt, self.revision)?;
         // The nodes' data from dozens of runs would fill the disk.
         remove_data(&folder)?;
         Ok(result)
@@ -171,6 +173,7 @@ mod tests {
         Trials {
             binaries,
             interrupt,
+            revision: "unknown",
             seed: 1,
             to_reproduce: ["V1".to_owned(), "V11".to_owned()].into(),
             folder: PathBuf::new(),

@@ -1,6 +1,6 @@
 //! History records about the cluster: injected faults, process events and status samples.
 
-pub(crate) mod repair;
+pub mod repair;
 
 use super::observed::LedgerTotals;
 use super::values::Text;

@@ -1,8 +1,9 @@
 //! The part of a status sample that reports repairs and forks.
 
-use crate::history::coded::{Coded, Decoded, coded_struct};
-use crate::history::values::Text;
-use crate::proto::admin::{GetStatusResponse, Repair};
+use stampede_chaos_proto::admin::{GetStatusResponse, Repair};
+
+use crate::coded::{Coded, Decoded, coded_struct};
+use crate::values::Text;
 
 /// The default stands for a node that reports nothing, as older programs do.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -30,7 +31,7 @@ pub struct ListedRepair {
 }
 
 impl RepairSample {
-    pub(crate) fn of(status: &GetStatusResponse) -> Self {
+    pub fn of(status: &GetStatusResponse) -> Self {
         let current = status.repair.clone().unwrap_or_default();
         Self {
             cause: current.cause.into(),
@@ -42,12 +43,12 @@ impl RepairSample {
         }
     }
 
-    pub(crate) fn is_in_progress(&self) -> bool {
+    pub fn is_in_progress(&self) -> bool {
         !self.cause.is_empty() || self.listed.iter().any(|repair| !repair.is_finished)
     }
 
     /// What stops the cluster until an operator recovers it, if anything.
-    pub(crate) fn dead_end(&self) -> Option<String> {
+    pub fn dead_end(&self) -> Option<String> {
         match self.fork {
             Some((one, other, index)) => {
                 Some(format!("a fork between members {one} and {other} at index {index}"))
@@ -59,7 +60,7 @@ impl RepairSample {
     }
 
     /// The listed repairs that `earlier` does not list.
-    pub(crate) fn since<'a>(
+    pub fn since<'a>(
         &'a self,
         earlier: &'a [ListedRepair],
     ) -> impl Iterator<Item = &'a ListedRepair> {
@@ -79,13 +80,13 @@ impl ListedRepair {
         }
     }
 
-    pub(crate) fn is_same(&self, other: &Self) -> bool {
+    pub fn is_same(&self, other: &Self) -> bool {
         (self.number, self.started_at_ms, &self.cause)
             == (other.number, other.started_at_ms, &other.cause)
     }
 
     /// Any kill can leave a torn write, which costs nothing that the node had reported.
-    pub(crate) fn is_torn_write(&self) -> bool {
+    pub fn is_torn_write(&self) -> bool {
         self.cause == "torn_write"
     }
 }

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::fmt;
 use std::ops::Deref;
 
-use crate::history::coded::{Coded, Decoded, as_text, get_bytes, put_bytes};
+use crate::coded::{Coded, Decoded, as_text, get_bytes, put_bytes};
 
 /// The length of a Midtrans payment id: an order id followed by the number of the charge.
 const INLINE_BYTES_MAX: usize = 40;
@@ -56,18 +56,21 @@ impl From<String> for PaymentId {
 impl Deref for PaymentId {
     type Target = str;
 
+    #[inline]
     fn deref(&self) -> &str {
         as_text(self.utf8()).expect("it was made of a text")
     }
 }
 
 impl Ord for PaymentId {
+    #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         self.utf8().cmp(other.utf8())
     }
 }
 
 impl PartialOrd for PaymentId {
+    #[inline]
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
@@ -86,6 +89,7 @@ impl fmt::Debug for PaymentId {
 }
 
 impl Coded for PaymentId {
+    #[inline]
     fn put(&self, out: &mut Vec<u8>) {
         put_bytes(self.utf8(), out);
     }

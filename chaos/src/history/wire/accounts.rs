@@ -1,18 +1,19 @@
 //! Conversion of the responses that become a [`Report`].
 
-use super::{digest, payment_name, place, refund};
-use crate::history::{EventSeen, Report, SeriesSeen, StampSeen, StockSeen, order_id, series_code};
-use crate::proto::{admin, v1};
+use stampede_chaos_proto::{admin, v1};
 
-pub(crate) fn balance(wire: &v1::GetBalanceResponse) -> Option<Report> {
+use super::{digest, payment_name, place, refund};
+use crate::{EventSeen, Report, SeriesSeen, StampSeen, StockSeen, order_id, series_code};
+
+pub fn balance(wire: &v1::GetBalanceResponse) -> Option<Report> {
     let series = wire.series.iter().map(|it| Some((series_code(&it.series_code)?, it.unused)));
     Some(Report::Balance { unused: wire.unused, series: series.collect::<Option<_>>()? })
 }
 
-pub(crate) fn stock(wire: &v1::GetStockResponse) -> Option<Report> {
+pub fn stock(wire: &v1::GetStockResponse) -> Option<Report> {
     let one = |&v1::SeriesStock { ref series_code, free, face_value_idr, payment_window_ms }| {
         Some(StockSeen {
-            series: crate::history::series_code(series_code)?,
+            series: crate::series_code(series_code)?,
             free,
             face_value_idr,
             payment_window_ms,
@@ -21,7 +22,7 @@ pub(crate) fn stock(wire: &v1::GetStockResponse) -> Option<Report> {
     Some(Report::Stock { series: wire.series.iter().map(one).collect::<Option<_>>()? })
 }
 
-pub(crate) fn series_list(wire: &admin::ListSeriesResponse) -> Option<Report> {
+pub fn series_list(wire: &admin::ListSeriesResponse) -> Option<Report> {
     Some(Report::Series { series: wire.series.iter().map(series).collect::<Option<_>>()? })
 }
 
@@ -30,7 +31,7 @@ pub(super) fn series(wire: &admin::Series) -> Option<SeriesSeen> {
     Some(SeriesSeen { series: series_code(&wire.series_code)?, capacity, issued, voided, reserved })
 }
 
-pub(crate) fn stamps(wire: &v1::ListAccountStampsResponse) -> Option<Report> {
+pub fn stamps(wire: &v1::ListAccountStampsResponse) -> Option<Report> {
     let one = |used: &v1::UsedStamp| {
         Some(StampSeen {
             order: order_id(&used.order_id)?,
@@ -47,19 +48,19 @@ pub(crate) fn stamps(wire: &v1::ListAccountStampsResponse) -> Option<Report> {
     Some(Report::Stamps { stamps, next_page_token: wire.next_page_token.as_str().into() })
 }
 
-pub(crate) fn refund_list(wire: &admin::ListRefundsResponse) -> Option<Report> {
+pub fn refund_list(wire: &admin::ListRefundsResponse) -> Option<Report> {
     let refunds = wire.refunds.iter().map(refund).collect::<Option<_>>()?;
     Some(Report::Refunds { refunds, next_page_token: wire.next_page_token.as_str().into() })
 }
 
-pub(crate) fn events(wire: &v1::ListEventsResponse) -> Option<Report> {
+pub fn events(wire: &v1::ListEventsResponse) -> Option<Report> {
     Some(Report::Events {
         events: wire.events.iter().map(event).collect::<Option<_>>()?,
         has_more: wire.has_more,
     })
 }
 
-pub(crate) fn event(wire: &v1::Event) -> Option<EventSeen> {
+pub fn event(wire: &v1::Event) -> Option<EventSeen> {
     let stamping = match &wire.document {
         Some(it) => {
             Some((digest(&it.document_sha256)?, it.document_ref.as_str().into(), it.number))

@@ -1,16 +1,17 @@
 //! Conversion of the console's responses to a [`Report`].
 
-use super::{accounts, order, payment, refund, totals};
-use crate::history::{Report, SalesSeen, series_code};
-use crate::proto::admin;
+use stampede_chaos_proto::admin;
 
-pub(crate) fn orders(wire: &admin::ListNewestResponse) -> Option<Report> {
+use super::{accounts, order, payment, refund, totals};
+use crate::{Report, SalesSeen, series_code};
+
+pub fn orders(wire: &admin::ListNewestResponse) -> Option<Report> {
     let orders =
         wire.records.iter().map(|record| order(record.order.as_ref()?)).collect::<Option<_>>()?;
     Some(Report::Orders { orders, next_page_token: wire.next_page_token.as_str().into() })
 }
 
-pub(crate) fn payments(wire: &admin::ListNewestResponse) -> Option<Report> {
+pub fn payments(wire: &admin::ListNewestResponse) -> Option<Report> {
     let payments = wire
         .records
         .iter()
@@ -19,19 +20,19 @@ pub(crate) fn payments(wire: &admin::ListNewestResponse) -> Option<Report> {
     Some(Report::Payments { payments, next_page_token: wire.next_page_token.as_str().into() })
 }
 
-pub(crate) fn balance(wire: &admin::GetAccountResponse) -> Option<Report> {
+pub fn balance(wire: &admin::GetAccountResponse) -> Option<Report> {
     let series = wire.series.iter().map(|it| Some((series_code(&it.series_code)?, it.unused)));
     Some(Report::Balance { unused: wire.unused, series: series.collect::<Option<_>>()? })
 }
 
 #[allow(clippy::unnecessary_wraps, reason = "like the other conversions")]
-pub(crate) fn accounts(wire: &admin::FindResponse) -> Option<Report> {
+pub fn accounts(wire: &admin::FindResponse) -> Option<Report> {
     Some(Report::Accounts {
         accounts: wire.account_ids.iter().map(|id| id.as_str().into()).collect(),
     })
 }
 
-pub(crate) fn history(wire: &admin::SearchResponse) -> Option<Report> {
+pub fn history(wire: &admin::SearchResponse) -> Option<Report> {
     let orders = wire
         .history
         .iter()
@@ -41,7 +42,7 @@ pub(crate) fn history(wire: &admin::SearchResponse) -> Option<Report> {
     Some(Report::Orders { orders, next_page_token: "".into() })
 }
 
-pub(crate) fn money(wire: &admin::GetMoneyResponse) -> Option<Report> {
+pub fn money(wire: &admin::GetMoneyResponse) -> Option<Report> {
     let series = wire
         .stock
         .iter()
@@ -61,7 +62,7 @@ pub(crate) fn money(wire: &admin::GetMoneyResponse) -> Option<Report> {
     })
 }
 
-pub(crate) fn sales(wire: &admin::GetSalesResponse) -> Option<Report> {
+pub fn sales(wire: &admin::GetSalesResponse) -> Option<Report> {
     let Some(report) = &wire.report else {
         return wire.counting.then_some(Report::Sales { all: None });
     };

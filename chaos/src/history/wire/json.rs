@@ -7,22 +7,22 @@
 use std::fmt::{self, Write as _};
 
 use serde::ser::{Serialize, SerializeMap, Serializer};
-
-use crate::history::cluster::repair::{ListedRepair, RepairSample};
-use crate::history::{
-    Appended, CodesSeen, Digest, OpId, OrderId, Outcome, PaymentId, Purpose, Record, RefundStep,
-    Request, SeriesCode, Text, order_text, series_text,
-};
-use crate::proto::admin::ManualEntry;
-use crate::proto::admin::manual_entry::reversal::Amount as ApprovedAmount;
-use crate::proto::admin::manual_entry::{Entry, Payment, Reversal, Settlement};
-use crate::proto::admin::refund_command::record_payout::Amount as PaidAmount;
-use crate::proto::admin::refund_command::{
+use stampede_chaos_proto::admin::ManualEntry;
+use stampede_chaos_proto::admin::manual_entry::reversal::Amount as ApprovedAmount;
+use stampede_chaos_proto::admin::manual_entry::{Entry, Payment, Reversal, Settlement};
+use stampede_chaos_proto::admin::refund_command::record_payout::Amount as PaidAmount;
+use stampede_chaos_proto::admin::refund_command::{
     Accept, Defer, Fail, RecordPayout, Resend, Retry, Start,
 };
-use crate::proto::v1::{
+use stampede_chaos_proto::v1::{
     OrderState, Position, PresentOrder, PresentPayment, PresentRefund, PresentStamp, PresentState,
     RefundState, ReversalKind, SerialStatus,
+};
+
+use crate::cluster::repair::{ListedRepair, RepairSample};
+use crate::{
+    Appended, CodesSeen, Digest, OpId, OrderId, Outcome, PaymentId, Purpose, Record, RefundStep,
+    Request, SeriesCode, Text, order_text, series_text,
 };
 
 /// A part of a record. Unlike [`Serialize`], it can be implemented for arrays and foreign types.
@@ -70,7 +70,7 @@ macro_rules! json_struct {
         const _: () = {
             use serde::ser::{SerializeMap, Serializer};
 
-            impl $crate::history::wire::json::Json for $name {
+            impl $crate::wire::json::Json for $name {
                 fn write<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
                     let mut object = out.serialize_map(None)?;
                     self.add_to(&mut object, "")?;
@@ -81,7 +81,7 @@ macro_rules! json_struct {
                     let Self { $($field),* } = self;
                     $(
                         $(let $field = &<$enumeration>::try_from(*$field).map_err(|_| *$field);)?
-                        _object.serialize_entry(stringify!($field), &$crate::history::wire::json::AsJson($field))?;
+                        _object.serialize_entry(stringify!($field), &$crate::wire::json::AsJson($field))?;
                     )*
                     Ok(())
                 }
@@ -96,7 +96,7 @@ macro_rules! json_enum {
     ($($name:ident { $($variant:ident $({ $($field:ident),* })? $(( $($inner:ident),* ))?),* $(,)? })*) => {$(
         const _: () = {
             use serde::ser::{Serialize, SerializeMap, Serializer};
-            use $crate::history::wire::json::{Json, Variant};
+            use $crate::wire::json::{Json, Variant};
 
             impl Json for $name {
                 fn write<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
@@ -109,7 +109,7 @@ macro_rules! json_enum {
                     object.serialize_entry("type", &variant)?;
                     match self {
                         $(Self::$variant $({ $($field),* })? $(( $($inner),* ))? => {
-                            $($(object.serialize_entry(stringify!($field), &$crate::history::wire::json::AsJson($field))?;)*)?
+                            $($(object.serialize_entry(stringify!($field), &$crate::wire::json::AsJson($field))?;)*)?
                             $($($inner.add_to(&mut object, stringify!($inner))?;)*)?
                         })*
                     }
@@ -123,8 +123,8 @@ macro_rules! json_enum {
 /// Gives a struct of the history its binary form, as `coded_struct!` does, and its JSON form.
 macro_rules! record_struct {
     ($($name:ident { $($([$($optional:ident),*])? $field:ident),* })*) => {
-        $crate::history::coded::coded_struct! { $($name { $($([$($optional),*])? $field),* })* }
-        $crate::history::wire::json::json_struct! { $($name { $($($($optional,)*)? $field),* })* }
+        $crate::coded::coded_struct! { $($name { $($([$($optional),*])? $field),* })* }
+        $crate::wire::json::json_struct! { $($name { $($($($optional,)*)? $field),* })* }
     };
 }
 
@@ -133,10 +133,10 @@ macro_rules! record_enum {
     ($($name:ident {
         $($tag:literal $variant:ident $({ $($([$($optional:ident),*])? $field:ident),* })? $(( $($inner:ident),* ))?),* $(,)?
     })*) => {
-        $crate::history::coded::coded_enum! {
+        $crate::coded::coded_enum! {
             $($name { $($tag $variant $({ $($([$($optional),*])? $field),* })? $(( $($inner),* ))?),* })*
         }
-        $crate::history::wire::json::json_enum! {
+        $crate::wire::json::json_enum! {
             $($name { $($variant $({ $($($($optional,)*)? $field),* })? $(( $($inner),* ))?),* })*
         }
     };

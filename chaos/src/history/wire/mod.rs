@@ -1,19 +1,21 @@
 //! Conversion from generated protocol types to history records. `None` means that the response
 //! violates the protocol; the caller then records the outcome as unknown, with the reason.
 
-pub(crate) mod accounts;
-pub(crate) mod console;
+pub mod accounts;
+pub mod console;
 pub(super) mod json;
 mod payments;
-pub(crate) mod portals;
+pub mod portals;
 mod refunds;
-pub(crate) mod uploads;
+pub mod uploads;
 
 pub use payments::*;
-pub(crate) use refunds::{
+pub use refunds::{
     failure_message, refund_command, refund_command_message, transfer_failed,
     transfer_failed_message,
 };
+
+use stampede_chaos_proto::{admin, v1};
 
 use super::cluster::NodeRole;
 use super::observed::{
@@ -22,14 +24,15 @@ use super::observed::{
 };
 use super::record::{Digest, OrderId, PaymentName, Place, Receipt, Request};
 use super::{PayoutSeen, order_id, series_code, series_text};
-use crate::proto::{admin, v1};
 
 #[must_use]
+#[inline]
 pub fn place(wire: v1::Position) -> Place {
     Place { log_index: wire.log_index, offset: wire.offset }
 }
 
 #[must_use]
+#[inline]
 pub fn receipt(wire: Option<v1::Receipt>) -> Option<Receipt> {
     let wire = wire?;
     Some(Receipt { place: place(wire.position?), replayed: wire.replayed, term: wire.term })
@@ -188,7 +191,7 @@ pub fn stamping(wire: &admin::Stamping) -> Option<((OrderId, Digest), StampingSe
 }
 
 /// Identifies a stamping within its order. Without a reference, it is the document's digest.
-pub(crate) fn stamping_key(document: Digest, reference: &str) -> Digest {
+pub fn stamping_key(document: Digest, reference: &str) -> Digest {
     if reference.is_empty() {
         document
     } else {

@@ -1,13 +1,14 @@
 //! Conversion of payments' details, reversals and corrections, in both directions. The client sends
 //! these messages, and the log, the scans and the watch stream contain them.
 
+use stampede_chaos_proto::admin::reverse_payment_request::Amount;
+use stampede_chaos_proto::{admin, v1};
+
 use super::{payment_name, payment_outcome, place};
-use crate::history::{
+use crate::{
     CorrectionSeen, PaymentDetails, PaymentName, PaymentOutcome, PaymentReversed, Place, Request,
     ReversalEffect, ReversalKind, ReversalSeen, ReversedAmount, order_id, order_text,
 };
-use crate::proto::admin::reverse_payment_request::Amount;
-use crate::proto::{admin, v1};
 
 fn name(gateway: &str, payment_id: &str) -> PaymentName {
     PaymentName { gateway: gateway.into(), payment_id: payment_id.into() }
@@ -241,12 +242,12 @@ pub fn correction_message(seen: &CorrectionSeen) -> admin::Correction {
 }
 
 /// A payment's second id is its first with this ending.
-pub(crate) const SECOND_ID_SUFFIX: &str = "-second-id";
+pub const SECOND_ID_SUFFIX: &str = "-second-id";
 
 impl Request {
     /// Rewrites a call that names a payment by its second id as the call that it repeats. The
     /// shards know a payment only by its first id; the model gets the call as it was sent.
-    pub(crate) fn use_first_id(&mut self) {
+    pub fn use_first_id(&mut self) {
         let (Self::RecordPayment { payment, .. } | Self::GetPayment { payment, .. }) = self else {
             return;
         };

@@ -2,37 +2,36 @@
 //! portal's feed, and every webhook that arrived. The portals' orders are in the history.
 
 use prost::{Message, Oneof};
-
-use crate::proto::admin::{ListQuotasResponse, SetQuotaRequest};
-use crate::proto::v1::{Event, Position};
+use stampede_chaos_proto::admin::{ListQuotasResponse, SetQuotaRequest};
+use stampede_chaos_proto::v1::{Event, Position};
 
 /// The portal that floods the cluster.
-pub(crate) const NOISY: &str = "noisy";
+pub const NOISY: &str = "noisy";
 
 /// Keys of `RunFacts::required_portals` that are terms of the run. The others are least counts.
-pub(crate) const PORTALS: &str = "portals";
-pub(crate) const FLOOD_MULTIPLE: &str = "flood_multiple";
-pub(crate) const KEPT_PPM: &str = "kept_ppm";
-pub(crate) const DELIVERY_MS: &str = "delivery_ms";
+pub const PORTALS: &str = "portals";
+pub const FLOOD_MULTIPLE: &str = "flood_multiple";
+pub const KEPT_PPM: &str = "kept_ppm";
+pub const DELIVERY_MS: &str = "delivery_ms";
 
 /// The name of the portal at this index.
-pub(crate) fn portal_name(index: u32) -> String {
+pub fn portal_name(index: u32) -> String {
     format!("portal-{}", index + 1)
 }
 
 /// The index of the portal through which a buyer orders. A buyer's number is its session.
-pub(crate) const fn portal_index(buyer: u32, portals: u32) -> u32 {
+pub const fn portal_index(buyer: u32, portals: u32) -> u32 {
     buyer % portals
 }
 
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Entry {
+pub struct Entry {
     #[prost(oneof = "Seen", tags = "1, 2, 3, 4, 5, 6, 7")]
-    pub(crate) seen: Option<Seen>,
+    pub seen: Option<Seen>,
 }
 
 #[derive(Clone, PartialEq, Oneof)]
-pub(crate) enum Seen {
+pub enum Seen {
     #[prost(message, tag = "1")]
     QuotaSet(QuotaSet),
     #[prost(message, tag = "2")]
@@ -52,57 +51,57 @@ pub(crate) enum Seen {
 
 /// A `SetQuota` with its final response. These calls and the lists are sequential.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct QuotaSet {
+pub struct QuotaSet {
     #[prost(message, required, tag = "1")]
-    pub(crate) request: SetQuotaRequest,
+    pub request: SetQuotaRequest,
     #[prost(message, required, tag = "2")]
-    pub(crate) position: Position,
+    pub position: Position,
     #[prost(bool, tag = "3")]
-    pub(crate) replayed: bool,
+    pub replayed: bool,
     /// Empty if it succeeded.
     #[prost(string, tag = "4")]
-    pub(crate) refusal: String,
+    pub refusal: String,
 }
 
 /// An endpoint's first secret, or the one that a rotation made. It protects nothing but this drill.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Secret {
+pub struct Secret {
     #[prost(string, tag = "1")]
-    pub(crate) portal: String,
+    pub portal: String,
     #[prost(string, tag = "2")]
-    pub(crate) secret: String,
+    pub secret: String,
     /// The entry that made it.
     #[prost(uint64, tag = "3")]
-    pub(crate) log_index: u64,
+    pub log_index: u64,
     /// How long the previous secret signs too.
     #[prost(int64, tag = "4")]
-    pub(crate) overlap_ms: i64,
+    pub overlap_ms: i64,
 }
 
 /// One request that reached a portal's endpoint.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Delivery {
+pub struct Delivery {
     #[prost(string, tag = "1")]
-    pub(crate) portal: String,
+    pub portal: String,
     /// These three are the headers `webhook-id`, `webhook-timestamp` and `webhook-signature`.
     #[prost(string, tag = "2")]
-    pub(crate) id: String,
+    pub id: String,
     #[prost(string, tag = "3")]
-    pub(crate) timestamp: String,
+    pub timestamp: String,
     #[prost(string, tag = "4")]
-    pub(crate) signatures: String,
+    pub signatures: String,
     #[prost(bytes = "vec", tag = "5")]
-    pub(crate) body: Vec<u8>,
+    pub body: Vec<u8>,
     /// Unix time.
     #[prost(int64, tag = "6")]
-    pub(crate) received_at_ms: i64,
+    pub received_at_ms: i64,
     #[prost(enumeration = "Reaction", tag = "7")]
-    pub(crate) reaction: i32,
+    pub reaction: i32,
 }
 
 /// What an endpoint did with a delivery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, prost::Enumeration)]
-pub(crate) enum Reaction {
+pub enum Reaction {
     /// It kept the connection open, and never responded.
     Silence = 0,
     Accepted = 1,
@@ -113,7 +112,7 @@ pub(crate) enum Reaction {
 
 impl Reaction {
     /// The name of its count in the verdict.
-    pub(crate) const fn name(self) -> &'static str {
+    pub const fn name(self) -> &'static str {
         match self {
             Self::Silence => "unanswered",
             Self::Accepted => "accepted",
@@ -125,21 +124,21 @@ impl Reaction {
 
 /// A page of a portal's feed that has events. Each page continues the previous one.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Page {
+pub struct Page {
     #[prost(string, tag = "1")]
-    pub(crate) portal: String,
+    pub portal: String,
     #[prost(message, repeated, tag = "2")]
-    pub(crate) events: Vec<Event>,
+    pub events: Vec<Event>,
 }
 
 /// How far the cluster says, in the end, that it has come with an endpoint.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Progress {
+pub struct Progress {
     #[prost(string, tag = "1")]
-    pub(crate) portal: String,
+    pub portal: String,
     #[prost(uint64, tag = "2")]
-    pub(crate) next_log_index: u64,
+    pub next_log_index: u64,
     /// The ids of the events in its list of failures.
     #[prost(string, repeated, tag = "3")]
-    pub(crate) failures: Vec<String>,
+    pub failures: Vec<String>,
 }

@@ -1,14 +1,15 @@
 //! Conversion of the steps of a payout, of its progress, and of failed transfers.
 
+use stampede_chaos_proto::{admin, v1};
+
 use super::payments::position;
 use super::{name_message, payment_name, place, reversal, reversal_message};
-use crate::history::{
+use crate::{
     AttemptSeen, FailureSeen, PartSeen, PayoutSeen, RefundStep, Request, TransferFailed, order_id,
     order_text,
 };
-use crate::proto::{admin, v1};
 
-pub(crate) fn refund_command(wire: admin::RefundCommand) -> Option<Request> {
+pub fn refund_command(wire: admin::RefundCommand) -> Option<Request> {
     Some(match wire.command? {
         RefundStep::SetPolicy(policy) => Request::SetRefundPolicy(policy),
         step => Request::Refund { payment: payment_name(&wire.payment?), step: Box::new(step) },
@@ -16,7 +17,7 @@ pub(crate) fn refund_command(wire: admin::RefundCommand) -> Option<Request> {
 }
 
 /// The inverse of [`refund_command`]. `None` for any other request.
-pub(crate) fn refund_command_message(request: &Request) -> Option<admin::RefundCommand> {
+pub fn refund_command_message(request: &Request) -> Option<admin::RefundCommand> {
     let (payment, step) = match request {
         Request::SetRefundPolicy(policy) => (None, RefundStep::SetPolicy(*policy)),
         Request::Refund { payment, step } => (Some(name_message(payment)), (**step).clone()),
@@ -45,7 +46,7 @@ pub(super) fn failure(wire: &v1::FailedTransfer) -> Option<FailureSeen> {
 }
 
 /// The inverse of [`failure`].
-pub(crate) fn failure_message(seen: &FailureSeen) -> v1::FailedTransfer {
+pub fn failure_message(seen: &FailureSeen) -> v1::FailedTransfer {
     let FailureSeen { amount_idr, made_due_idr, newly_owed_idr, failed_at_ms, .. } = *seen;
     let reference = seen.reference.to_string();
     let reversal = seen.reversal.as_ref().map(reversal_message);
@@ -61,14 +62,14 @@ pub(crate) fn failure_message(seen: &FailureSeen) -> v1::FailedTransfer {
     }
 }
 
-pub(crate) fn transfer_failed(wire: &admin::TransferFailed) -> Option<TransferFailed> {
+pub fn transfer_failed(wire: &admin::TransferFailed) -> Option<TransferFailed> {
     let payment = payment_name(wire.payment.as_ref()?);
     let order = order_id(&wire.order_id)?;
     Some(TransferFailed { payment, order, failure: failure(wire.transfer.as_ref()?)? })
 }
 
 /// The inverse of [`transfer_failed`].
-pub(crate) fn transfer_failed_message(seen: &TransferFailed) -> admin::TransferFailed {
+pub fn transfer_failed_message(seen: &TransferFailed) -> admin::TransferFailed {
     let payment = Some(name_message(&seen.payment));
     let transfer = Some(failure_message(&seen.failure));
     admin::TransferFailed { payment, order_id: order_text(seen.order), transfer }

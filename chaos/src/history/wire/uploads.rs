@@ -4,23 +4,23 @@
 //! history. Times are on the history's clock.
 
 use prost::{Message, Oneof};
+use stampede_chaos_proto::v1::{UsedStamp, VerifySerialResponse};
 
-use crate::history::values::Digest;
-use crate::proto::v1::{UsedStamp, VerifySerialResponse};
+use crate::values::Digest;
 
 /// Part of the id of each account that sends documents, and of no other.
-pub(crate) const ACCOUNT_MARK: &str = "documents-";
+pub const ACCOUNT_MARK: &str = "documents-";
 /// The reason of an upload whose connection ended before its response did.
-pub(crate) const CONNECTION_BROKEN: &str = "CONNECTION_BROKEN";
+pub const CONNECTION_BROKEN: &str = "CONNECTION_BROKEN";
 
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Entry {
+pub struct Entry {
     #[prost(oneof = "Call", tags = "1, 2, 3")]
-    pub(crate) call: Option<Call>,
+    pub call: Option<Call>,
 }
 
 #[derive(Clone, PartialEq, Oneof)]
-pub(crate) enum Call {
+pub enum Call {
     #[prost(message, tag = "1")]
     Upload(Box<Upload>),
     #[prost(message, tag = "2")]
@@ -31,61 +31,61 @@ pub(crate) enum Call {
 
 /// One attempt of a request to a sealer. The first six fields are the request.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Upload {
+pub struct Upload {
     #[prost(string, tag = "1")]
-    pub(crate) account: String,
+    pub account: String,
     /// Empty if the request names the account.
     #[prost(string, tag = "2")]
-    pub(crate) order_id: String,
+    pub order_id: String,
     #[prost(string, tag = "3")]
-    pub(crate) reference: String,
+    pub reference: String,
     #[prost(bool, tag = "4")]
-    pub(crate) is_preview: bool,
+    pub is_preview: bool,
     /// The rest of the query.
     #[prost(string, tag = "5")]
-    pub(crate) options: String,
+    pub options: String,
     #[prost(bytes = "vec", tag = "6")]
-    pub(crate) original: Vec<u8>,
+    pub original: Vec<u8>,
     /// The reason with which it must be refused. Empty if it must be served.
     #[prost(string, tag = "7")]
-    pub(crate) refusal: String,
+    pub refusal: String,
     #[prost(string, tag = "8")]
-    pub(crate) use_case: String,
+    pub use_case: String,
     /// From 1.
     #[prost(uint32, tag = "9")]
-    pub(crate) sealer: u32,
+    pub sealer: u32,
     #[prost(uint64, tag = "10")]
-    pub(crate) sent_ns: u64,
+    pub sent_ns: u64,
     #[prost(uint64, tag = "11")]
-    pub(crate) ended_ns: u64,
+    pub ended_ns: u64,
     #[prost(message, required, tag = "12")]
-    pub(crate) response: Response,
+    pub response: Response,
 }
 
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Response {
+pub struct Response {
     /// 0 if no whole response came.
     #[prost(uint32, tag = "1")]
-    pub(crate) status: u32,
+    pub status: u32,
     /// These two are those of the problem document.
     #[prost(string, tag = "2")]
-    pub(crate) reason: String,
+    pub reason: String,
     #[prost(string, tag = "3")]
-    pub(crate) effect: String,
+    pub effect: String,
     /// These three are the headers `Stampede-Code`, `Stampede-Order-Id` and `Stampede-Sha256`.
     #[prost(string, tag = "4")]
-    pub(crate) code: String,
+    pub code: String,
     #[prost(string, tag = "5")]
-    pub(crate) order_id: String,
+    pub order_id: String,
     #[prost(string, tag = "6")]
-    pub(crate) sha256: String,
+    pub sha256: String,
     #[prost(bytes = "vec", tag = "7")]
-    pub(crate) file: Vec<u8>,
+    pub file: Vec<u8>,
 }
 
 /// The outcome of an upload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Ending {
+pub enum Ending {
     Served,
     Refused,
     NotDone,
@@ -93,7 +93,7 @@ pub(crate) enum Ending {
 }
 
 impl Response {
-    pub(crate) fn ending(&self) -> Ending {
+    pub fn ending(&self) -> Ending {
         match (self.status, self.effect.as_str()) {
             (200, _) => Ending::Served,
             (_, "none") => Ending::Refused,
@@ -103,38 +103,38 @@ impl Response {
     }
 
     /// Whether a retry could not change the outcome.
-    pub(crate) fn is_final(&self) -> bool {
+    pub fn is_final(&self) -> bool {
         matches!(self.ending(), Ending::Served | Ending::Refused)
     }
 }
 
 /// A response of `CheckStamp` about a stamped file.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Check {
+pub struct Check {
     #[prost(string, tag = "1")]
-    pub(crate) code: String,
+    pub code: String,
     #[prost(bytes = "vec", tag = "2")]
-    pub(crate) file_sha256: Vec<u8>,
+    pub file_sha256: Vec<u8>,
     /// The call had the digest of a changed copy of the file.
     #[prost(bool, tag = "3")]
-    pub(crate) is_of_changed_copy: bool,
+    pub is_of_changed_copy: bool,
     /// It was made after the drain, and not as soon as the file came.
     #[prost(bool, tag = "4")]
-    pub(crate) is_final: bool,
+    pub is_final: bool,
     #[prost(message, required, tag = "5")]
-    pub(crate) response: VerifySerialResponse,
+    pub response: VerifySerialResponse,
 }
 
 /// All pages of `ListAccountStamps`, after the drain.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct Listing {
+pub struct Listing {
     #[prost(string, tag = "1")]
-    pub(crate) account: String,
+    pub account: String,
     #[prost(message, repeated, tag = "2")]
-    pub(crate) stamps: Vec<UsedStamp>,
+    pub stamps: Vec<UsedStamp>,
 }
 
-pub(crate) fn sha256(bytes: &[u8]) -> Digest {
+pub fn sha256(bytes: &[u8]) -> Digest {
     ring::digest::digest(&ring::digest::SHA256, bytes)
         .as_ref()
         .try_into()

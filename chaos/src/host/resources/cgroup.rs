@@ -6,13 +6,12 @@
 //! to its nodes. The tool never enables a controller, so a version 2 group that does not already
 //! enable them for its children cannot be the parent.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use anyhow::{Context, bail};
 
-use crate::host::undo::mount_table;
+use crate::undo::mount_table;
 
 /// The cgroup version, from the file system type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

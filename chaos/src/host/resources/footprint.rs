@@ -5,8 +5,9 @@ use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use stampede_chaos_history::Footprint;
+
 use super::descriptors;
-use crate::history::Footprint;
 
 /// Measures a process and its data directory. Returns `None` if the process has exited or there is
 /// no `/proc`. Blocks.
@@ -49,7 +50,7 @@ pub fn bytes_below(folder: &Path) -> u64 {
                     folders.push(entry.path())
                 }
                 Ok(metadata) if metadata.is_file() => {
-                    drop(blocks.insert(metadata.ino(), metadata.blocks()))
+                    blocks.insert(metadata.ino(), metadata.blocks());
                 }
                 _ => {}
             }

@@ -16,13 +16,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 use nix::errno::Errno;
+use stampede_chaos_scenario::Share;
 
-use crate::host::undo::cgroup::remove;
-use crate::host::undo::{Journal, Undo, name_of};
-use crate::scenario::Share;
+use crate::undo::cgroup::remove;
+use crate::undo::{Journal, Undo, name_of};
 use cgroup::Version;
 
-pub use crate::host::undo::cgroup::{groups_of, is_in_a_group_of, remove_of};
+pub use crate::undo::cgroup::{groups_of, is_in_a_group_of, remove_of};
 
 /// Accounting period of a CPU quota, in microseconds: the default of the kernel and of containers.
 const PERIOD_US: u64 = 100_000;

@@ -8,13 +8,12 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
+use stampede_chaos_scenario::Share;
 
 use super::ControlGroup;
 use super::descriptors::limit_to_spare;
-use crate::host::probe;
-use crate::host::undo::{Journal, ProcessIdentity, Undo};
-use crate::limits;
-use crate::scenario::Share;
+use crate::undo::{Journal, ProcessIdentity, Undo};
+use crate::{limits, probe};
 
 /// Interval between checks of whether a limit has taken effect.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);

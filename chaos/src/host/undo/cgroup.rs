@@ -1,16 +1,15 @@
 //! Search for, and removal of, the control groups of a run.
 
 use std::collections::BTreeSet;
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use anyhow::{Context, ensure};
 
 use super::{mount_table, name_of};
 
 /// Removes a group. Returns whether it existed.
-pub(in crate::host) fn remove(at: &Path) -> anyhow::Result<bool> {
+pub(crate) fn remove(at: &Path) -> anyhow::Result<bool> {
     match fs::remove_dir(at) {
         Ok(()) => Ok(true),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(false),

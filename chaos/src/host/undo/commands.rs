@@ -57,7 +57,7 @@ impl std::fmt::Debug for Call {
 
 impl ConfirmedCommands {
     /// Authorises `line`, which stands for `call` and not for a program.
-    pub(crate) fn add_call(&mut self, line: Vec<String>, call: Box<CallFn>) {
+    pub fn add_call(&mut self, line: Vec<String>, call: Box<CallFn>) {
         self.0.insert(line, Some(Call(Arc::new(AssertUnwindSafe(call)))));
     }
 
@@ -128,7 +128,7 @@ impl UndoCommand {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::host::undo::{Journal, heal};
+    use crate::undo::{Journal, heal};
 
     #[test]
     fn journal_command_runs_once_and_only_if_confirmed() {

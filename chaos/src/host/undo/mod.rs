@@ -22,15 +22,14 @@ use std::time::{Duration, Instant};
 use anyhow::bail;
 use serde::{Deserialize, Serialize};
 
-use crate::host::ioctl;
-use crate::limits;
+use crate::{ioctl, limits};
 
 pub use commands::{ConfirmedCommands, UndoCommand};
 pub use journal::{Journal, has_journal, is_run_active, pending, unreadable};
 pub use process::{ProcessIdentity, is_alive};
 pub(crate) use scan::mount_table;
 pub use scan::{is_mounted, scan};
-pub(crate) use wiped_disk::wipe;
+pub use wiped_disk::wipe;
 
 /// Interval between attempts.
 const RETRY_INTERVAL: Duration = Duration::from_millis(50);
@@ -76,7 +75,7 @@ impl Undo {
     ///
     /// # Errors
     /// The change is still in place.
-    pub(crate) fn execute(&self, folder: &Path) -> anyhow::Result<bool> {
+    pub fn execute(&self, folder: &Path) -> anyhow::Result<bool> {
         match self {
             Self::Kill(process) => process::kill(process, folder, limits::KILL_DEADLINE),
             Self::Discard { at } => wiped_disk::discard(folder, at),

@@ -39,7 +39,7 @@ fn unmount_copies(at: &Path) -> io::Result<()> {
 }
 
 /// Runs a file system tool. If it fails, the error includes its standard error.
-pub(in crate::host) fn command(
+pub(crate) fn command(
     program: &str,
     arguments: &[&dyn AsRef<std::ffi::OsStr>],
 ) -> anyhow::Result<()> {

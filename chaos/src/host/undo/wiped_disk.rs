@@ -2,9 +2,8 @@
 //!
 //! A wipe cannot be reverted. An interrupted removal leaves the renamed directory behind.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use anyhow::{Context, ensure};
 
@@ -17,7 +16,7 @@ const NAME: &str = "lost-data";
 ///
 /// # Errors
 /// The directory cannot be removed, or the journal cannot be written.
-pub(crate) fn wipe(data: &Path, journal: &Journal) -> anyhow::Result<()> {
+pub fn wipe(data: &Path, journal: &Journal) -> anyhow::Result<()> {
     let at = data.with_file_name(NAME);
     let undo = Undo::Discard { at: at.clone() };
     journal.will(&undo).context("writing the undo journal")?;
@@ -73,7 +72,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::host::undo::{ConfirmedCommands, heal, pending, scan};
+    use crate::undo::{ConfirmedCommands, heal, pending, scan};
 
     /// A node's data directory with something in it, and the run's folder.
     fn run() -> (tempfile::TempDir, PathBuf, PathBuf) {

@@ -6,17 +6,18 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::history::{OrderState, Place, Text};
-use crate::model::ledger::Ledger;
-use crate::model::reply::{Answer, Reply, executed, refused, replay};
-use crate::proto::admin::quota_limit::Limit;
-use crate::proto::admin::{
+use stampede_chaos_history::{OrderState, Place, Text};
+use stampede_chaos_proto::admin::quota_limit::Limit;
+use stampede_chaos_proto::admin::{
     ListQuotasResponse, PortalQuota, QuotaLimit, QuotaTerms, SetQuotaRequest,
 };
-use crate::util::hash::Map;
+use stampede_chaos_util::hash::Map;
 
-pub(crate) const ACCOUNT_QUOTA_EXCEEDED: &str = "ACCOUNT_QUOTA_EXCEEDED";
-pub(crate) const PORTAL_QUOTA_EXCEEDED: &str = "PORTAL_QUOTA_EXCEEDED";
+use crate::ledger::Ledger;
+use crate::reply::{Answer, Reply, executed, refused, replay};
+
+pub const ACCOUNT_QUOTA_EXCEEDED: &str = "ACCOUNT_QUOTA_EXCEEDED";
+pub const PORTAL_QUOTA_EXCEEDED: &str = "PORTAL_QUOTA_EXCEEDED";
 /// The name of the default quota.
 const DEFAULT: &str = "";
 /// The portal of the accounts that name none.
@@ -25,19 +26,19 @@ const NAME_CHARS_MAX: usize = 32;
 
 /// The portal that orders for an account. The log names no callers, so a drill's credentials for a
 /// portal always have the name with which its account ids start.
-pub(crate) fn portal_of(account: &str) -> &str {
+pub fn portal_of(account: &str) -> &str {
     let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
     let is_name =
         |name: &&str| (1..=NAME_CHARS_MAX).contains(&name.len()) && name.bytes().all(is_allowed);
     account.split_once('.').map(|(prefix, _)| prefix).filter(is_name).unwrap_or(UNNAMED)
 }
 
-pub(crate) fn is_quota_refusal(reason: &str) -> bool {
+pub fn is_quota_refusal(reason: &str) -> bool {
     [ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED].contains(&reason)
 }
 
 #[derive(Debug, Clone, Default)]
-pub(in crate::model) struct Quotas {
+pub(crate) struct Quotas {
     /// By portal, with the position at which they were set.
     terms: BTreeMap<Text, (QuotaTerms, Place)>,
     /// Unpaid stamps. Neither map has a zero.
@@ -58,7 +59,7 @@ impl Quotas {
     }
 
     /// Why a new order is refused. It may reach a limit, but not exceed it.
-    pub(in crate::model) fn refusal(&self, account: &str, quantity: u32) -> Option<&'static str> {
+    pub(crate) fn refusal(&self, account: &str, quantity: u32) -> Option<&'static str> {
         let portal = Some(account).filter(|_| !self.terms.is_empty()).map(portal_of)?;
         let exceeds = |unpaid: &Map<Text, u64>, holder: &str, limit: Option<u64>| {
             limit
@@ -72,7 +73,7 @@ impl Quotas {
     }
 
     /// Adds to the unpaid stamps of an account and its portal. `stamps` may be negative.
-    pub(in crate::model) fn count(&mut self, account: &str, stamps: i64) {
+    pub(crate) fn count(&mut self, account: &str, stamps: i64) {
         if self.terms.is_empty() {
             return;
         }
@@ -93,7 +94,7 @@ impl Quotas {
 }
 
 impl Ledger {
-    pub(in crate::model) fn set_quota(&mut self, place: Place, request: &SetQuotaRequest) -> Reply {
+    pub(crate) fn set_quota(&mut self, place: Place, request: &SetQuotaRequest) -> Reply {
         let portal = request.portal.as_str();
         let terms = request.terms.unwrap_or_default();
         let quotas = &mut self.quotas;
@@ -114,7 +115,7 @@ impl Ledger {
     }
 
     /// The response to `ListQuotas` for all portals, without its mark.
-    pub(crate) fn listed_quotas(&self) -> ListQuotasResponse {
+    pub fn listed_quotas(&self) -> ListQuotasResponse {
         let quotas = &self.quotas;
         let names: BTreeSet<&Text> = quotas.terms.keys().chain(quotas.of_portals.keys()).collect();
         let listed = |name: &Text| PortalQuota {
@@ -136,10 +137,11 @@ impl Ledger {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::Request;
+
     use super::*;
-    use crate::history::Request;
-    use crate::model::LoggedCommand;
-    use crate::model::ledger::tests::{SERIES, cancel, expire, outcomes, pay, replayed};
+    use crate::LoggedCommand;
+    use crate::ledger::tests::{SERIES, cancel, expire, outcomes, pay, replayed};
 
     fn set(portal: &str, version: u32, limits: [Option<Limit>; 2]) -> LoggedCommand {
         let [portal_limit, account_limit] =

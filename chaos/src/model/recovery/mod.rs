@@ -10,24 +10,25 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-pub(crate) use stampings::{Serial, Stamping};
+use stampede_chaos_history::{
+    Digest, OrderId, OrderState, PaymentName, Place, RefundReason, RefundStep, Request,
+    ReversalKind, ReversedAmount, Text, order_id, read_requests, series_code, wire,
+};
+use stampede_chaos_proto::admin::recovery_command::Command;
+use stampede_chaos_proto::admin::{LeaseChange, RecordLostPayoutRequest, RecoveryTerms};
+use stampede_chaos_util::hash::{Map, Set};
 
 use super::ledger::{Ledger, Order, Series, Settled};
 use super::reply::{Answer, Reply, executed, refused, replay};
-use crate::history::{
-    Digest, OrderId, OrderState, PaymentName, Place, RefundReason, RefundStep, Request,
-    ReversalKind, ReversedAmount, Text, order_id, series_code, wire,
-};
-use crate::proto::admin::recovery_command::Command;
-use crate::proto::admin::{LeaseChange, RecordLostPayoutRequest, RecoveryTerms};
-use crate::util::hash::{Map, Set};
+
+pub use stampings::{Serial, Stamping};
 
 /// The state of the ledger that concerns restores. Its default is that of a ledger without any.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Recovery {
+pub struct Recovery {
     /// The log index of the latest `Begin`, or 0.
     began_at_index: u64,
-    pub(super) terms: RecoveryTerms,
+    pub(crate) terms: RecoveryTerms,
     /// The log index and the time at which the open recovery began.
     open: Option<(u64, i64)>,
     /// How long recoveries were open in all, and when the last one ended.
@@ -48,13 +49,13 @@ pub(super) struct Recovery {
 
 /// The part of a series that concerns restores.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct SeriesRecovery {
+pub struct SeriesRecovery {
     /// With leases, the series issues only numbers below this one.
-    pub(crate) ceiling: u64,
+    pub ceiling: u64,
     /// Serials that went onto documents in place of unconfirmed ones.
-    pub(crate) replacements: u64,
+    pub replacements: u64,
     /// Serials in its gaps whose sale was put back.
-    pub(crate) restored: u64,
+    pub restored: u64,
 }
 
 fn done(steps: Vec<(Request, Answer)>) -> Answer {
@@ -71,7 +72,7 @@ fn malformed(place: Place) -> Reply {
 }
 
 /// The part of a `RedeemReceipt` call that a logged command shows. `None` for other commands.
-pub(crate) fn receipt_of(command: &Command) -> Option<Request> {
+pub fn receipt_of(command: &Command) -> Option<Request> {
     let (order, stamping) = match command {
         Command::RestoreSale(sale) => (&sale.payment.as_ref()?.order_id, None),
         Command::RestoreStamping(lost) => (
@@ -93,7 +94,7 @@ pub(crate) fn receipt_of(command: &Command) -> Option<Request> {
 }
 
 impl Ledger {
-    pub(super) fn recover(&mut self, place: Place, command: &Command) -> Reply {
+    pub(crate) fn recover(&mut self, place: Place, command: &Command) -> Reply {
         let is_traffic = match command {
             Command::ReapplyPayment(_) => Some(true),
             Command::RestoreSale(_)
@@ -139,7 +140,7 @@ impl Ledger {
     }
 
     /// The reason with which a rehearsal or a hold refuses a request, even a repeated one.
-    pub(super) fn hold_on(&self, request: &Request) -> Option<&'static str> {
+    pub(crate) fn hold_on(&self, request: &Request) -> Option<&'static str> {
         match request {
             Request::OpenSeries { .. }
             | Request::OpenSeriesWithFloor { .. }
@@ -148,7 +149,18 @@ impl Ledger {
             | Request::CorrectEntry { .. } => None,
             Request::Refund { step, .. } => self
                 .hold(matches!(**step, RefundStep::OpenDispute(_) | RefundStep::FailTransfer(_))),
-            _ => self.hold(!matches!(request, Request::SettleRefund { .. })),
+            Request::PlaceOrder { .. }
+            | Request::RecordPayment { .. }
+            | Request::ReversePayment { .. }
+            | Request::VoidForSellerFault { .. }
+            | Request::CancelOrder { .. }
+            | Request::VoidOrder { .. }
+            | Request::StampDocument { .. }
+            | Request::SettleRefund { .. }
+            | Request::RedeemReceipt { .. }
+            | Request::Document(_)
+            | Request::RotateSerialKey { .. }
+            | read_requests!() => self.hold(!matches!(request, Request::SettleRefund { .. })),
         }
     }
 
@@ -163,31 +175,31 @@ impl Ledger {
         self.recovery.began_at_index > 0
     }
 
-    pub(super) const fn is_recovery_open(&self) -> bool {
+    pub(crate) const fn is_recovery_open(&self) -> bool {
         self.recovery.open.is_some()
     }
 
     /// Whether a step was taken during the latest recovery.
-    pub(super) const fn is_in_recovery(&self, step: Settled) -> bool {
+    pub(crate) const fn is_in_recovery(&self, step: Settled) -> bool {
         let is_after_start =
             self.has_begun_recovery() && step.place.log_index > self.recovery.began_at_index;
         is_after_start && (self.is_recovery_open() || step.at_ms <= self.recovery.finished_at_ms)
     }
 
     /// Whether the list of refunds due shows none, so that none is paid out.
-    pub(crate) const fn holds_refunds(&self) -> bool {
+    pub const fn holds_refunds(&self) -> bool {
         self.is_recovery_open() || self.recovery.terms.is_rehearsal
     }
 
     /// No drill rotates the serial key, so only the restore itself can then open a series.
-    pub(super) fn needs_new_key(&self) -> bool {
+    pub(crate) fn needs_new_key(&self) -> bool {
         self.recovery.terms.needs_new_key
             && self.restored_at_index < self.recovery.began_at_index
             && !self.series.is_empty()
     }
 
     /// Whether a lost history may have put the order's unused serials on documents.
-    pub(crate) fn is_unconfirmed(&self, order: &Order) -> bool {
+    pub fn is_unconfirmed(&self, order: &Order) -> bool {
         let Some(issued) = order.issued.as_ref().filter(|_| self.has_begun_recovery()) else {
             return false;
         };
@@ -196,17 +208,17 @@ impl Ledger {
     }
 
     /// The time during which voids were refused does not count against an order's void window.
-    pub(super) fn void_window_start_ms(&self, issued_at_ms: i64) -> i64 {
+    pub(crate) fn void_window_start_ms(&self, issued_at_ms: i64) -> i64 {
         issued_at_ms
             + (self.recovery.finished_at_ms - issued_at_ms).clamp(0, self.recovery.void_delay_ms)
     }
 
-    pub(super) const fn has_leases(&self) -> bool {
+    pub(crate) const fn has_leases(&self) -> bool {
         !self.recovery.lease_target.is_empty()
     }
 
     /// Whether the series may issue `stamps` more. The ceiling is exclusive, as is the sum.
-    pub(super) fn lease_covers(&self, series: &Series, stamps: u64) -> bool {
+    pub(crate) fn lease_covers(&self, series: &Series, stamps: u64) -> bool {
         !self.has_leases() || series.next_number() + stamps <= series.recovery.ceiling
     }
 

@@ -1,13 +1,14 @@
 //! Model rules that complete a sale whose steps a restore has lost or reordered.
 
-use super::{Serial, conflict, done};
-use crate::history::{
+use stampede_chaos_history::{
     OrderId, OrderState, PaymentDetails, PaymentName, PaymentOutcome, Place, Request, SeriesCode,
     Text, series_code, undone_reversals, wire,
 };
-use crate::model::ledger::{Ledger, Payment};
-use crate::model::reply::{Answer, Reply, executed, refused, replay};
-use crate::proto::admin::LostSale;
+use stampede_chaos_proto::admin::LostSale;
+
+use super::{Serial, conflict, done};
+use crate::ledger::{Ledger, Payment};
+use crate::reply::{Answer, Reply, executed, refused, replay};
 
 /// The reason of the correction with which a refund becomes stamps.
 const REASON: &str = "its order was lost in a restore";
@@ -199,7 +200,7 @@ impl Ledger {
     }
 
     /// Gives back to an order the serials that a lost history issued to it.
-    pub(in crate::model) fn restore_serials(
+    pub(crate) fn restore_serials(
         &mut self,
         id: OrderId,
         code: SeriesCode,

@@ -1,24 +1,27 @@
 //! Model rules for documents after a restore: replacement serials, and stampings that are put back.
 
-use super::{conflict, done};
-use crate::history::{Digest, OrderId, Place, Request, SeriesCode, order_id, series_code, wire};
-use crate::model::ledger::{Ledger, Order, Settled};
-use crate::model::reply::{Answer, Reply, executed, refused, replay};
-use crate::proto::admin::{LostStamping, StampingOrigin};
+use stampede_chaos_history::{
+    Digest, OrderId, Place, Request, SeriesCode, order_id, series_code, wire,
+};
+use stampede_chaos_proto::admin::{LostStamping, StampingOrigin};
 
-pub(crate) type Serial = (SeriesCode, u64);
+use super::{conflict, done};
+use crate::ledger::{Ledger, Order, Settled};
+use crate::reply::{Answer, Reply, executed, refused, replay};
+
+pub type Serial = (SeriesCode, u64);
 
 /// A document has at most this many codes besides its first.
 const OTHER_SERIALS_MAX: usize = 3;
 
 /// A stamp on a document.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Stamping {
-    pub(crate) serial: Serial,
-    pub(crate) stamped: Settled,
-    pub(crate) origin: StampingOrigin,
+pub struct Stamping {
+    pub serial: Serial,
+    pub stamped: Settled,
+    pub origin: StampingOrigin,
     /// Codes from lost histories on the same document.
-    pub(crate) others: Vec<Serial>,
+    pub others: Vec<Serial>,
 }
 
 /// The order's own serial at this position.
@@ -27,7 +30,7 @@ fn own_serial(order: &Order, at: usize) -> Option<Serial> {
 }
 
 impl Ledger {
-    pub(crate) fn stamping(&self, id: OrderId, document: &Digest) -> Option<Stamping> {
+    pub fn stamping(&self, id: OrderId, document: &Digest) -> Option<Stamping> {
         self.recovery.stampings.get(&(id, *document)).cloned().or_else(|| {
             let order = self.orders.get(&id)?;
             let documents = &order.issued.as_ref()?.documents;
@@ -43,19 +46,17 @@ impl Ledger {
     }
 
     /// The stampings that have an origin or other serials.
-    pub(crate) fn unusual_stampings(
-        &self,
-    ) -> impl Iterator<Item = (&(OrderId, Digest), &Stamping)> {
+    pub fn unusual_stampings(&self) -> impl Iterator<Item = (&(OrderId, Digest), &Stamping)> {
         self.recovery.stampings.iter()
     }
 
     /// The order and the document of a serial of [`Self::unusual_stampings`].
-    pub(crate) fn unusual_document(&self, serial: Serial) -> Option<&(OrderId, Digest)> {
+    pub fn unusual_document(&self, serial: Serial) -> Option<&(OrderId, Digest)> {
         self.recovery.documents.get(&serial)
     }
 
     /// Whether a serial on no document verifies as in a gap.
-    pub(crate) fn is_lost_or_replaced(&self, serial @ (code, number): Serial) -> bool {
+    pub fn is_lost_or_replaced(&self, serial @ (code, number): Serial) -> bool {
         // The lost history may have opened a series that a restored ledger does not know.
         let is_in_gap = self
             .series
@@ -66,7 +67,7 @@ impl Ledger {
     }
 
     /// Puts a new serial on a document in place of the order's next one.
-    pub(in crate::model) fn stamp_with_replacement(
+    pub(crate) fn stamp_with_replacement(
         &mut self,
         place: Place,
         id: OrderId,

@@ -1,13 +1,14 @@
 //! Table tests of the model after a restore. The series has the numbers 100 to 104.
 
-use super::*;
-use crate::history::{order_text, series_text};
-use crate::model::ledger::tests::{SERIES, outcomes, pay, place, replayed};
-use crate::model::{LoggedCommand, describe};
-use crate::proto::admin::{
+use stampede_chaos_history::{order_text, series_text};
+use stampede_chaos_proto::admin::{
     FinishRecoveryRequest, LostSale, LostStamping, ResumeTrafficRequest, SeriesCeiling,
 };
-use crate::proto::v1;
+use stampede_chaos_proto::v1;
+
+use super::*;
+use crate::ledger::tests::{SERIES, outcomes, pay, place, replayed};
+use crate::{LoggedCommand, describe};
 
 fn recovery(command: Command) -> LoggedCommand {
     LoggedCommand::Recovery(Box::new(command))
@@ -147,7 +148,7 @@ fn receipt_of_a_sale_turns_its_refund_into_the_lost_serials() {
     ]);
     assert_eq!(
         ledger.stamping([1; 16], &[2; 32]).unwrap().origin,
-        crate::proto::admin::StampingOrigin::Surplus
+        stampede_chaos_proto::admin::StampingOrigin::Surplus
     );
     assert_eq!([100, 101].map(|number| ledger.is_lost_or_replaced((SERIES, number))), [true, true]);
 }

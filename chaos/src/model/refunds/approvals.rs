@@ -3,16 +3,19 @@
 //! Every entry counts as a clerk's. That is true in a drill, whose threshold is above any amount
 //! that a gateway reports.
 
-use crate::history::{PaymentName, Place, RefundStep, Request, ReversedAmount, order_text, wire};
-use crate::model::ledger::{Ledger, Settled};
-use crate::model::reply::{Answer, Reply, executed, refused, replay};
-use crate::proto::admin::ManualEntry;
-use crate::proto::admin::manual_entry::{self, Entry, reversal};
+use stampede_chaos_history::{
+    PaymentName, Place, RefundStep, Request, ReversedAmount, order_text, read_requests, wire,
+};
+use stampede_chaos_proto::admin::ManualEntry;
+use stampede_chaos_proto::admin::manual_entry::{self, Entry, reversal};
+
+use crate::ledger::{Ledger, Settled};
+use crate::reply::{Answer, Reply, executed, refused, replay};
 
 const VALID_MS: i64 = 7 * 24 * 60 * 60 * 1_000;
 
 /// The approval that a request needs if it is large enough, with the id that it must be given for.
-pub(crate) fn manual_entry(request: &Request) -> Option<(&PaymentName, ManualEntry)> {
+pub fn manual_entry(request: &Request) -> Option<(&PaymentName, ManualEntry)> {
     let (payment, entry) = match request {
         Request::RecordPayment { payment, order, amount_idr, .. } => (
             payment,
@@ -54,16 +57,26 @@ pub(crate) fn manual_entry(request: &Request) -> Option<(&PaymentName, ManualEnt
             RefundStep::Abandon(number) => (payment, Entry::AbandonedAttempt(*number)),
             _ => return None,
         },
-        _ => return None,
+        Request::OpenSeries { .. }
+        | Request::OpenSeriesWithFloor { .. }
+        | Request::PlaceOrder { .. }
+        | Request::VoidForSellerFault { .. }
+        | Request::CancelOrder { .. }
+        | Request::VoidOrder { .. }
+        | Request::StampDocument { .. }
+        | Request::SetPolicy { .. }
+        | Request::SetRefundPolicy(_)
+        | Request::RedeemReceipt { .. }
+        | Request::Document(_)
+        | Request::RotateSerialKey { .. }
+        | read_requests!() => return None,
     };
     Some((payment, ManualEntry { entry: Some(entry) }))
 }
 
 impl Ledger {
     /// The latest approval for each id.
-    pub(crate) fn approvals(
-        &self,
-    ) -> impl Iterator<Item = (&PaymentName, &(ManualEntry, Settled))> {
+    pub fn approvals(&self) -> impl Iterator<Item = (&PaymentName, &(ManualEntry, Settled))> {
         self.payouts.approvals.iter()
     }
 
@@ -82,7 +95,7 @@ impl Ledger {
     }
 
     /// Runs `execute`, unless the request would take effect with an amount that needs an approval.
-    pub(in crate::model) fn with_approval(
+    pub(crate) fn with_approval(
         &mut self,
         place: Place,
         request: &Request,
@@ -97,7 +110,19 @@ impl Ledger {
             | Request::CorrectEntry { payment, .. }
             | Request::ReversePayment { payment, .. }
             | Request::Refund { payment, .. } => (payment, 0),
-            _ => return execute(self),
+            Request::OpenSeries { .. }
+            | Request::OpenSeriesWithFloor { .. }
+            | Request::PlaceOrder { .. }
+            | Request::VoidForSellerFault { .. }
+            | Request::CancelOrder { .. }
+            | Request::VoidOrder { .. }
+            | Request::StampDocument { .. }
+            | Request::SetPolicy { .. }
+            | Request::SetRefundPolicy(_)
+            | Request::RedeemReceipt { .. }
+            | Request::Document(_)
+            | Request::RotateSerialKey { .. }
+            | read_requests!() => return execute(self),
         };
         let found = self.find_payment(recorded);
         let (whole_idr, reversals) =

@@ -1,12 +1,15 @@
 //! Model rules for attempts to pay a refund through a gateway, and for the daily cap.
 
+use stampede_chaos_history::{AttemptSeen, PaymentName, Place, ReversalKind, ReversedAmount, Text};
+use stampede_chaos_proto::admin::refund_command::record_payout::Amount;
+use stampede_chaos_proto::admin::refund_command::{
+    Accept, Defer, Fail, RecordPayout, Resend, Start,
+};
+use stampede_chaos_proto::v1::RefundPayer;
+
 use super::{Decided, FOR_A_CLERK, FOR_A_LINK, PASSING, Progress};
-use crate::history::{AttemptSeen, PaymentName, Place, ReversalKind, ReversedAmount, Text};
-use crate::model::ledger::Ledger;
-use crate::model::reply::{Answer, Reply, executed, replay};
-use crate::proto::admin::refund_command::record_payout::Amount;
-use crate::proto::admin::refund_command::{Accept, Defer, Fail, RecordPayout, Resend, Start};
-use crate::proto::v1::RefundPayer;
+use crate::ledger::Ledger;
+use crate::reply::{Answer, Reply, executed, replay};
 
 const STALE: &str = "ATTEMPT_STALE";
 /// After this many failed transfers, the refund API is given up. After twice as many, so are links.
@@ -30,7 +33,7 @@ impl Progress {
         self.attempt.as_ref().map(|(attempt, _)| attempt)
     }
 
-    pub(in crate::model) fn open_attempt(&self) -> Option<&AttemptSeen> {
+    pub(crate) fn open_attempt(&self) -> Option<&AttemptSeen> {
         self.latest().filter(|attempt| attempt.state == "open")
     }
 
@@ -39,7 +42,7 @@ impl Progress {
     }
 
     /// Whether an attempt may have made this refund at the gateway.
-    pub(in crate::model) fn may_have_made(&self, reference: &str) -> bool {
+    pub(crate) fn may_have_made(&self, reference: &str) -> bool {
         self.latest().is_some_and(|it| {
             it.reference == reference
                 || it.state == "abandoned"
@@ -61,7 +64,7 @@ impl Progress {
     }
 
     /// Ends the open attempt if the gateway accepted it as this transfer, which has now been paid.
-    pub(in crate::model) fn note_paid(&mut self, reference: &Text) {
+    pub(crate) fn note_paid(&mut self, reference: &Text) {
         if self.open_attempt().is_some_and(|attempt| attempt.reference == *reference) {
             self.end_attempt("paid");
         }
@@ -318,7 +321,7 @@ impl Ledger {
         if reply.replayed && !ended.replayed { ended } else { reply }
     }
 
-    pub(crate) fn paid_links(&self, name: &PaymentName) -> &[Text] {
+    pub fn paid_links(&self, name: &PaymentName) -> &[Text] {
         self.payouts.paid_links.get(name).map_or(&[], Vec::as_slice)
     }
 

@@ -1,13 +1,14 @@
 //! Model rules for disputes, and for transfers that came back.
 
-use super::Decided;
-use crate::history::{
+use stampede_chaos_history::{
     FailureSeen, OrderState, PartSeen, PaymentName, Place, RefundReason, ReversalSeen, Text,
     TransferFailed, withdrawn_idr,
 };
-use crate::model::after_issue::refund_amount;
-use crate::model::ledger::{FIRST_POLICY, Ledger, Settled};
-use crate::model::reply::{Answer, executed, replay};
+
+use super::Decided;
+use crate::after_issue::refund_amount;
+use crate::ledger::{FIRST_POLICY, Ledger, Settled};
+use crate::reply::{Answer, executed, replay};
 
 const DISPUTES_MAX: usize = 16;
 const FAILURES_MAX: usize = 256;
@@ -16,19 +17,15 @@ const UNKNOWN_FAILURES_MAX: usize = 64;
 
 impl Ledger {
     /// Oldest first.
-    pub(crate) fn failures(&self, name: &PaymentName) -> &[FailureSeen] {
+    pub fn failures(&self, name: &PaymentName) -> &[FailureSeen] {
         self.payouts.failures.get(name).map_or(&[], Vec::as_slice)
     }
 
-    pub(in crate::model) fn failure(
-        &self,
-        name: &PaymentName,
-        reference: &str,
-    ) -> Option<&FailureSeen> {
+    pub(crate) fn failure(&self, name: &PaymentName, reference: &str) -> Option<&FailureSeen> {
         self.failures(name).iter().find(|failure| failure.reference == reference)
     }
 
-    pub(in crate::model) fn has_reversal(&self, name: &PaymentName, reference: &str) -> bool {
+    pub(crate) fn has_reversal(&self, name: &PaymentName, reference: &str) -> bool {
         self.payments[name].reversals.iter().any(|reversal| reversal.reference == reference)
     }
 
@@ -37,7 +34,7 @@ impl Ledger {
         self.has_reversal(name, reference) || self.failure(name, reference).is_some()
     }
 
-    pub(crate) fn open_disputes(&self, name: &PaymentName) -> impl Iterator<Item = &Text> {
+    pub fn open_disputes(&self, name: &PaymentName) -> impl Iterator<Item = &Text> {
         self.payouts
             .disputes
             .get(name)
@@ -119,7 +116,7 @@ impl Ledger {
     }
 
     /// The settlements of the payment's refund that are not reversals, oldest first.
-    pub(in crate::model) fn settlements(&self, name: &PaymentName) -> Vec<PartSeen> {
+    pub(crate) fn settlements(&self, name: &PaymentName) -> Vec<PartSeen> {
         let Some(refund) = self.refunds.get(name) else { return Vec::new() };
         let is_reversal =
             |place| self.payments[name].reversals.iter().any(|reversal| reversal.place == place);
@@ -215,7 +212,7 @@ impl Ledger {
 
     /// Makes `due_idr` due, of which `parts` and reversals have paid `paid_idr` before. A refund
     /// that was settled joins the end of the list.
-    pub(in crate::model) fn owe_again(
+    pub(crate) fn owe_again(
         &mut self,
         place: Place,
         name: &PaymentName,

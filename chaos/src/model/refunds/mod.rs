@@ -11,14 +11,15 @@ mod failures;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use approvals::manual_entry;
+pub use approvals::manual_entry;
+
+use stampede_chaos_history::{PaymentName, PayoutSeen, Place, RefundReason, RefundStep, Text};
+use stampede_chaos_proto::admin::RefundPolicy;
+use stampede_chaos_proto::v1::{RefundPayer, RefundState};
 
 use super::ledger::Ledger;
 use super::payouts::{Claim, Progress, UNTRIED};
 use super::reply::{Answer, Reply, executed, refused, replay};
-use crate::history::{PaymentName, PayoutSeen, Place, RefundReason, RefundStep, Text};
-use crate::proto::admin::RefundPolicy;
-use crate::proto::v1::{RefundPayer, RefundState};
 
 /// The leader tries again after these obstacles.
 const PASSING: [&str; 5] =
@@ -39,11 +40,11 @@ const FOR_A_CLERK: [&str; 4] = ["not_confirmed", "books_differ", "payout_bounced
 type Decided = Result<Reply, &'static str>;
 
 impl Ledger {
-    pub(super) fn progress(&self, name: &PaymentName) -> &Progress {
+    pub fn progress(&self, name: &PaymentName) -> &Progress {
         self.payouts.progress.get(name).unwrap_or(&UNTRIED)
     }
 
-    pub(super) fn change_progress(
+    pub(crate) fn change_progress(
         &mut self,
         name: &PaymentName,
         change: impl FnOnce(&mut Progress),
@@ -56,16 +57,16 @@ impl Ledger {
     }
 
     /// The method with the number that a payment holds.
-    pub(crate) fn method(&self, number: u32) -> Option<&Text> {
+    pub fn method(&self, number: u32) -> Option<&Text> {
         self.payouts.methods.get(number.checked_sub(1)? as usize)
     }
 
     /// Settlements that bounced, or that more money due has reopened. The totals still count them.
-    pub(crate) const fn reopened_refunds(&self) -> u64 {
+    pub const fn reopened_refunds(&self) -> u64 {
         self.payouts.reopened
     }
 
-    pub(super) fn set_refund_policy(&mut self, place: Place, policy: RefundPolicy) -> Reply {
+    pub(crate) fn set_refund_policy(&mut self, place: Place, policy: RefundPolicy) -> Reply {
         let in_force = self.payouts.policy;
         if policy == in_force {
             return replay(place, Answer::StepTaken);
@@ -80,7 +81,7 @@ impl Ledger {
         executed(place, Answer::StepTaken)
     }
 
-    pub(super) fn take_refund_step(
+    pub(crate) fn take_refund_step(
         &mut self,
         place: Place,
         id: &PaymentName,
@@ -174,7 +175,7 @@ impl Ledger {
         self.hold_on_payout(name).map_or(Ok(()), |(_, reason)| Err(reason))
     }
 
-    pub(super) fn is_automatic(&self, name: &PaymentName) -> bool {
+    pub(crate) fn is_automatic(&self, name: &PaymentName) -> bool {
         let RefundPolicy { midtrans, xendit, .. } = self.payouts.policy;
         (midtrans && name.gateway == "midtrans") || (xendit && name.gateway == "xendit")
     }
@@ -209,7 +210,7 @@ impl Ledger {
     }
 
     /// Whether the list of refunds to pay by hand offers this one, which is due.
-    pub(crate) fn is_payable_by_hand(&self, name: &PaymentName) -> bool {
+    pub fn is_payable_by_hand(&self, name: &PaymentName) -> bool {
         let (payer, obstacle) = self.next_payer(name);
         let is_doubtful = ["not_confirmed", "books_differ", "abandoned"].contains(&obstacle);
         self.progress(name).refusal_while_in_flight().is_none()
@@ -218,7 +219,7 @@ impl Ledger {
     }
 
     /// What a node must show of the payout of this payment's refund, which exists.
-    pub(crate) fn payout_of(&self, name: &PaymentName) -> PayoutSeen {
+    pub fn payout_of(&self, name: &PaymentName) -> PayoutSeen {
         let progress = self.progress(name);
         let (state, (payer, obstacle)) = if self.refunds[name].settled.is_some() {
             (RefundState::Paid, (RefundPayer::Nobody, ""))
@@ -254,7 +255,7 @@ impl Ledger {
     }
 
     /// Whether the refund can be as it is on a node that knows nothing of payouts.
-    pub(crate) fn is_payout_untouched(&self, name: &PaymentName) -> bool {
+    pub fn is_payout_untouched(&self, name: &PaymentName) -> bool {
         self.payouts.policy.version == 0 && !self.payouts.progress.contains_key(name)
     }
 }

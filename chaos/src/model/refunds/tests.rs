@@ -1,13 +1,14 @@
 //! Table tests of payouts: each row is a command and its result.
 
-use super::*;
-use crate::history::{LedgerTotals, Request, ReversalKind, ReversedAmount};
-use crate::model::LoggedCommand;
-use crate::model::ledger::tests::{place, replayed};
-use crate::proto::admin::refund_command::record_payout::Amount;
-use crate::proto::admin::refund_command::{
+use stampede_chaos_history::{LedgerTotals, Request, ReversalKind, ReversedAmount};
+use stampede_chaos_proto::admin::refund_command::record_payout::Amount;
+use stampede_chaos_proto::admin::refund_command::{
     Accept, Defer, Fail, RecordPayout, Resend, Retry, Start,
 };
+
+use super::*;
+use crate::LoggedCommand;
+use crate::ledger::tests::{place, replayed};
 
 const PRICE_IDR: i64 = 30_000;
 const MINUTE_MS: i64 = 60_000;

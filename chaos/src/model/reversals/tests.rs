@@ -1,9 +1,9 @@
 //! The rules of `payments.proto`, on order 1 with three stamps of Rp10,000.
 
-use super::*;
-use crate::history::{LedgerTotals, PaymentDetails, Request};
-use crate::model::LoggedCommand;
+use stampede_chaos_history::{LedgerTotals, PaymentDetails, Request};
 
+use super::*;
+use crate::LoggedCommand;
 use ReversalKind::{Chargeback, Refund};
 use ReversedAmount::{Part, Rest, Total};
 

@@ -9,11 +9,12 @@
 
 use anyhow::{Context, bail};
 use futures_util::future::try_join_all;
+use stampede_chaos_cluster::{Node, RestoreSource, RestoreTerms, Storage};
+use stampede_chaos_history::restore::Complication;
+use stampede_chaos_host::limits::KILL_DEADLINE;
 
 use super::sales::{Seller, open_orders};
 use super::{Notes, Rehearsal, form_restored, start_all};
-use crate::cluster::{Node, RestoreSource, RestoreTerms, Storage};
-use crate::history::restore::Complication;
 use crate::limits;
 
 impl Rehearsal<'_> {
@@ -123,7 +124,7 @@ impl Rehearsal<'_> {
 async fn kill_all(nodes: &[Node]) -> anyhow::Result<()> {
     let kills = nodes.iter().map(|node| async {
         node.kill().await?;
-        node.wait_down(limits::KILL_DEADLINE)
+        node.wait_down(KILL_DEADLINE)
             .await
             .with_context(|| format!("spare node {} survived SIGKILL", node.id()))
     });

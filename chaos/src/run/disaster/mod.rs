@@ -20,37 +20,40 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use anyhow::{Context, ensure};
+use stampede_chaos_client::limits::{ADMIN_DEADLINE, FORM_DEADLINE, STATUS_INTERVAL};
+use stampede_chaos_cluster::limits::READY_DEADLINE;
+use stampede_chaos_cluster::{
+    AdminApi, Cluster, Node, RestoreSource, RestoreTerms, Restored, Storage, archived_through,
+};
+use stampede_chaos_collect::{LogTail, audit};
+use stampede_chaos_history::restore::RecoveryFacts;
+use stampede_chaos_history::{
+    CursorRefusal, FaultEvent, FaultStage, NodeRole, Record, Recorder, RestoreFacts, RunFolder,
+};
+use stampede_chaos_host::limits::{KILL_DEADLINE, STOP_DEADLINE};
+use stampede_chaos_proto::admin::{ListSeriesRequest, ListSeriesResponse, WatchLedgerRequest};
+use stampede_chaos_proto::v1::Order;
+use stampede_chaos_scenario::{Disaster, DisasterKind, Scenario};
+use stampede_chaos_traffic::Workload;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Response, Status};
 use tonic_types::StatusExt;
 
 use super::RunProblems;
 use super::collectors::Collectors;
-use crate::cluster::collect::{LogTail, audit};
-use crate::cluster::{
-    AdminApi, Cluster, Node, RestoreSource, RestoreTerms, Restored, Storage, archived_through,
-};
-use crate::history::restore::RecoveryFacts;
-use crate::history::{
-    CursorRefusal, FaultEvent, FaultStage, NodeRole, Record, Recorder, RestoreFacts, RunFolder,
-};
 use crate::limits;
-use crate::proto::admin::{ListSeriesRequest, ListSeriesResponse, WatchLedgerRequest};
-use crate::proto::v1::Order;
-use crate::scenario::{Disaster, DisasterKind, Scenario};
-use crate::traffic::Workload;
 
-pub(super) struct Rehearsal<'a> {
-    pub(super) disaster: &'a Disaster,
+pub(crate) struct Rehearsal<'a> {
+    pub(crate) disaster: &'a Disaster,
     /// Its number among the faults of the history.
-    pub(super) fault: u32,
-    pub(super) seed: u64,
+    pub(crate) fault: u32,
+    pub(crate) seed: u64,
     /// The Unix time of the run's start.
-    pub(super) epoch_ms: u64,
-    pub(super) scenario: &'a Scenario,
-    pub(super) folder: &'a RunFolder,
-    pub(super) cluster: &'a Arc<Cluster>,
-    pub(super) market: &'a Workload,
+    pub(crate) epoch_ms: u64,
+    pub(crate) scenario: &'a Scenario,
+    pub(crate) folder: &'a RunFolder,
+    pub(crate) cluster: &'a Arc<Cluster>,
+    pub(crate) market: &'a Workload,
 }
 
 /// What outlives the old cluster.
@@ -83,7 +86,7 @@ impl Rehearsal<'_> {
     ///
     /// # Errors
     /// A step failed, so there is no new cluster to check.
-    pub(super) async fn run(
+    pub(crate) async fn run(
         &self,
         collectors: &mut Collectors,
         aftermath: &mut RunProblems,
@@ -236,11 +239,11 @@ impl Rehearsal<'_> {
             while self.scenario.cluster.has_serial_leases()
                 && list_series(node).await?.series.iter().any(|it| it.ceiling == 0)
             {
-                sleep(limits::STATUS_INTERVAL).await;
+                sleep(STATUS_INTERVAL).await;
             }
             Ok(())
         };
-        timeout(limits::FORM_DEADLINE, leased).await.context("a series got no serial lease")?
+        timeout(FORM_DEADLINE, leased).await.context("a series got no serial lease")?
     }
 
     async fn note_ceilings(&self, node: &Node, facts: &mut RecoveryFacts) -> anyhow::Result<()> {
@@ -260,7 +263,7 @@ impl Rehearsal<'_> {
             index = index.max(read_index(node).await?);
             ensure!(node.stop()?, "node {} has exited", node.id());
             self.record(FaultStage::Injected, node)?;
-            let exit = node.wait_down(limits::STOP_DEADLINE).await;
+            let exit = node.wait_down(STOP_DEADLINE).await;
             ensure!(
                 exit.is_some_and(|exit| exit.is_success()),
                 "node {} did not stop cleanly on SIGTERM",
@@ -303,7 +306,7 @@ impl Rehearsal<'_> {
             self.record(FaultStage::Injected, node)?;
         }
         for node in running {
-            node.wait_down(limits::KILL_DEADLINE)
+            node.wait_down(KILL_DEADLINE)
                 .await
                 .with_context(|| format!("node {} survived SIGKILL", node.id()))?;
             self.take_disk(node)?;
@@ -341,7 +344,7 @@ async fn start_all(nodes: &[Node]) -> anyhow::Result<()> {
         node.start().await?;
     }
     for node in nodes {
-        node.wait_ready(limits::READY_DEADLINE).await?;
+        node.wait_ready(READY_DEADLINE).await?;
     }
     Ok(())
 }
@@ -356,13 +359,13 @@ async fn patiently<T, F>(read: impl Fn() -> F) -> anyhow::Result<T>
 where
     F: Future<Output = anyhow::Result<T>>,
 {
-    let deadline = Instant::now() + limits::FORM_DEADLINE;
+    let deadline = Instant::now() + FORM_DEADLINE;
     loop {
         let answer = read().await;
         if answer.is_ok() || Instant::now() >= deadline {
             return answer;
         }
-        sleep(limits::STATUS_INTERVAL).await;
+        sleep(STATUS_INTERVAL).await;
     }
 }
 
@@ -371,7 +374,7 @@ where
     F: Future<Output = Result<Response<T>, Status>>,
 {
     let attempt = || {
-        let call = timeout(limits::ADMIN_DEADLINE, read(node.admin_api()));
+        let call = timeout(ADMIN_DEADLINE, read(node.admin_api()));
         async move { anyhow::Ok(call.await??.into_inner()) }
     };
     patiently(attempt).await.with_context(|| format!("reading from node {}", node.id()))
@@ -393,7 +396,7 @@ async fn read_index(node: &Node) -> anyhow::Result<u64> {
 async fn resume_watch(node: &Node, cursor: WatchLedgerRequest) -> Option<CursorRefusal> {
     let first_message =
         async { node.admin_api().watch_ledger(cursor).await?.into_inner().message().await };
-    let Err(status) = timeout(limits::ADMIN_DEADLINE, first_message).await.ok()? else {
+    let Err(status) = timeout(ADMIN_DEADLINE, first_message).await.ok()? else {
         return Some(CursorRefusal::default());
     };
     let info = status.get_details_error_info()?;

@@ -7,22 +7,23 @@ use std::time::Duration;
 
 use anyhow::Context;
 use futures_util::future::join_all;
+use stampede_chaos_client::issuance_client;
+use stampede_chaos_client::limits::ADMIN_DEADLINE;
+use stampede_chaos_cluster::Node;
+use stampede_chaos_history::order_text;
+use stampede_chaos_history::restore::{Complication, SpareFacts, SpareSale};
+use stampede_chaos_network::Role;
+use stampede_chaos_proto::admin::ListOrdersRequest;
+use stampede_chaos_proto::v1::{
+    Order, OrderState, PlaceOrderRequest, RecordPaymentRequest, RecordPaymentResponse,
+};
+use stampede_chaos_scenario::{Scenario, Series};
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Response, Status};
 use tonic_types::StatusExt;
 
 use super::read_patiently;
-use crate::client::issuance_client;
-use crate::cluster::Node;
-use crate::history::order_text;
-use crate::history::restore::{Complication, SpareFacts, SpareSale};
-use crate::host::network::Role;
 use crate::limits;
-use crate::proto::admin::ListOrdersRequest;
-use crate::proto::v1::{
-    Order, OrderState, PlaceOrderRequest, RecordPaymentRequest, RecordPaymentResponse,
-};
-use crate::scenario::{Scenario, Series};
 
 /// Some of the orders that await their payment.
 pub(super) async fn open_orders(node: &Node) -> anyhow::Result<Vec<Order>> {
@@ -160,7 +161,7 @@ impl<'a> Seller<'a> {
         &mut self,
         call: impl Future<Output = Result<Response<T>, Status>>,
     ) -> Option<T> {
-        let reason = match timeout(limits::ADMIN_DEADLINE, call).await {
+        let reason = match timeout(ADMIN_DEADLINE, call).await {
             Ok(Ok(response)) => return Some(response.into_inner()),
             Ok(Err(status)) => status
                 .get_details_error_info()

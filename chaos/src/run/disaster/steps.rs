@@ -7,11 +7,11 @@ use std::io::Write;
 use std::process::Output;
 
 use anyhow::Context;
+use stampede_chaos_cluster::MemberCommands;
+use stampede_chaos_history::restore::RecoveryStep;
+use stampede_chaos_traffic::restore;
 
 use super::Rehearsal;
-use crate::cluster::MemberCommands;
-use crate::history::restore::RecoveryStep;
-use crate::traffic::restore;
 
 struct Operator<'a> {
     commands: &'a MemberCommands,

@@ -5,8 +5,8 @@ use std::str::FromStr;
 
 use anyhow::{Context, ensure};
 use reqwest::{Client, RequestBuilder, Url};
+use stampede_chaos_network::crypto_provider;
 
-use crate::host::network::crypto_provider;
 use crate::limits;
 
 /// The base URL of a service. A user and password in it are sent as basic authentication, and are

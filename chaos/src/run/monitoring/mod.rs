@@ -11,10 +11,10 @@ pub use push::push_result;
 pub use watch::AlertWatch;
 
 use anyhow::Context;
+use stampede_chaos_checks::verdict::Exit;
+use stampede_chaos_scenario::Alerts;
 
 use super::production::NotStarted;
-use crate::checks::verdict::Exit;
-use crate::scenario::Alerts;
 use prometheus::Prometheus;
 
 /// The flags that connect a drill to the monitoring.

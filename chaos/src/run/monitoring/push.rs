@@ -3,9 +3,10 @@
 use std::fmt::Write as _;
 use std::time::{Duration, UNIX_EPOCH};
 
+use stampede_chaos_checks::verdict::Exit;
+
 use super::Endpoint;
-use crate::checks::verdict::Exit;
-use crate::run::wall_clock;
+use crate::wall_clock;
 
 /// Replaces the metrics of the last run of this scenario on this cluster.
 ///

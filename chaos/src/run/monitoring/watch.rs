@@ -4,14 +4,15 @@
 use std::collections::BTreeSet;
 
 use parking_lot::Mutex;
+use stampede_chaos_checks::limits::PROMETHEUS_SILENCE_MAX;
+use stampede_chaos_checks::liveness::alerts::{AlertHistory, AlertSpan};
+use stampede_chaos_history::Recorder;
+use stampede_chaos_scenario::Alerts;
+use stampede_chaos_util::stats::ms;
 use tokio::time::{Instant, sleep};
 
 use super::prometheus::{Firing, Prometheus};
-use crate::checks::liveness::alerts::{AlertHistory, AlertSpan};
-use crate::history::Recorder;
 use crate::limits;
-use crate::scenario::Alerts;
-use crate::util::stats::ms;
 
 pub struct AlertWatch {
     prometheus: Prometheus,
@@ -34,12 +35,12 @@ impl AlertWatch {
         }
     }
 
-    pub(in crate::run) fn history(&self) -> AlertHistory {
+    pub fn history(&self) -> AlertHistory {
         self.history.lock().clone()
     }
 
     /// Records alerts until the run must stop, and returns the reason.
-    pub(in crate::run) async fn trip(&self, recorder: &Recorder) -> String {
+    pub(crate) async fn trip(&self, recorder: &Recorder) -> String {
         let AlertHistory { expected, firing_before: mut old, .. } = self.history();
         let mut seen_at = Instant::now();
         loop {
@@ -59,9 +60,7 @@ impl AlertWatch {
                         return format!("alerts.abort: the alert {name} fired");
                     }
                 }
-                Err(error)
-                    if !expected.abort.is_empty() && gap > limits::PROMETHEUS_SILENCE_MAX =>
-                {
+                Err(error) if !expected.abort.is_empty() && gap > PROMETHEUS_SILENCE_MAX => {
                     return format!("alerts.abort: the alerts cannot be watched: {error:#}");
                 }
                 // The gap is recorded, and a long one makes the check inconclusive.
@@ -72,7 +71,7 @@ impl AlertWatch {
     }
 
     /// Waits until the expected alerts have fired and cleared, or for `alerts.wait`.
-    pub(in crate::run) async fn wait_complete(&self) {
+    pub(crate) async fn wait_complete(&self) {
         let end = Instant::now() + self.history.lock().expected.wait.get();
         while !self.history.lock().is_complete() && Instant::now() < end {
             sleep(limits::ALERT_POLL_INTERVAL).await;

@@ -6,12 +6,13 @@ pub(super) mod real_traffic;
 
 use std::io::{IsTerminal, stdin};
 
+use stampede_chaos_checks::verdict::Exit;
+use stampede_chaos_cluster::live::lease::{Lease, LeaseHeld};
+use stampede_chaos_cluster::{Health, Nodes};
+use stampede_chaos_scenario::{RealTraffic, Scenario};
+use stampede_chaos_util::say;
+
 use super::interrupt::Interrupt;
-use crate::checks::verdict::Exit;
-use crate::cluster::live::lease::{Lease, LeaseHeld};
-use crate::cluster::{Health, Nodes};
-use crate::say;
-use crate::scenario::{RealTraffic, Scenario};
 
 /// The flags with which the user agrees to a drill of a live cluster.
 #[derive(Debug, Clone, Default, clap::Args)]
@@ -35,7 +36,7 @@ pub struct NotStarted {
 }
 
 impl NotStarted {
-    pub(super) fn because<T>(exit: Exit, reason: String) -> Result<T, Self> {
+    pub(crate) fn because<T>(exit: Exit, reason: String) -> Result<T, Self> {
         Err(Self { exit, reason })
     }
 
@@ -66,7 +67,7 @@ impl<E: Into<anyhow::Error>> From<E> for NotStarted {
 }
 
 /// After a signal the lease is empty, and the run stops before it contacts a node.
-pub(super) fn acquire_lease(nodes: &Nodes, interrupt: &Interrupt) -> anyhow::Result<Lease> {
+pub(crate) fn acquire_lease(nodes: &Nodes, interrupt: &Interrupt) -> anyhow::Result<Lease> {
     let Nodes::Found { file, .. } = nodes else { return Ok(Lease::default()) };
     let file = file.clone();
     interrupt.unless(move || Lease::acquire(&file))?.unwrap_or_else(|| Ok(Lease::default()))

@@ -6,15 +6,15 @@
 use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
+use stampede_chaos_client::{NodeAddress, channel};
+use stampede_chaos_cluster::Cluster;
+use stampede_chaos_proto::admin::GetMetricsRequest;
+use stampede_chaos_proto::admin::support_service_client::SupportServiceClient;
+use stampede_chaos_scenario::RealTraffic;
+use stampede_chaos_util::metrics_text::samples;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::client::{NodeAddress, channel};
-use crate::cluster::Cluster;
 use crate::limits;
-use crate::proto::admin::GetMetricsRequest;
-use crate::proto::admin::support_service_client::SupportServiceClient;
-use crate::scenario::RealTraffic;
-use crate::util::metrics_text::samples;
 
 /// The status codes that the availability objective counts as failures.
 const FAILURES: [&str; 6] =
@@ -23,7 +23,7 @@ const FAILURES: [&str; 6] =
 const FAST: &str = "1.0";
 
 /// Waits until the guard trips, and returns the reason.
-pub(in crate::run) async fn trip(limit: RealTraffic, cluster: &Cluster) -> String {
+pub(crate) async fn trip(limit: RealTraffic, cluster: &Cluster) -> String {
     let mut guard = Guard { limit, last: BTreeMap::new(), suffering: None };
     let client = |address: NodeAddress| {
         (address.node, SupportServiceClient::new(channel(&address.admin, &address.door)))

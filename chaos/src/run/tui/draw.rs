@@ -9,10 +9,10 @@ use ratatui::layout::{Constraint, Layout, Rect};
 use ratatui::style::{Color, Modifier, Style};
 use ratatui::text::{Line, Span};
 use ratatui::widgets::{Block, Borders, Cell, Paragraph, Row, Sparkline, Table};
+use stampede_chaos_history::NodeRole;
+use stampede_chaos_network::LinkState;
 
 use super::model::{Indicator, IndicatorState, Model, NodeRow, NodeState};
-use crate::history::NodeRole;
-use crate::host::network::LinkState;
 
 /// The phases of a run, in order.
 const PHASES: [&str; 9] =

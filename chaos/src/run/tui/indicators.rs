@@ -6,10 +6,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use stampede_chaos_checks::invariant::Invariant;
+use stampede_chaos_history::wire;
+use stampede_chaos_proto::admin::{GetStatusResponse, NodeRole};
+
 use super::model::{Indicator, IndicatorState};
-use crate::checks::invariant::Invariant;
-use crate::history::wire;
-use crate::proto::admin::{GetStatusResponse, NodeRole};
 
 /// Log indexes whose digests are remembered: about twenty minutes' worth.
 const DIGESTS_MAX: usize = 16_384;
@@ -248,8 +249,9 @@ impl WriteRecovery {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_proto::admin::Totals;
+
     use super::*;
-    use crate::proto::admin::Totals;
 
     const NO_WRITES: Writes = Writes { are_due: false, acknowledged: 0 };
 

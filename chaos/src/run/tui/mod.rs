@@ -3,7 +3,7 @@
 //!
 //! `watcher` polls the run a few times a second and builds a [`model`], `draw` renders it, and
 //! `screen` owns the terminal. Nothing here is evidence: the view's calls are not in the history,
-//! and a red indicator is only a hint. [`crate::run::progress`] takes over when there is no
+//! and a red indicator is only a hint. [`crate::progress`] takes over when there is no
 //! terminal or the view ends early.
 
 mod draw;
@@ -18,7 +18,7 @@ use std::time::Duration;
 
 use tokio::time::{MissedTickBehavior, interval};
 
-use crate::run::progress::ProgressMode;
+use crate::progress::ProgressMode;
 use screen::Screen;
 use watcher::Watcher;
 

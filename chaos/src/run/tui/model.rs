@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use crate::history::NodeRole;
-use crate::host::network::{Direction, LinkState};
+use stampede_chaos_history::NodeRole;
+use stampede_chaos_network::{Direction, LinkState};
 
 /// Seconds that the two sparklines cover.
 pub const CURVE_SECONDS: usize = 60;

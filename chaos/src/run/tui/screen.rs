@@ -5,7 +5,7 @@
 //! The view never reopens, and later output goes to the normal screen.
 //!
 //! In raw mode Ctrl-C is an ordinary key. This module sends the signal that the terminal would have
-//! sent, to the same processes, so [`crate::run::interrupt`] needs no special case. It reads keys
+//! sent, to the same processes, so [`crate::interrupt`] needs no special case. It reads keys
 //! itself because crossterm's reader never returns once the terminal is closed.
 
 use std::fs::File;

@@ -4,17 +4,18 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use stampede_chaos_cluster::Cluster;
+use stampede_chaos_faults as faults;
+use stampede_chaos_history::{FaultEvent, FaultStage, Recorder, wire};
+use stampede_chaos_network::{Direction, LinkState, Network};
+use stampede_chaos_proto::admin::GetStatusResponse;
+use stampede_chaos_scenario::{FaultKind, Scenario};
+use stampede_chaos_traffic::Gauges;
+
 use super::indicators::{Indicators, Writes};
 use super::model::{CURVE_SECONDS, Faults, Model, NodeRow, NodeState, NodeStatus, Traffic};
-use crate::cluster::Cluster;
-use crate::faults;
-use crate::history::{FaultEvent, FaultStage, Recorder, wire};
-use crate::host::network::{Direction, LinkState, Network};
-use crate::proto::admin::GetStatusResponse;
-use crate::run::at_risk_idr;
-use crate::run::progress::Progress;
-use crate::scenario::{FaultKind, Scenario};
-use crate::traffic::Gauges;
+use crate::at_risk_idr;
+use crate::progress::Progress;
 
 /// Phases in which buyers arrive.
 const PHASES_WITH_BUYERS: [&str; 2] = ["warm-up", "faults"];
@@ -246,9 +247,10 @@ fn describe_faults(on: &[FaultEvent], at: Duration) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::NodeRole;
+    use stampede_chaos_scenario::FaultEffect;
+
     use super::*;
-    use crate::history::NodeRole;
-    use crate::scenario::FaultEffect;
 
     fn on(fault: u32, kind: &str, node: u16, stage: FaultStage) -> FaultEvent {
         FaultEvent {

@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use anyhow::ensure;
+use stampede_chaos_history::restore::Complication;
 
 use super::{check_series_code, check_span_range};
-use crate::history::restore::Complication;
-use crate::limits;
-use crate::scenario::{Disaster, DisasterKind, FaultEffect, Scenario};
+use crate::{Disaster, DisasterKind, FaultEffect, Scenario, limits};
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(disaster) = &scenario.disaster else { return Ok(()) };

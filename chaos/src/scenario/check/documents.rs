@@ -3,8 +3,7 @@
 use anyhow::{Context, ensure};
 
 use super::check_range;
-use crate::limits;
-use crate::scenario::{BackEnd, FaultEffect, FaultKind, Scenario, Share};
+use crate::{BackEnd, FaultEffect, FaultKind, Scenario, Share, limits};
 
 pub(super) fn check_calls(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(calls) = scenario.calls else { return Ok(()) };

@@ -16,7 +16,7 @@ use super::{
 };
 use crate::limits;
 
-pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
+pub(crate) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     check_name(&scenario.name)?;
     scenario.alerts.check()?;
     check_range("cluster.nodes", scenario.cluster.nodes, 1, limits::NODES_MAX)?;

@@ -5,9 +5,8 @@ use std::time::Duration;
 use anyhow::{bail, ensure};
 
 use super::{check_range, check_span_range};
-use crate::limits;
-use crate::scenario::{
-    BackEnd, FaultEffect, FaultKind, Limit, Packets, Parameters, Scenario, Share, Size,
+use crate::{
+    BackEnd, FaultEffect, FaultKind, Limit, Packets, Parameters, Scenario, Share, Size, limits,
 };
 
 enum Presence {

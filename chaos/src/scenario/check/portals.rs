@@ -3,8 +3,7 @@
 use anyhow::ensure;
 
 use super::check_range;
-use crate::limits;
-use crate::scenario::{BackEnd, FaultEffect, Flood, Scenario, Share};
+use crate::{BackEnd, FaultEffect, Flood, Scenario, Share, limits};
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(portals) = &scenario.portals else { return Ok(()) };

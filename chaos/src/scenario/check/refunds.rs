@@ -5,8 +5,7 @@ use std::time::Duration;
 use anyhow::{bail, ensure};
 
 use super::{check_range, check_span_range};
-use crate::limits;
-use crate::scenario::{BackEnd, FaultEffect, Mishap, Scenario, Share};
+use crate::{BackEnd, FaultEffect, Mishap, Scenario, Share, limits};
 
 pub(super) fn check(scenario: &Scenario) -> anyhow::Result<()> {
     let Some(refunds) = &scenario.refunds else { return Ok(()) };

@@ -2,19 +2,19 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::scenario::Rate;
+use crate::Rate;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Calls {
+pub struct Calls {
     /// Further buyers, who stamp from their accounts and use every read. They arrive steadily.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) account_buyers: Option<Rate>,
+    pub account_buyers: Option<Rate>,
     /// The bulk load puts each of its stamps on a document.
     #[serde(default)]
-    pub(crate) stamp_bulk: bool,
+    pub stamp_bulk: bool,
     /// Nodes get a second serial key when they restart, and the operator rotates to it after the
     /// heal.
     #[serde(default)]
-    pub(crate) rotate_serial_key: bool,
+    pub rotate_serial_key: bool,
 }

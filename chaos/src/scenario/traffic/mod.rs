@@ -16,7 +16,7 @@ const PRESETS: [(&str, &str); 1] =
     [("ordinary", include_str!("../../../scenarios/traffic/ordinary.toml"))];
 
 /// Deserialises `[traffic]`, taking omitted keys from the preset that `like` names.
-pub(super) fn with_preset<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Traffic, D::Error> {
+pub(crate) fn with_preset<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Traffic, D::Error> {
     let mut given = Table::deserialize(deserializer)?;
     let mut whole = match given.remove("like") {
         None => Table::new(),
@@ -34,7 +34,7 @@ pub(super) fn with_preset<'de, D: Deserializer<'de>>(deserializer: D) -> Result<
 }
 
 /// Merges tables recursively. Values in `from` win.
-pub(crate) fn merge(into: &mut Table, from: &Table) {
+pub fn merge(into: &mut Table, from: &Table) {
     for (key, value) in from {
         match (into.get_mut(key), value) {
             (Some(Value::Table(into)), Value::Table(from)) => merge(into, from),
@@ -98,7 +98,7 @@ fn is_zero<T: Default + PartialEq>(value: &T) -> bool {
 
 impl Traffic {
     /// The series of the bulk load. It cannot sell out, and has the face value of the first series.
-    pub(crate) fn bulk_series(&self) -> Option<Series> {
+    pub fn bulk_series(&self) -> Option<Series> {
         let bulk = self.bulk.as_ref()?;
         let capacity = u64::from(bulk.orders) * u64::from(self.stamps_per_order_max);
         let face_value_idr = self.series.first()?.face_value_idr;
@@ -124,7 +124,7 @@ impl Traffic {
     }
 
     /// The first key whose traffic needs feature level 1 or a statement.
-    pub(super) fn key_of_incidents(&self) -> Option<&'static str> {
+    pub(crate) fn key_of_incidents(&self) -> Option<&'static str> {
         let shares = &self.shares;
         let is_set = |share: Share| share > Share::default();
         let keys = [

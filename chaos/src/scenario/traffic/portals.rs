@@ -3,66 +3,67 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-
-use crate::history::wire::portals::{
+use stampede_chaos_history::wire::portals::{
     DELIVERY_MS, FLOOD_MULTIPLE, KEPT_PPM, NOISY, PORTALS, Reaction, portal_index, portal_name,
 };
-use crate::model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED};
-use crate::scenario::{FaultKind, Rate, Scenario, Share, Span};
+use stampede_chaos_model::{ACCOUNT_QUOTA_EXCEEDED, PORTAL_QUOTA_EXCEEDED};
+
+use crate::{FaultKind, Rate, Scenario, Share, Span};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Portals {
+pub struct Portals {
     /// The portals among which the buyers are divided evenly.
-    pub(crate) count: u32,
+    pub count: u32,
     /// The default quota: the unpaid stamps of each portal, and of each account.
-    pub(crate) portal_quota: u32,
-    pub(crate) account_quota: u32,
+    pub portal_quota: u32,
+    pub account_quota: u32,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) flood: Option<Flood>,
+    pub flood: Option<Flood>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) webhooks: Option<Webhooks>,
+    pub webhooks: Option<Webhooks>,
 }
 
 /// A further portal that floods the cluster throughout the fault phase, and pays for nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Flood {
+pub struct Flood {
     /// It offers this multiple of the orders that the cluster decides meanwhile.
-    pub(crate) times_capacity: u32,
+    pub times_capacity: u32,
     /// An upper limit, which bounds the history.
-    pub(crate) orders: Rate,
+    pub orders: Rate,
     /// Orders in one call.
-    pub(crate) batch: u32,
+    pub batch: u32,
     /// Concurrent calls.
-    pub(crate) senders: u32,
+    pub senders: u32,
     /// The objective: the share of each other portal's orders that is accepted at once.
-    pub(crate) others_keep: Share,
+    pub others_keep: Share,
 }
 
 /// Every portal reads its feed and has an endpoint. The first one's secret is rotated, the second
 /// one is flaky, and the third one is dead. Both recover at the drain.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct Webhooks {
+pub struct Webhooks {
     /// Deliveries that the flaky endpoint answers with an error.
-    pub(crate) errors: Share,
+    pub errors: Share,
     /// Deliveries after which it closes the connection.
-    pub(crate) lost_responses: Share,
+    pub lost_responses: Share,
     /// The objective: the 95th percentile of the time from an event to a healthy endpoint.
     pub(crate) delivered_within: Span,
 }
 
 impl Portals {
     /// The names of the portals that need a key.
-    pub(crate) fn names(&self) -> Vec<String> {
+    pub fn names(&self) -> Vec<String> {
         (0..self.count).map(portal_name).chain(self.flood.map(|_| NOISY.to_owned())).collect()
     }
 }
 
 impl Scenario {
     /// The start of the account ids of this buyer's portal.
-    pub(crate) fn account_prefix_of(&self, buyer: u32) -> String {
+    #[inline]
+    pub fn account_prefix_of(&self, buyer: u32) -> String {
         let of_portal = |portals: Portals| {
             format!("{}.account-", portal_name(portal_index(buyer, portals.count)))
         };
@@ -70,13 +71,13 @@ impl Scenario {
     }
 
     /// Whether the run offers more than the cluster can serve, so that it must shed no payment.
-    pub(crate) fn is_overload(&self) -> bool {
+    pub fn is_overload(&self) -> bool {
         self.bounds.goodput_share.is_some()
             || self.portals.is_some_and(|portals| portals.flood.is_some())
     }
 
     /// The terms of V32 and V33, and the least count of each mishap that makes them conclusive.
-    pub(crate) fn required_portals(&self) -> BTreeMap<String, u64> {
+    pub fn required_portals(&self) -> BTreeMap<String, u64> {
         let Some(Portals { count, flood, webhooks, .. }) = self.portals else {
             return BTreeMap::new();
         };

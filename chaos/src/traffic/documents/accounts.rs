@@ -7,21 +7,21 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use futures_util::future::BoxFuture;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-use tokio::time::{Instant, sleep, sleep_until};
-
-use crate::client::{BatchCall, Gateway, Transport, consistency};
-use crate::history::wire::uploads::ACCOUNT_MARK;
-use crate::history::{
+use stampede_chaos_client::{BatchCall, Gateway, Transport, consistency};
+use stampede_chaos_history::wire::uploads::ACCOUNT_MARK;
+use stampede_chaos_history::{
     Consistency, Digest, DocumentCall, HistoryClosed, OrderId, OrderState, Outcome, Purpose, Query,
     Read, ReadAnswer, Report, Request, Text, WriteAnswer, Written,
 };
-use crate::limits;
-use crate::scenario::Scenario;
-use crate::traffic::Workload;
-use crate::traffic::charge::{Charge, payment_name};
-use crate::traffic::incidents::UNARY;
+use stampede_chaos_scenario::Scenario;
+use tokio::time::{Instant, sleep, sleep_until};
+
+use crate::charge::{Charge, payment_name};
+use crate::incidents::UNARY;
+use crate::{Workload, limits};
 
 /// As for the buyers who use sealers, with whom these never share a run.
 const FIRST_BUYER: u32 = 1 << 27;
@@ -29,31 +29,39 @@ const FIRST_BUYER: u32 = 1 << 27;
 const QUANTITIES: [u32; 2] = [3, 1];
 
 /// Starts the account buyers on schedule, from now. They count among those of the traffic.
-pub(crate) async fn run_arrivals(
-    market: &Arc<Workload>,
-    scenario: &Scenario,
+pub fn run_arrivals<'a>(
+    market: &'a Arc<Workload>,
+    scenario: &'a Scenario,
     seed: u64,
     epoch_ms: u64,
-) {
-    let Some(rate) = scenario.calls.and_then(|calls| calls.account_buyers) else { return };
-    let start = Instant::now();
-    for nth in 0.. {
-        let after = Duration::from_secs(nth.into()) / rate.per_second();
-        if after >= scenario.traffic_length() {
-            return;
+) -> BoxFuture<'a, ()> {
+    Box::pin(async move {
+        let Some(rate) = scenario.calls.and_then(|calls| calls.account_buyers) else { return };
+        let start = Instant::now();
+        for nth in 0.. {
+            let after = Duration::from_secs(nth.into()) / rate.per_second();
+            if after >= scenario.traffic_length() {
+                return;
+            }
+            sleep_until(start + after).await;
+            let buyer = AccountBuyer::new(
+                market,
+                scenario,
+                (seed, epoch_ms),
+                limits::OLD_ACCOUNT_BUYERS + nth,
+            );
+            let its_market = Arc::clone(market);
+            if !market
+                .buyers
+                .admit(async move { its_market.note_closed(Box::pin(buyer.run()).await) })
+            {
+                market.gauges.shed.fetch_add(1, Ordering::Relaxed);
+            }
         }
-        sleep_until(start + after).await;
-        let buyer =
-            AccountBuyer::new(market, scenario, (seed, epoch_ms), limits::OLD_ACCOUNT_BUYERS + nth);
-        let its_market = Arc::clone(market);
-        if !market.buyers.admit(async move { its_market.note_closed(Box::pin(buyer.run()).await) })
-        {
-            market.gauges.shed.fetch_add(1, Ordering::Relaxed);
-        }
-    }
+    })
 }
 
-pub(in crate::traffic) struct AccountBuyer {
+pub(crate) struct AccountBuyer {
     market: Arc<Workload>,
     number: u32,
     rng: ChaCha8Rng,
@@ -63,7 +71,7 @@ pub(in crate::traffic) struct AccountBuyer {
 }
 
 impl AccountBuyer {
-    pub(in crate::traffic) fn new(
+    pub(crate) fn new(
         market: &Arc<Workload>,
         scenario: &Scenario,
         (seed, epoch_ms): (u64, u64),
@@ -94,7 +102,7 @@ impl AccountBuyer {
         Self { market: Arc::clone(market), number, rng, account, purchases }
     }
 
-    pub(in crate::traffic) async fn run(mut self) -> Result<(), HistoryClosed> {
+    pub(crate) async fn run(mut self) -> Result<(), HistoryClosed> {
         if !self.market.client.finds_refund_service().await || !self.place_orders().await? {
             return Ok(());
         }
@@ -146,7 +154,7 @@ impl AccountBuyer {
             purpose: Purpose::Traffic,
             requests: &requests,
         };
-        client.send_batch(batch, |_, _, _| None).await?;
+        client.send_batch(batch, &|_, _, _| None).await?;
         let mut are_placed = true;
         for request in requests {
             are_placed &=

@@ -7,18 +7,18 @@ use std::sync::Arc;
 
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
-
-use super::{DocumentTraffic, pdf};
-use crate::client::Transport;
-use crate::history::wire::uploads::{ACCOUNT_MARK, Upload};
-use crate::history::{
+use stampede_chaos_client::Transport;
+use stampede_chaos_history::wire::uploads::{ACCOUNT_MARK, Upload};
+use stampede_chaos_history::{
     HistoryClosed, OrderId, Outcome, PaymentOutcome, Purpose, Request, WriteAnswer, Written,
     order_text,
 };
+use stampede_chaos_scenario::arrivals::draw;
+use stampede_chaos_scenario::{Documents, Share, UseCase};
+
+use super::{DocumentTraffic, pdf};
+use crate::charge::{Charge, ChargeDetails};
 use crate::limits;
-use crate::scenario::arrivals::draw;
-use crate::scenario::{Documents, Share, UseCase};
-use crate::traffic::charge::{Charge, ChargeDetails};
 
 /// The buyers of the traffic have lower numbers, and those of a prefill higher ones.
 const FIRST_BUYER: u32 = 1 << 27;

@@ -4,7 +4,7 @@
 //! `uploads.bin`, from which V31 is checked. The buyers' orders and payments are in the history.
 //! So is every call of the [`accounts`] buyers, who need no sealer.
 
-pub(crate) mod accounts;
+pub mod accounts;
 mod buyer;
 mod pdf;
 
@@ -14,33 +14,34 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use anyhow::Context;
+use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, TryStreamExt};
 use hyper::header::HeaderValue;
 use parking_lot::Mutex;
+use stampede_chaos_client::{CallResult, Channel, NodeAddress, SealerClient, channel};
+use stampede_chaos_history::delimited::SharedWriter;
+use stampede_chaos_history::wire::uploads::{Call, Check, Ending, Entry, Listing, Upload, sha256};
+use stampede_chaos_history::{Digest, RunFolder};
+use stampede_chaos_network::Role;
+use stampede_chaos_proto::v1::document_service_client::DocumentServiceClient;
+use stampede_chaos_proto::v1::stamp_service_client::StampServiceClient;
+use stampede_chaos_proto::v1::{CheckStampRequest, ListAccountStampsRequest};
+use stampede_chaos_scenario::{Documents, Scenario};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::Workload;
 use super::retry::Backoff;
-use crate::client::{CallResult, Channel, NodeAddress, SealerClient, channel};
-use crate::history::delimited::SharedWriter;
-use crate::history::wire::uploads::{Call, Check, Ending, Entry, Listing, Upload, sha256};
-use crate::history::{Digest, RunFolder};
-use crate::host::network::Role;
 use crate::limits;
-use crate::proto::v1::document_service_client::DocumentServiceClient;
-use crate::proto::v1::stamp_service_client::StampServiceClient;
-use crate::proto::v1::{CheckStampRequest, ListAccountStampsRequest};
-use crate::scenario::{Documents, Scenario};
 
 /// The addresses and credentials with which the portal calls.
-pub(crate) struct Endpoints {
-    pub(crate) nodes: Vec<NodeAddress>,
-    pub(crate) sealers: Vec<Arc<SealerClient>>,
+pub struct Endpoints {
+    pub nodes: Vec<NodeAddress>,
+    pub sealers: Vec<Arc<SealerClient>>,
     /// The value of `Authorization`, on a cluster with TLS.
-    pub(crate) key: Option<HeaderValue>,
+    pub key: Option<HeaderValue>,
 }
 
-pub(crate) struct DocumentTraffic {
+pub struct DocumentTraffic {
     market: Arc<Workload>,
     scenario: Scenario,
     terms: Documents,
@@ -70,7 +71,7 @@ impl Drop for Attempt<'_> {
 }
 
 impl DocumentTraffic {
-    pub(crate) fn new(
+    pub fn new(
         market: &Arc<Workload>,
         scenario: &Scenario,
         Endpoints { nodes, sealers, key }: Endpoints,
@@ -98,17 +99,21 @@ impl DocumentTraffic {
     }
 
     /// Starts the buyers on schedule, from now. They count among those of the traffic.
-    pub(crate) async fn run_arrivals(self: Arc<Self>) {
-        let start = Instant::now();
-        for nth in 0..self.scenario.document_buyers() {
-            sleep_until(start + Duration::from_secs(nth.into()) / self.terms.buyers.per_second())
+    pub fn run_arrivals(self: Arc<Self>) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let start = Instant::now();
+            for nth in 0..self.scenario.document_buyers() {
+                sleep_until(
+                    start + Duration::from_secs(nth.into()) / self.terms.buyers.per_second(),
+                )
                 .await;
-            let market = Arc::clone(&self.market);
-            let session = buyer::buy(Arc::clone(&self), nth);
-            if !self.market.buyers.admit(async move { market.note_closed(session.await) }) {
-                self.market.gauges.shed.fetch_add(1, Ordering::Relaxed);
+                let market = Arc::clone(&self.market);
+                let session = buyer::buy(Arc::clone(&self), nth);
+                if !self.market.buyers.admit(async move { market.note_closed(session.await) }) {
+                    self.market.gauges.shed.fetch_add(1, Ordering::Relaxed);
+                }
             }
-        }
+        })
     }
 
     /// Sends a request until its outcome is final, and returns the file that it got, if any.
@@ -145,27 +150,29 @@ impl DocumentTraffic {
     ///
     /// # Errors
     /// No node responded to one of these calls.
-    pub(crate) async fn audit(&self) -> anyhow::Result<()> {
-        let files = self.files.lock().clone();
-        let accounts = self.accounts.lock().clone();
-        futures_util::stream::iter(files)
-            .map(Ok)
-            .try_for_each_concurrent(
-                limits::AUDITS_IN_FLIGHT_MAX,
-                |((code, file), changed)| async move {
-                    self.check(&code, file, None, true).await?;
-                    self.check(&code, file, Some(changed), true).await
-                },
-            )
-            .await?;
-        let accounts = futures_util::stream::iter(accounts).map(Ok);
-        accounts
-            .try_for_each_concurrent(limits::AUDITS_IN_FLIGHT_MAX, |account| self.list(account))
-            .await
+    pub fn audit(&self) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            let files = self.files.lock().clone();
+            let accounts = self.accounts.lock().clone();
+            futures_util::stream::iter(files)
+                .map(Ok)
+                .try_for_each_concurrent(
+                    limits::AUDITS_IN_FLIGHT_MAX,
+                    |((code, file), changed)| async move {
+                        self.check(&code, file, None, true).await?;
+                        self.check(&code, file, Some(changed), true).await
+                    },
+                )
+                .await?;
+            let accounts = futures_util::stream::iter(accounts).map(Ok);
+            accounts
+                .try_for_each_concurrent(limits::AUDITS_IN_FLIGHT_MAX, |account| self.list(account))
+                .await
+        })
     }
 
     /// Gives `uploads.bin` its name. The buyers must have left.
-    pub(crate) fn close(&self) -> anyhow::Result<()> {
+    pub fn close(&self) -> anyhow::Result<()> {
         self.evidence.finish().context("writing uploads.bin")
     }
 

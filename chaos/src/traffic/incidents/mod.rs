@@ -11,24 +11,25 @@ mod second_clerk;
 
 pub(super) use plan::draw_incidents;
 pub use plan::{Incident, Reversal};
-pub(crate) use second_clerk::enter_with_approval;
+pub use second_clerk::enter_with_approval;
+
+use stampede_chaos_client::Transport;
+use stampede_chaos_history::{
+    Consistency, HistoryClosed, Outcome, PaymentName, Place, ProviderStep, Purpose, Read,
+    ReadAnswer, Request, Written,
+};
 
 use super::Workload;
 use super::charge::Charge;
 use super::clerk::{pay_out, reference_of};
 use super::plan::Buyer;
 use super::retry::RetryableCall;
-use crate::client::Transport;
-use crate::history::{
-    Consistency, HistoryClosed, Outcome, PaymentName, Place, ProviderStep, Purpose, Read,
-    ReadAnswer, Request, Written,
-};
 
-pub(super) const UNARY: Transport = Transport::Unary { deadline_on_wire: false };
+pub(crate) const UNARY: Transport = Transport::Unary { deadline_on_wire: false };
 
 impl Workload {
     /// Sends a request of the provider or a clerk, which never give up.
-    pub(super) async fn insist(
+    pub(crate) async fn insist(
         &self,
         purpose: Purpose,
         request: Request,
@@ -42,13 +43,13 @@ impl Workload {
     }
 
     /// Repeats the request once it has its response.
-    pub(super) async fn insist_twice(&self, request: Request) -> Result<(), HistoryClosed> {
+    pub(crate) async fn insist_twice(&self, request: Request) -> Result<(), HistoryClosed> {
         self.insist(Purpose::Traffic, request.clone(), UNARY).await?;
         self.insist(Purpose::Duplicate, request, UNARY).await.map(drop)
     }
 
     /// Pays a payment's refund out if one is due, and returns whether it was.
-    pub(super) async fn pay_if_due(&self, payment: &PaymentName) -> Result<bool, HistoryClosed> {
+    pub(crate) async fn pay_if_due(&self, payment: &PaymentName) -> Result<bool, HistoryClosed> {
         let get = Request::GetPayment {
             payment: payment.clone(),
             consistency: Consistency::Linearizable,
@@ -73,7 +74,7 @@ impl Workload {
     }
 
     /// Makes a wrong entry, and returns its position.
-    pub(super) async fn enter_wrongly(
+    pub(crate) async fn enter_wrongly(
         &self,
         wrong: Request,
     ) -> Result<Option<Place>, HistoryClosed> {
@@ -86,7 +87,7 @@ impl Workload {
     }
 
     /// Corrects an entry, and then repeats that identically and with another reason.
-    pub(super) async fn correct(
+    pub(crate) async fn correct(
         &self,
         payment: &PaymentName,
         entry: Place,
@@ -107,11 +108,7 @@ impl Workload {
     }
 
     /// Returns money at the gateway, and reports that.
-    pub(super) async fn reverse(
-        &self,
-        charge: &Charge,
-        reversal: &Reversal,
-    ) -> Result<(), HistoryClosed> {
+    pub async fn reverse(&self, charge: &Charge, reversal: &Reversal) -> Result<(), HistoryClosed> {
         let Reversal { reference, kind, amount_idr, way, is_repeated, .. } = reversal.clone();
         self.book(charge, amount_idr, ProviderStep::Returned { reference, kind })?;
         self.provider.statement.note_reversal(charge, reversal);
@@ -125,7 +122,7 @@ impl Workload {
 }
 
 /// Plays the part of an incident that comes before the buyer's payment.
-pub(super) async fn before_payment(
+pub(crate) async fn before_payment(
     market: &Workload,
     buyer: &Buyer,
     incident: &Incident,
@@ -161,7 +158,7 @@ pub(super) async fn before_payment(
 }
 
 /// Plays the rest of an incident, once the buyer has paid and used the stamps.
-pub(super) async fn after_use(
+pub(crate) async fn after_use(
     market: &Workload,
     buyer: &Buyer,
     incident: &Incident,

@@ -5,14 +5,14 @@
 
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
+use stampede_chaos_client::{Gateway, ReversedCharge, Transport};
+use stampede_chaos_history::{Digest, Request, ReversalKind, ReversedAmount, Text};
+use stampede_chaos_scenario::arrivals::draw;
+use stampede_chaos_scenario::limits::FEES_IDR;
+use stampede_chaos_scenario::{Share, Traffic};
 
-use crate::client::{Gateway, ReversedCharge, Transport};
-use crate::history::{Digest, Request, ReversalKind, ReversedAmount, Text};
-use crate::limits;
-use crate::scenario::arrivals::draw;
-use crate::scenario::{Share, Traffic};
-use crate::traffic::charge::{Charge, Loss};
-use crate::traffic::plan::Buyer;
+use crate::charge::{Charge, Loss};
+use crate::plan::Buyer;
 
 /// What goes wrong with a buyer's only payment, or with its order.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -57,7 +57,7 @@ impl Reversal {
 }
 
 /// `price_idr` is the amount of the buyer's order.
-pub(in crate::traffic) fn draw_incidents(
+pub(crate) fn draw_incidents(
     mut buyer: Buyer,
     price_idr: i64,
     traffic: &Traffic,
@@ -69,7 +69,7 @@ pub(in crate::traffic) fn draw_incidents(
     // A statement does not show a fee, and without an order nothing else does.
     for charge in buyer.payments.iter_mut().filter(|charge| charge.order == order) {
         if draw(rng, shares.fee) {
-            charge.fee_idr = limits::FEES_IDR[rng.random_range(0..limits::FEES_IDR.len())];
+            charge.fee_idr = FEES_IDR[rng.random_range(0..FEES_IDR.len())];
             charge.amount_idr += charge.fee_idr;
         }
         charge.has_second_id = draw(rng, shares.second_id) && !charge.is_of(Gateway::Midtrans);
@@ -165,9 +165,10 @@ fn draw_reversals(charge: &Charge, rng: &mut ChaCha8Rng) -> Vec<Reversal> {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_scenario::Scenario;
+
     use super::*;
-    use crate::scenario::Scenario;
-    use crate::traffic::plan::buyer;
+    use crate::plan::buyer;
 
     fn buyers(scenario: &str) -> Vec<Buyer> {
         let (scenario, _) = Scenario::load(scenario).unwrap();

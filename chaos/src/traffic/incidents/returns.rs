@@ -3,14 +3,15 @@
 //! The payment's id decides on these steps, because they depend on the cluster's feature level,
 //! which the buyer's plan does not know.
 
-use super::{Reversal, UNARY};
-use crate::history::{
+use stampede_chaos_history::{
     Consistency, HistoryClosed, ProviderStep, Purpose, ReadAnswer, RefundStep, Request,
     ReversalKind, ReversedAmount, Text,
 };
-use crate::traffic::Workload;
-use crate::traffic::charge::Charge;
-use crate::traffic::clerk::{BATCH, draw};
+
+use super::{Reversal, UNARY};
+use crate::Workload;
+use crate::charge::Charge;
+use crate::clerk::{BATCH, draw};
 
 /// The reference of a dispute that takes no money.
 const WON_DISPUTE: &str = "dispute-1";

@@ -1,10 +1,11 @@
 //! A clerk's very large wrong entry and its correction, each of which needs a second clerk.
 
+use stampede_chaos_history::{HistoryClosed, OrderId, PaymentName, Purpose, RefundStep, Request};
+use stampede_chaos_model::manual_entry;
+use stampede_chaos_proto::admin::RefundPolicy;
+
 use super::UNARY;
-use crate::history::{HistoryClosed, OrderId, PaymentName, Purpose, RefundStep, Request};
-use crate::model::manual_entry;
-use crate::proto::admin::RefundPolicy;
-use crate::traffic::Workload;
+use crate::Workload;
 
 /// Far above any order, so that no other call of a drill needs an approval.
 const THRESHOLD_IDR: i64 = 100_000_000_000;
@@ -18,7 +19,7 @@ const ORDER: OrderId = uuid::uuid!("00000000-0001-7000-8000-000000000001").into_
 ///
 /// # Errors
 /// The history can no longer be written.
-pub(crate) async fn enter_with_approval(market: &Workload) -> Result<(), HistoryClosed> {
+pub async fn enter_with_approval(market: &Workload) -> Result<(), HistoryClosed> {
     if !market.client.has_second_clerk || !market.client.finds_refund_service().await {
         return Ok(());
     }

@@ -7,20 +7,20 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use anyhow::{Context, ensure};
 use futures_util::future::try_join_all;
 use parking_lot::Mutex;
+use stampede_chaos_history::wire::portals::{Page, Progress, Secret, Seen, portal_name};
+use stampede_chaos_proto::admin::change_endpoint_request::Change;
+use stampede_chaos_proto::admin::endpoint_service_client::EndpointServiceClient;
+use stampede_chaos_proto::admin::{
+    ChangeEndpointRequest, EndpointState, EndpointTarget, FailureAction, GetEndpointSecretRequest,
+    ListDeliveryFailuresRequest, ListEndpointsRequest, WebhookEndpoint,
+};
+use stampede_chaos_proto::v1::ListEventsRequest;
+use stampede_chaos_proto::v1::event_service_client::EventServiceClient;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::PortalTraffic;
 use super::receiver::{DEAD, Receiver};
-use crate::history::wire::portals::{Page, Progress, Secret, Seen, portal_name};
 use crate::limits;
-use crate::proto::admin::change_endpoint_request::Change;
-use crate::proto::admin::endpoint_service_client::EndpointServiceClient;
-use crate::proto::admin::{
-    ChangeEndpointRequest, EndpointState, EndpointTarget, FailureAction, GetEndpointSecretRequest,
-    ListDeliveryFailuresRequest, ListEndpointsRequest, WebhookEndpoint,
-};
-use crate::proto::v1::ListEventsRequest;
-use crate::proto::v1::event_service_client::EventServiceClient;
 
 /// One portal's position in its feed.
 pub(super) struct Feed {

@@ -9,14 +9,14 @@ use std::sync::atomic::Ordering;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use stampede_chaos_client::BatchCall;
+use stampede_chaos_history::wire::portals::NOISY;
+use stampede_chaos_history::{HistoryClosed, Outcome, Purpose, Request};
+use stampede_chaos_scenario::Flood;
 use tokio::time::{Instant, interval, sleep_until};
 
 use super::PortalTraffic;
-use crate::client::BatchCall;
-use crate::history::wire::portals::NOISY;
-use crate::history::{HistoryClosed, Outcome, Purpose, Request};
 use crate::limits;
-use crate::scenario::Flood;
 
 /// The flood numbers its orders from here. The operator's have lower numbers.
 const FIRST_ORDER: u64 = 1 << 32;
@@ -112,14 +112,14 @@ impl PortalTraffic {
             purpose,
             requests: &requests,
         };
-        let results = client.send_batch(call, |_, _, _| None).await?;
+        let results = client.send_batch(call, &|_, _, _| None).await?;
         let mut decided = 0;
         let mut not_done = Vec::new();
         for (request, (_, outcome)) in requests.into_iter().zip(results) {
             match outcome {
                 Outcome::NotDone { .. } => not_done.push(request),
                 Outcome::Unknown { .. } => self.market.left_unknown.lock().push(request),
-                _ => decided += 1,
+                Outcome::Written(_) | Outcome::Read(_) | Outcome::Refused { .. } => decided += 1,
             }
         }
         Ok((decided, not_done))
@@ -130,8 +130,9 @@ impl PortalTraffic {
 mod tests {
     use std::time::Duration;
 
+    use stampede_chaos_scenario::{Rate, Share};
+
     use super::*;
-    use crate::scenario::{Rate, Share};
 
     #[test]
     fn flood_follows_the_decided_orders_between_its_floor_and_its_limit() {

@@ -12,20 +12,21 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use anyhow::{Context, ensure};
-use futures_util::future::OptionFuture;
+use futures_util::future::{BoxFuture, OptionFuture};
+use stampede_chaos_client::limits::ADMIN_DEADLINE;
+use stampede_chaos_client::{Channel, NodeAddress, channel, outcome_of_status};
+use stampede_chaos_history::delimited::SharedWriter;
+use stampede_chaos_history::wire::portals::{Entry, Seen};
+use stampede_chaos_history::{OrderId, Outcome, RunFolder};
+use stampede_chaos_scenario::{Portals, Scenario};
+use stampede_chaos_util::task_group::TaskGroup;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Response, Status};
 
 use super::Workload;
-use crate::client::{Channel, NodeAddress, channel, outcome_of_status};
-use crate::history::delimited::SharedWriter;
-use crate::history::wire::portals::{Entry, Seen};
-use crate::history::{OrderId, Outcome, RunFolder};
 use crate::limits;
-use crate::scenario::{Portals, Scenario};
-use crate::util::task_group::TaskGroup;
 
-pub(crate) struct PortalTraffic {
+pub struct PortalTraffic {
     market: Arc<Workload>,
     scenario: Scenario,
     terms: Portals,
@@ -44,59 +45,66 @@ pub(crate) struct PortalTraffic {
 
 impl PortalTraffic {
     /// Sets the default quota and the endpoints. Returns `None` if the scenario has no portals.
-    pub(crate) async fn start(
-        market: &Arc<Workload>,
-        scenario: &Scenario,
-        nodes: &[NodeAddress],
-        folder: &RunFolder,
+    pub fn start<'a>(
+        market: &'a Arc<Workload>,
+        scenario: &'a Scenario,
+        nodes: &'a [NodeAddress],
+        folder: &'a RunFolder,
         (seed, epoch_ms): (u64, u64),
-    ) -> anyhow::Result<Option<Arc<Self>>> {
-        let Some(terms) = scenario.portals else { return Ok(None) };
-        let feeds = terms.webhooks.map_or(0, |_| terms.count);
-        let traffic = Arc::new(Self {
-            market: Arc::clone(market),
-            scenario: scenario.clone(),
-            terms,
-            seed,
-            epoch_ms,
-            admins: nodes.iter().map(|node| channel(&node.admin, &node.door)).collect(),
-            calls: AtomicUsize::new(0),
-            evidence: SharedWriter::create(&folder.portals()).context("creating portals.bin")?,
-            feeds: (0..feeds).map(events::Feed::new).collect(),
-            connections: TaskGroup::new(limits::ENDPOINT_CONNECTIONS_MAX),
-            is_healed: AtomicBool::new(false),
-        });
-        traffic.set_default_quota().await.context("setting the default quota")?;
-        traffic.set_endpoints().await.context("setting the portals' endpoints")?;
-        Ok(Some(traffic))
+    ) -> BoxFuture<'a, anyhow::Result<Option<Arc<Self>>>> {
+        Box::pin(async move {
+            let Some(terms) = scenario.portals else { return Ok(None) };
+            let feeds = terms.webhooks.map_or(0, |_| terms.count);
+            let traffic = Arc::new(Self {
+                market: Arc::clone(market),
+                scenario: scenario.clone(),
+                terms,
+                seed,
+                epoch_ms,
+                admins: nodes.iter().map(|node| channel(&node.admin, &node.door)).collect(),
+                calls: AtomicUsize::new(0),
+                evidence: SharedWriter::create(&folder.portals())
+                    .context("creating portals.bin")?,
+                feeds: (0..feeds).map(events::Feed::new).collect(),
+                connections: TaskGroup::new(limits::ENDPOINT_CONNECTIONS_MAX),
+                is_healed: AtomicBool::new(false),
+            });
+            traffic.set_default_quota().await.context("setting the default quota")?;
+            traffic.set_endpoints().await.context("setting the portals' endpoints")?;
+            Ok(Some(traffic))
+        })
     }
 
     /// Runs from the start of the warm-up until the last buyer has arrived.
-    pub(crate) async fn run(self: Arc<Self>) -> anyhow::Result<()> {
-        let start = Instant::now();
-        let phases = self.scenario.phases;
-        let faults =
-            start + phases.warm_up.get()..start + phases.warm_up.get() + phases.faults.get();
-        let change_at = faults.start + phases.faults.get() / 4;
-        let end = faults.end + phases.settle.get();
-        let (flooded, changed, read) = tokio::join!(
-            OptionFuture::from(self.terms.flood.map(|flood| self.flood(flood, faults))),
-            self.watch_and_change_quotas(change_at, end),
-            self.follow_events(change_at, end),
-        );
-        flooded.transpose()?;
-        changed.context("changing the quotas")?;
-        read.context("following the portals' events")
+    pub fn run(self: Arc<Self>) -> BoxFuture<'static, anyhow::Result<()>> {
+        Box::pin(async move {
+            let start = Instant::now();
+            let phases = self.scenario.phases;
+            let faults =
+                start + phases.warm_up.get()..start + phases.warm_up.get() + phases.faults.get();
+            let change_at = faults.start + phases.faults.get() / 4;
+            let end = faults.end + phases.settle.get();
+            let (flooded, changed, read) = tokio::join!(
+                OptionFuture::from(self.terms.flood.map(|flood| self.flood(flood, faults))),
+                self.watch_and_change_quotas(change_at, end),
+                self.follow_events(change_at, end),
+            );
+            flooded.transpose()?;
+            changed.context("changing the quotas")?;
+            read.context("following the portals' events")
+        })
     }
 
     /// Takes the final look, once the ledger is at rest at `log_index`. It writes to the log.
-    pub(crate) async fn audit(&self, log_index: u64) -> anyhow::Result<()> {
-        self.list_quotas().await.context("listing the quotas")?;
-        self.finish_events(log_index).await.context("waiting for the portals' events")
+    pub fn audit(&self, log_index: u64) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            self.list_quotas().await.context("listing the quotas")?;
+            self.finish_events(log_index).await.context("waiting for the portals' events")
+        })
     }
 
     /// Gives `portals.bin` its name.
-    pub(crate) fn close(&self) -> anyhow::Result<()> {
+    pub fn close(&self) -> anyhow::Result<()> {
         self.evidence.finish().context("writing portals.bin")
     }
 
@@ -128,9 +136,7 @@ impl PortalTraffic {
         let end = Instant::now() + limits::PORTAL_CALL_DEADLINE;
         let mut next = self.calls.fetch_add(1, Ordering::Relaxed);
         loop {
-            let why = match timeout(limits::ADMIN_DEADLINE, call(nodes[next % nodes.len()].clone()))
-                .await
-            {
+            let why = match timeout(ADMIN_DEADLINE, call(nodes[next % nodes.len()].clone())).await {
                 Ok(Ok(response)) => return Ok(Ok(response.into_inner())),
                 Ok(Err(status))
                     if matches!(outcome_of_status(&status, false), Outcome::Refused { .. }) =>

@@ -1,17 +1,17 @@
 //! The operator's calls about quotas: the default one, changes under load, and lists.
 
 use anyhow::{Context, bail};
+use stampede_chaos_client::{Transport, outcome_of_status};
+use stampede_chaos_history::wire::portals::{NOISY, QuotaSet, Seen, portal_name};
+use stampede_chaos_history::{Outcome, Purpose, Request, series_code};
+use stampede_chaos_proto::admin::quota_limit::Limit;
+use stampede_chaos_proto::admin::quota_service_client::QuotaServiceClient;
+use stampede_chaos_proto::admin::{ListQuotasRequest, QuotaLimit, QuotaTerms, SetQuotaRequest};
+use stampede_chaos_proto::v1::Position;
 use tokio::time::{Instant, sleep};
 
 use super::PortalTraffic;
-use crate::client::{Transport, outcome_of_status};
-use crate::history::wire::portals::{NOISY, QuotaSet, Seen, portal_name};
-use crate::history::{Outcome, Purpose, Request, series_code};
 use crate::limits;
-use crate::proto::admin::quota_limit::Limit;
-use crate::proto::admin::quota_service_client::QuotaServiceClient;
-use crate::proto::admin::{ListQuotasRequest, QuotaLimit, QuotaTerms, SetQuotaRequest};
-use crate::proto::v1::Position;
 
 /// The name of the default quota.
 const DEFAULT: &str = "";

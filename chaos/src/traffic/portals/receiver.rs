@@ -12,13 +12,14 @@ use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use stampede_chaos_client::limits::WEBHOOK_RESPONSE_BYTES_MAX;
+use stampede_chaos_history::wire::portals::{Delivery, Reaction, Seen, portal_name};
+use stampede_chaos_scenario::{Share, Webhooks};
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 
 use super::PortalTraffic;
-use crate::history::wire::portals::{Delivery, Reaction, Seen, portal_name};
 use crate::limits;
-use crate::scenario::{Share, Webhooks};
 
 /// The indexes of the portals whose endpoints fail until the drain.
 const FLAKY: u32 = 1;
@@ -79,7 +80,7 @@ impl Receiver {
         request: Request<Incoming>,
     ) -> io::Result<Response<Empty<Bytes>>> {
         let (head, body) = request.into_parts();
-        let body = Limited::new(body, limits::WEBHOOK_RESPONSE_BYTES_MAX)
+        let body = Limited::new(body, WEBHOOK_RESPONSE_BYTES_MAX)
             .collect()
             .await
             .map_err(io::Error::other)?;

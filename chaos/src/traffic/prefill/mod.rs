@@ -9,26 +9,28 @@ mod old_requests;
 use std::sync::Arc;
 
 use anyhow::{Context, ensure};
+use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use stampede_chaos_client::{Gateway, Transport};
+use stampede_chaos_history::{HistoryClosed, Outcome, Purpose, Request};
+use stampede_chaos_scenario::{Scenario, Share};
 use tokio::sync::watch;
 
-pub(super) use self::old_requests::OldRequests;
 use self::old_requests::Sample;
 use super::charge::{Charge, payment_name};
 use super::documents::accounts::AccountBuyer;
 use super::retry::RetryableCall;
 use super::{Workload, buyer, operator, plan};
-use crate::client::{Gateway, Transport};
-use crate::history::{HistoryClosed, Outcome, Purpose, Request};
 use crate::limits;
-use crate::scenario::{Scenario, Share};
+
+pub(super) use self::old_requests::OldRequests;
 
 /// Keeps these buyers' numbers apart from those of the arrivals and the capacity probe.
 const FIRST_BUYER: u32 = 1 << 28;
 
-pub(crate) struct Prefill {
+pub struct Prefill {
     market: Arc<Workload>,
     scenario: Scenario,
     seed: u64,
@@ -36,12 +38,7 @@ pub(crate) struct Prefill {
 }
 
 impl Prefill {
-    pub(crate) fn new(
-        market: &Arc<Workload>,
-        scenario: &Scenario,
-        seed: u64,
-        epoch_ms: u64,
-    ) -> Self {
+    pub fn new(market: &Arc<Workload>, scenario: &Scenario, seed: u64, epoch_ms: u64) -> Self {
         Self { market: Arc::clone(market), scenario: scenario.clone(), seed, epoch_ms }
     }
 
@@ -137,29 +134,34 @@ impl Prefill {
     ///
     /// # Errors
     /// The cluster does not accept one.
-    pub(crate) async fn fill(&self) -> anyhow::Result<()> {
-        self.send_every_kind().await?;
-        let buy = |nth| async move {
-            let (place, charge) = self.purchase(nth);
-            let placed = self.send(Purpose::Traffic, place, charge.first_node).await?;
-            ensure!(
-                matches!(placed, Some(Outcome::Written(_))),
-                "an order was not accepted: {placed:?}"
-            );
-            let paid = self
-                .market
-                .provider
-                .charge(&self.market, charge)
+    pub fn fill(&self) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            self.send_every_kind().await?;
+            let buy = |nth| async move {
+                let (place, charge) = self.purchase(nth);
+                let placed = self.send(Purpose::Traffic, place, charge.first_node).await?;
+                ensure!(
+                    matches!(placed, Some(Outcome::Written(_))),
+                    "an order was not accepted: {placed:?}"
+                );
+                let paid = self
+                    .market
+                    .provider
+                    .charge(&self.market, charge)
+                    .await
+                    .context("a notification was not delivered")?;
+                ensure!(
+                    matches!(paid, Outcome::Written(_)),
+                    "a payment was not accepted: {paid:?}"
+                );
+                Ok(())
+            };
+            stream::iter(0..self.scenario.traffic.prefill)
+                .map(buy)
+                .buffer_unordered(limits::PREFILL_BUYERS)
+                .try_collect()
                 .await
-                .context("a notification was not delivered")?;
-            ensure!(matches!(paid, Outcome::Written(_)), "a payment was not accepted: {paid:?}");
-            Ok(())
-        };
-        stream::iter(0..self.scenario.traffic.prefill)
-            .map(buy)
-            .buffer_unordered(limits::PREFILL_BUYERS)
-            .try_collect()
-            .await
+        })
     }
 
     /// Sends random orders and their payments again until `stop`, and each sampled request once.
@@ -167,25 +169,30 @@ impl Prefill {
     ///
     /// # Errors
     /// The history can no longer be written.
-    pub(crate) async fn retry(self, stop: watch::Receiver<bool>) -> Result<(), HistoryClosed> {
-        let orders = self.scenario.traffic.prefill;
-        let mut rng = ChaCha8Rng::seed_from_u64(self.seed);
-        let mut old = self
-            .market
-            .old_requests
-            .as_ref()
-            .map(OldRequests::take)
-            .unwrap_or_default()
-            .into_iter();
-        while orders > 0 && !*stop.borrow() {
-            let (place, charge) = self.purchase(rng.random_range(0..orders));
-            for request in [place, charge.notice()] {
-                self.send(Purpose::Duplicate, request, charge.first_node).await?;
+    pub fn retry(
+        self,
+        stop: watch::Receiver<bool>,
+    ) -> BoxFuture<'static, Result<(), HistoryClosed>> {
+        Box::pin(async move {
+            let orders = self.scenario.traffic.prefill;
+            let mut rng = ChaCha8Rng::seed_from_u64(self.seed);
+            let mut old = self
+                .market
+                .old_requests
+                .as_ref()
+                .map(OldRequests::take)
+                .unwrap_or_default()
+                .into_iter();
+            while orders > 0 && !*stop.borrow() {
+                let (place, charge) = self.purchase(rng.random_range(0..orders));
+                for request in [place, charge.notice()] {
+                    self.send(Purpose::Duplicate, request, charge.first_node).await?;
+                }
+                self.repeat(old.by_ref().take(limits::OLD_REQUESTS_AT_ONCE).collect()).await?;
+                tokio::time::sleep(limits::PREFILL_RETRY_INTERVAL).await;
             }
-            self.repeat(old.by_ref().take(limits::OLD_REQUESTS_AT_ONCE).collect()).await?;
-            tokio::time::sleep(limits::PREFILL_RETRY_INTERVAL).await;
-        }
-        self.repeat(old.collect()).await
+            self.repeat(old.collect()).await
+        })
     }
 
     async fn repeat(&self, requests: Sample) -> Result<(), HistoryClosed> {

@@ -3,9 +3,9 @@
 use std::mem::{Discriminant, discriminant};
 
 use parking_lot::Mutex;
+use stampede_chaos_client::Transport;
+use stampede_chaos_history::{DocumentCall, Outcome, Purpose, Query, RefundStep, Request};
 
-use crate::client::Transport;
-use crate::history::{DocumentCall, Outcome, Purpose, Query, RefundStep, Request};
 use crate::limits;
 
 #[derive(PartialEq)]
@@ -30,7 +30,7 @@ impl Kind {
 /// Each with its transport, because a notification and a call get different responses.
 pub(super) type Sample = Vec<(Request, Transport)>;
 
-pub(in crate::traffic) struct OldRequests {
+pub(crate) struct OldRequests {
     /// `None` once they have been taken.
     kinds: Mutex<Option<Vec<(Kind, Sample)>>>,
 }
@@ -42,7 +42,7 @@ impl Default for OldRequests {
 }
 
 impl OldRequests {
-    pub(in crate::traffic) fn note(
+    pub(crate) fn note(
         &self,
         purpose: Purpose,
         request: &Request,

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use parking_lot::{Mutex, MutexGuard};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
+use stampede_chaos_history::{OrderId, PaymentName, Text};
+use stampede_chaos_util::hash::Map;
 
-use crate::history::{OrderId, PaymentName, Text};
-use crate::traffic::charge::Charge;
-use crate::traffic::method::Method;
-use crate::util::hash::Map;
+use crate::charge::Charge;
+use crate::method::Method;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Stage {
@@ -87,10 +87,10 @@ impl SharedAccount {
 
 /// The accounts of the charges that have a method, by every id that names one.
 #[derive(Default)]
-pub(crate) struct Accounts(Mutex<Map<Text, SharedAccount>>);
+pub struct Accounts(Mutex<Map<Text, SharedAccount>>);
 
 impl Accounts {
-    pub(in crate::traffic) fn open(&self, charge: &Charge) {
+    pub(crate) fn open(&self, charge: &Charge) {
         let Some(method) = charge.method else { return };
         let account = Account { charge: charge.clone(), method, transfers: Vec::new(), draws: 0 };
         let account = SharedAccount(Arc::new(Mutex::new(account)));
@@ -108,7 +108,7 @@ impl Accounts {
     }
 
     /// The payment, the amount and the reference of each payout link that is paid.
-    pub(in crate::traffic) fn paid_links(&self) -> Vec<(PaymentName, i64, Text)> {
+    pub(crate) fn paid_links(&self) -> Vec<(PaymentName, i64, Text)> {
         let accounts = self.0.lock().clone();
         let paid = accounts.into_iter().filter_map(|(id, account)| {
             let account = account.lock();

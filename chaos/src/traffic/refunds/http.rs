@@ -13,17 +13,18 @@ use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
 use rand::RngExt;
 use serde_json::{Value, json};
+use stampede_chaos_client::Gateway;
+use stampede_chaos_client::limits::WEBHOOK_RESPONSE_BYTES_MAX;
+use stampede_chaos_history::ProviderStep;
+use stampede_chaos_scenario::Mishap;
+use stampede_chaos_scenario::arrivals::draw;
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 
 use super::accounts::{Account, SharedAccount, Transfer};
 use super::transfers::{Instruction, Refusal};
 use super::{RefundProvider, midtrans, xendit};
-use crate::client::Gateway;
-use crate::history::ProviderStep;
 use crate::limits;
-use crate::scenario::Mishap;
-use crate::scenario::arrivals::draw;
 
 pub(super) type Reply = (StatusCode, Value);
 
@@ -61,7 +62,7 @@ impl RefundProvider {
         request: Request<Incoming>,
     ) -> io::Result<Response<Full<Bytes>>> {
         let (head, body) = request.into_parts();
-        let body = Limited::new(body, limits::WEBHOOK_RESPONSE_BYTES_MAX)
+        let body = Limited::new(body, WEBHOOK_RESPONSE_BYTES_MAX)
             .collect()
             .await
             .map_err(io::Error::other)?;

@@ -24,18 +24,20 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
+use stampede_chaos_client::{GatewaySecrets, NodeAddress};
+use stampede_chaos_scenario::{Refunds, Scenario};
+use stampede_chaos_util::task_group::TaskGroup;
 
-pub(super) use self::accounts::Accounts;
 use self::notify::Notifier;
 use self::portal::Portal;
 use super::Workload;
-use crate::client::{GatewaySecrets, NodeAddress};
 use crate::limits;
-use crate::scenario::{Refunds, Scenario};
-use crate::util::task_group::TaskGroup;
 
-pub(crate) struct RefundProvider {
+pub(super) use self::accounts::Accounts;
+
+pub struct RefundProvider {
     market: Arc<Workload>,
     terms: Refunds,
     seed: u64,
@@ -78,19 +80,23 @@ impl RefundProvider {
     ///
     /// # Errors
     /// The nodes cannot reach the tool, or they refuse the refund policy.
-    pub(crate) async fn start(
-        market: &Arc<Workload>,
-        scenario: &Scenario,
-        (nodes, listener): (&[NodeAddress], Option<&TcpListener>),
+    pub fn start<'a>(
+        market: &'a Arc<Workload>,
+        scenario: &'a Scenario,
+        (nodes, listener): (&'a [NodeAddress], Option<&'a TcpListener>),
         seed: u64,
-    ) -> anyhow::Result<Option<Arc<Self>>> {
-        let Some(provider) = Self::new(market, scenario, nodes, seed) else { return Ok(None) };
-        let listener = listener.context("refunds need nodes that the tool started")?.try_clone()?;
-        listener.set_nonblocking(true)?;
-        provider.spawn(Arc::clone(&provider).serve(tokio::net::TcpListener::from_std(listener)?));
-        provider.turn_refunds_on().await?;
-        provider.spawn(Arc::clone(&provider).run_portal());
-        Ok(Some(provider))
+    ) -> BoxFuture<'a, anyhow::Result<Option<Arc<Self>>>> {
+        Box::pin(async move {
+            let Some(provider) = Self::new(market, scenario, nodes, seed) else { return Ok(None) };
+            let listener =
+                listener.context("refunds need nodes that the tool started")?.try_clone()?;
+            listener.set_nonblocking(true)?;
+            provider
+                .spawn(Arc::clone(&provider).serve(tokio::net::TcpListener::from_std(listener)?));
+            provider.turn_refunds_on().await?;
+            provider.spawn(Arc::clone(&provider).run_portal());
+            Ok(Some(provider))
+        })
     }
 
     /// Waits until every refund is paid and nothing is in flight, or until none has been paid for
@@ -98,32 +104,35 @@ impl RefundProvider {
     ///
     /// # Errors
     /// A notification is still not acknowledged.
-    pub(crate) async fn wait_paid(&self) -> anyhow::Result<()> {
-        let progress =
-            || (self.paid.load(Ordering::SeqCst), self.unfinished.load(Ordering::SeqCst));
-        let mut paid_before = progress().0;
-        let mut since = Instant::now();
-        while since.elapsed() < self.terms.stall_max.get() {
-            let (paid, unfinished) = progress();
-            if unfinished == 0 && self.portal.shows_all_paid().await && progress() == (paid, 0) {
-                return Ok(());
+    pub fn wait_paid(&self) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            let progress =
+                || (self.paid.load(Ordering::SeqCst), self.unfinished.load(Ordering::SeqCst));
+            let mut paid_before = progress().0;
+            let mut since = Instant::now();
+            while since.elapsed() < self.terms.stall_max.get() {
+                let (paid, unfinished) = progress();
+                if unfinished == 0 && self.portal.shows_all_paid().await && progress() == (paid, 0)
+                {
+                    return Ok(());
+                }
+                if paid != paid_before {
+                    paid_before = paid;
+                    since = Instant::now();
+                }
+                tokio::time::sleep(limits::REFUND_INTERVAL).await;
             }
-            if paid != paid_before {
-                paid_before = paid;
-                since = Instant::now();
-            }
-            tokio::time::sleep(limits::REFUND_INTERVAL).await;
-        }
-        let left = progress().1;
-        ensure!(
-            left == 0,
-            "{left} notifications of refunds were not acknowledged within refunds.stall_max"
-        );
-        Ok(())
+            let left = progress().1;
+            ensure!(
+                left == 0,
+                "{left} notifications of refunds were not acknowledged within refunds.stall_max"
+            );
+            Ok(())
+        })
     }
 
     /// Closes the books: nothing is served, paid or reported any more.
-    pub(crate) async fn close(&self) {
+    pub async fn close(&self) {
         // A task may begin another at the moment of its cancellation.
         while tokio::time::timeout(limits::REFUND_INTERVAL, self.tasks.send_away()).await.is_err() {
         }

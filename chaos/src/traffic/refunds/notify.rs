@@ -9,17 +9,20 @@ use hyper::body::Bytes;
 use hyper_util::client::legacy;
 use hyper_util::rt::TokioExecutor;
 use rand::RngExt;
+use stampede_chaos_client::limits::{
+    WEBHOOK_IDLE_TIMEOUT, WEBHOOK_RESPONSE_BYTES_MAX, WEBHOOK_TIMEOUT,
+};
+use stampede_chaos_client::{Gateway, NodeAddress, Renewing};
+use stampede_chaos_history::{ProviderStep, Request};
+use stampede_chaos_network::Connector;
+use stampede_chaos_scenario::Mishap;
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
 use super::accounts::{Account, SharedAccount, Stage};
 use super::transfers::up_to;
 use super::{RefundProvider, midtrans, xendit};
-use crate::client::{Gateway, NodeAddress, Renewing};
-use crate::history::{ProviderStep, Request};
-use crate::host::network::Connector;
 use crate::limits;
-use crate::scenario::Mishap;
 
 type HttpClient = legacy::Client<Connector, Full<Bytes>>;
 
@@ -45,7 +48,7 @@ impl Notifier {
     pub(super) fn new(nodes: &[NodeAddress]) -> Self {
         let connect = |address: &NodeAddress| {
             legacy::Client::builder(TokioExecutor::new())
-                .pool_idle_timeout(limits::WEBHOOK_IDLE_TIMEOUT)
+                .pool_idle_timeout(WEBHOOK_IDLE_TIMEOUT)
                 .build(Connector(address.door.for_webhooks()))
         };
         let nodes = nodes
@@ -66,14 +69,10 @@ impl Notifier {
                 .expect("the tool creates valid addresses");
         let exchange = async {
             let (head, body) = client.get().request(request).await.ok()?.into_parts();
-            Limited::new(body, limits::WEBHOOK_RESPONSE_BYTES_MAX)
-                .collect()
-                .await
-                .ok()
-                .map(|_| head.status)
+            Limited::new(body, WEBHOOK_RESPONSE_BYTES_MAX).collect().await.ok().map(|_| head.status)
         };
         let _slot = self.slots.acquire().await;
-        matches!(timeout(limits::WEBHOOK_TIMEOUT, exchange).await, Ok(Some(status)) if status.is_success())
+        matches!(timeout(WEBHOOK_TIMEOUT, exchange).await, Ok(Some(status)) if status.is_success())
     }
 }
 

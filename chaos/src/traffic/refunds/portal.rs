@@ -8,19 +8,20 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use anyhow::bail;
 use futures_util::StreamExt;
+use stampede_chaos_client::limits::{FORM_DEADLINE, STATUS_INTERVAL};
+use stampede_chaos_client::{Channel, NodeAddress, Renewing, Transport, channel};
+use stampede_chaos_history::{HistoryClosed, Outcome, Purpose, Request};
+use stampede_chaos_network::Role;
+use stampede_chaos_proto::admin::refund_service_client::RefundServiceClient;
+use stampede_chaos_proto::admin::{ListRefundsRequest, RefundPolicy};
+use stampede_chaos_proto::v1::payout_link_service_client::PayoutLinkServiceClient;
+use stampede_chaos_proto::v1::{Refund, RefundPayer, RefundState, RequestPayoutLinkRequest};
+use stampede_chaos_scenario::Mishap;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::RefundProvider;
-use crate::client::{Channel, NodeAddress, Renewing, Transport, channel};
-use crate::history::{HistoryClosed, Outcome, Purpose, Request};
-use crate::host::network::Role;
 use crate::limits;
-use crate::proto::admin::refund_service_client::RefundServiceClient;
-use crate::proto::admin::{ListRefundsRequest, RefundPolicy};
-use crate::proto::v1::payout_link_service_client::PayoutLinkServiceClient;
-use crate::proto::v1::{Refund, RefundPayer, RefundState, RequestPayoutLinkRequest};
-use crate::scenario::Mishap;
-use crate::traffic::retry::RetryableCall;
+use crate::retry::RetryableCall;
 
 type Clients = (RefundServiceClient<Channel>, PayoutLinkServiceClient<Channel>);
 
@@ -102,14 +103,14 @@ impl RefundProvider {
     /// Retries, because a new cluster refuses the policy until it has raised its feature level.
     pub(super) async fn turn_refunds_on(&self) -> anyhow::Result<()> {
         let cap_idr = self.terms.daily_cap_idr.map_or(limits::LIFTED_CAP_IDR, i64::from);
-        let deadline = Instant::now() + limits::FORM_DEADLINE;
+        let deadline = Instant::now() + FORM_DEADLINE;
         loop {
             match self.set_policy(1, cap_idr).await? {
                 Some(Outcome::Written(_)) => return Ok(()),
                 other if Instant::now() >= deadline => {
                     bail!("the refund policy could not be set: {other:?}")
                 }
-                _ => sleep(limits::STATUS_INTERVAL).await,
+                _ => sleep(STATUS_INTERVAL).await,
             }
         }
     }

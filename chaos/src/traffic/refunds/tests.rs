@@ -2,14 +2,14 @@
 
 use hyper::{Method as HttpMethod, StatusCode};
 use serde_json::{Value, json};
+use stampede_chaos_client::{Client, Gateway};
+use stampede_chaos_history::{HistoryWriter, PaymentName, RunClock};
+use stampede_chaos_model::serial_code::SerialCodes;
 
 use super::http::Ending;
 use super::*;
-use crate::client::{Client, Gateway};
-use crate::history::{HistoryWriter, PaymentName, RunClock};
-use crate::model::serial_code::SerialCodes;
-use crate::traffic::charge::Charge;
-use crate::traffic::method::QRIS;
+use crate::charge::Charge;
+use crate::method::QRIS;
 
 /// A provider with a charge of 20,000 at each gateway. It has no node, so nothing may be awaited.
 fn provider(shares: &str) -> Arc<RefundProvider> {

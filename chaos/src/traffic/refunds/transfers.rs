@@ -6,14 +6,14 @@ use std::time::{Duration, Instant};
 
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
+use stampede_chaos_client::Gateway;
+use stampede_chaos_history::{ProviderStep, ReversalKind, Text};
+use stampede_chaos_scenario::arrivals::draw;
+use stampede_chaos_scenario::{Mishap, Span};
 
 use super::RefundProvider;
 use super::accounts::{Account, SharedAccount, Stage, Transfer};
-use crate::client::Gateway;
-use crate::history::{ProviderStep, ReversalKind, Text};
-use crate::scenario::arrivals::draw;
-use crate::scenario::{Mishap, Span};
-use crate::traffic::method::{SHOPEEPAY, VIRTUAL_ACCOUNT};
+use crate::method::{SHOPEEPAY, VIRTUAL_ACCOUNT};
 
 /// A node's request for a refund or a payout link.
 #[derive(Clone)]

@@ -2,11 +2,11 @@
 
 use hyper::StatusCode;
 use serde_json::{Value, json};
+use stampede_chaos_history::order_text;
 
 use super::accounts::{Account, Stage, Transfer};
 use super::http::Reply;
 use super::transfers::Refusal;
-use crate::history::order_text;
 
 /// A link expires by the provider's plan, and not by any clock.
 const EXPIRES_AT: &str = "2099-01-01T00:00:00.000Z";

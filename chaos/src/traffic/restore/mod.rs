@@ -13,25 +13,26 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, ensure};
 use parking_lot::Mutex;
-
-use self::portal::{Journal, Payout};
-pub(crate) use self::recovery::{
-    catch_up, close_recovery, redeem_receipts, write_payouts, write_statement,
-};
-use super::{Workload, operator};
-use crate::history::{
+use stampede_chaos_history::{
     Consistency, HistoryClosed, Outcome, PaymentName, Purpose, Request, SerialsSeen, SeriesCode,
     Text, WriteAnswer, Written, series_code,
 };
+use stampede_chaos_scenario::{Series, Span};
+
+use self::portal::{Journal, Payout};
+use super::{Workload, operator};
 use crate::limits;
-use crate::scenario::{Series, Span};
+
+pub use self::recovery::{
+    catch_up, close_recovery, redeem_receipts, write_payouts, write_statement,
+};
 
 /// A series that only the lost history could have opened.
 const UNKNOWN_SERIES: SeriesCode = *b"ZZZ";
 
 /// What the clients have sent to the old cluster, and received from it.
 #[derive(Default)]
-pub(crate) struct ClientRecords {
+pub struct ClientRecords {
     cluster_is_lost: AtomicBool,
     /// Stamps that were ordered, by series. A repeated order counts again.
     ordered: Mutex<BTreeMap<SeriesCode, u64>>,
@@ -44,16 +45,16 @@ pub(crate) struct ClientRecords {
 }
 
 impl ClientRecords {
-    pub(super) fn is_before_disaster(&self) -> bool {
+    pub(crate) fn is_before_disaster(&self) -> bool {
         !self.cluster_is_lost.load(Ordering::SeqCst)
     }
 
     /// Call this once the old nodes have exited and their last responses have arrived.
-    pub(crate) fn mark_cluster_lost(&self) {
+    pub fn mark_cluster_lost(&self) {
         self.cluster_is_lost.store(true, Ordering::SeqCst);
     }
 
-    pub(super) fn note_request(&self, request: &Request) {
+    pub(crate) fn note_request(&self, request: &Request) {
         self.journal.lock().note_request(request);
         if let Request::PlaceOrder { series, quantity, .. } = request {
             *self.ordered.lock().entry(*series).or_default() += u64::from(*quantity);
@@ -61,7 +62,7 @@ impl ClientRecords {
     }
 
     /// `receipt` is the recovery receipt that came with the response.
-    pub(super) fn note_response(
+    pub(crate) fn note_response(
         &self,
         request: &Request,
         outcome: &Outcome,
@@ -82,7 +83,7 @@ impl ClientRecords {
 
     /// Enters a payout in the provider's books, and returns its reference. A further payout for the
     /// same payment gets one of its own.
-    pub(super) fn note_payout(
+    pub(crate) fn note_payout(
         &self,
         payment: &PaymentName,
         amount_idr: i64,
@@ -97,13 +98,13 @@ impl ClientRecords {
     }
 
     /// The successor of a sealed series, once that is open.
-    pub(super) fn current_series(&self, series: SeriesCode) -> SeriesCode {
+    pub(crate) fn current_series(&self, series: SeriesCode) -> SeriesCode {
         self.successors.lock().get(&series).copied().unwrap_or(series)
     }
 
     /// A deliberate conflict is refused only if the ledger has the original. If that was lost, the
     /// ledger would rightly accept money that the provider never moved.
-    pub(super) fn forbids(&self, purpose: Purpose, request: &Request) -> bool {
+    pub(crate) fn forbids(&self, purpose: Purpose, request: &Request) -> bool {
         let moves_money =
             matches!(request, Request::RecordPayment { .. } | Request::SettleRefund { .. });
         purpose == Purpose::Conflict && moves_money && !self.is_before_disaster()
@@ -111,7 +112,7 @@ impl ClientRecords {
 
     /// A number above all that the old cluster issued: it allocates consecutively, and no more
     /// stamps than were ordered.
-    pub(crate) fn proven_floor(&self, series: &Series) -> u64 {
+    pub fn proven_floor(&self, series: &Series) -> u64 {
         let ordered =
             series_code(&series.code).and_then(|code| self.ordered.lock().get(&code).copied());
         series.first_number + ordered.unwrap_or(0).min(series.capacity)
@@ -139,7 +140,7 @@ impl ClientRecords {
 ///
 /// # Errors
 /// The series is not open afterwards.
-pub(crate) async fn open_successor(
+pub async fn open_successor(
     market: &Workload,
     sealed: &Series,
     code: &str,
@@ -179,7 +180,7 @@ pub(crate) async fn open_successor(
 ///
 /// # Errors
 /// The history can no longer be written.
-pub(crate) async fn verify_lost_serials(
+pub async fn verify_lost_serials(
     market: &Workload,
     kept_through: u64,
 ) -> Result<(), HistoryClosed> {
@@ -195,8 +196,9 @@ pub(crate) async fn verify_lost_serials(
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_scenario::Share;
+
     use super::*;
-    use crate::scenario::Share;
 
     #[test]
     fn floor_is_above_every_ordered_stamp_and_within_the_series() {

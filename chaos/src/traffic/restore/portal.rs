@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::history::{
+use stampede_chaos_history::{
     OrderId, OrderState, Outcome, PaymentName, PaymentOutcome, Read, ReadAnswer, Request, Text,
-    WriteAnswer, Written,
+    WriteAnswer, Written, read_requests,
 };
-use crate::util::hash::{Map, Set};
+use stampede_chaos_util::hash::{Map, Set};
 
 /// A refund that the clerk paid out.
 #[derive(Debug, Clone)]
@@ -115,7 +115,17 @@ impl Journal {
                 | Request::StampDocument { order, .. }
                 | Request::RedeemReceipt { order, .. } => Some(*order),
                 Request::SettleRefund { .. } => None,
-                _ => continue,
+                Request::OpenSeries { .. }
+                | Request::OpenSeriesWithFloor { .. }
+                | Request::ReversePayment { .. }
+                | Request::CorrectEntry { .. }
+                | Request::VoidForSellerFault { .. }
+                | Request::SetPolicy { .. }
+                | Request::SetRefundPolicy(_)
+                | Request::Refund { .. }
+                | Request::Document(_)
+                | Request::RotateSerialKey { .. }
+                | read_requests!() => continue,
             };
             let requests = lost.entry(order).or_default();
             if !requests.contains(request) {

@@ -9,21 +9,21 @@ use std::io::BufWriter;
 use std::path::Path;
 
 use anyhow::Context;
+use futures_util::future::BoxFuture;
 use futures_util::{StreamExt, TryStreamExt};
 use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use stampede_chaos_client::{Gateway, SentCall, Transport};
+use stampede_chaos_history::{
+    Consistency, OrderId, OrderState, Outcome, PaymentOutcome, Purpose, Read, ReadAnswer, Request,
+};
+use stampede_chaos_util::hash::Set;
 use tokio::time::{Instant, sleep};
 
 use super::{ClientRecords, Payout};
-use crate::client::{Gateway, SentCall, Transport};
-use crate::history::{
-    Consistency, OrderId, OrderState, Outcome, PaymentOutcome, Purpose, Read, ReadAnswer, Request,
-};
-use crate::limits;
-use crate::traffic::Workload;
-use crate::traffic::retry::RetryableCall;
-use crate::util::hash::Set;
+use crate::retry::RetryableCall;
+use crate::{Workload, limits};
 
 /// For one lost order in this many, the portal has kept no receipt.
 const WITHOUT_RECEIPTS_ONE_IN: u32 = 10;
@@ -159,18 +159,20 @@ async fn send_all(market: &Workload, sequences: Vec<Vec<Request>>) -> anyhow::Re
 ///
 /// # Errors
 /// A call got no definite response.
-pub(crate) async fn redeem_receipts(
+pub fn redeem_receipts(
     market: &Workload,
     kept_through: u64,
     seed: u64,
-) -> anyhow::Result<()> {
-    let receipts = |mut order: LostOrder| {
-        order.shuffled(order.requests.iter().filter(|it| is_receipt(it)).cloned().collect())
-    };
-    let first = lost_orders(records(market)?, kept_through, seed)
-        .into_iter()
-        .filter(|order| order.has_receipts_first);
-    send_all(market, first.map(receipts).collect()).await
+) -> BoxFuture<'_, anyhow::Result<()>> {
+    Box::pin(async move {
+        let receipts = |mut order: LostOrder| {
+            order.shuffled(order.requests.iter().filter(|it| is_receipt(it)).cloned().collect())
+        };
+        let first = lost_orders(records(market)?, kept_through, seed)
+            .into_iter()
+            .filter(|order| order.has_receipts_first);
+        send_all(market, first.map(receipts).collect()).await
+    })
 }
 
 /// Repeats the lost requests, but for the payments that are left to reconciliation. The voids and
@@ -178,18 +180,21 @@ pub(crate) async fn redeem_receipts(
 ///
 /// # Errors
 /// A call got no definite response.
-pub(crate) async fn catch_up(
+pub fn catch_up(
     market: &Workload,
     kept_through: u64,
     seed: u64,
-) -> anyhow::Result<()> {
-    let records = records(market)?;
-    let orders = lost_orders(records, kept_through, seed);
-    send_all(market, orders.into_iter().map(|order| order.steps(market, records)).collect())
-        .await?;
-    let settlements = records.journal.lock().lost(kept_through).remove(&None).unwrap_or_default();
-    send_all(market, settlements.into_iter().map(|settle| vec![settle]).collect()).await?;
-    await_early_payments(market, records).await
+) -> BoxFuture<'_, anyhow::Result<()>> {
+    Box::pin(async move {
+        let records = records(market)?;
+        let orders = lost_orders(records, kept_through, seed);
+        send_all(market, orders.into_iter().map(|order| order.steps(market, records)).collect())
+            .await?;
+        let settlements =
+            records.journal.lock().lost(kept_through).remove(&None).unwrap_or_default();
+        send_all(market, settlements.into_iter().map(|settle| vec![settle]).collect()).await?;
+        await_early_payments(market, records).await
+    })
 }
 
 /// Finishing the recovery would refund a payment that the leader has not yet turned into stamps.
@@ -226,7 +231,7 @@ async fn await_early_payments(market: &Workload, records: &ClientRecords) -> any
 ///
 /// # Errors
 /// The file or the history cannot be written.
-pub(crate) fn write_statement<'a>(
+pub fn write_statement<'a>(
     market: &'a Workload,
     path: &Path,
     epoch_ms: u64,
@@ -252,7 +257,7 @@ pub(crate) fn write_statement<'a>(
 ///
 /// # Errors
 /// The file cannot be written.
-pub(crate) fn write_payouts(market: &Workload, path: &Path) -> anyhow::Result<bool> {
+pub fn write_payouts(market: &Workload, path: &Path) -> anyhow::Result<bool> {
     let mut text = "payment,amount,reference,status\n".to_owned();
     let mut listed = Set::default();
     let mut payouts = records(market)?.journal.lock().payouts.clone();
@@ -282,17 +287,19 @@ pub(crate) fn write_payouts(market: &Workload, path: &Path) -> anyhow::Result<bo
 ///
 /// # Errors
 /// A call got no definite response.
-pub(crate) async fn close_recovery(market: &Workload, kept_through: u64) -> anyhow::Result<()> {
-    let last_step = |request: Request| match request {
-        Request::VoidOrder { .. } => Some(request),
-        _ => verification(market, &request),
-    };
-    let lost = records(market)?.journal.lock().lost(kept_through);
-    send_all(
-        market,
-        lost.into_values()
-            .map(|requests| requests.into_iter().filter_map(last_step).collect())
-            .collect(),
-    )
-    .await
+pub fn close_recovery(market: &Workload, kept_through: u64) -> BoxFuture<'_, anyhow::Result<()>> {
+    Box::pin(async move {
+        let last_step = |request: Request| match request {
+            Request::VoidOrder { .. } => Some(request),
+            _ => verification(market, &request),
+        };
+        let lost = records(market)?.journal.lock().lost(kept_through);
+        send_all(
+            market,
+            lost.into_values()
+                .map(|requests| requests.into_iter().filter_map(last_step).collect())
+                .collect(),
+        )
+        .await
+    })
 }

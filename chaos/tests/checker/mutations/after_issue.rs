@@ -1,7 +1,7 @@
 //! Mutations of what follows an issue: voids, stamps on documents, refunds and the policy (V2 to
 //! V12).
 
-use stampede_chaos::proto::{admin, v1};
+use stampede_chaos_proto::{admin, v1};
 
 use super::ledger::in_scans;
 use super::*;
@@ -99,7 +99,7 @@ fn v2_voided_serial_sold_again() {
         let answer = answer(run, 500, is_issue);
         let shown = serials(answer);
         shown.first_number = first;
-        shown.codes = stampede_chaos::model::serial_code::SerialCodes::new(KEY).fold(
+        shown.codes = stampede_chaos_model::serial_code::SerialCodes::new(KEY).fold(
             SERIES,
             first,
             shown.quantity,
@@ -129,7 +129,7 @@ fn v2_v8_document_with_two_stamps() {
         };
         *number += 1;
         *code =
-            stampede_chaos::model::serial_code::SerialCodes::new(KEY).code(SERIES, *number).into();
+            stampede_chaos_model::serial_code::SerialCodes::new(KEY).code(SERIES, *number).into();
         Some(answer.op)
     });
 }
@@ -155,7 +155,7 @@ fn v3_stamp_with_wrong_printed_code() {
         let WriteAnswer::Stamped { number, code, .. } = &mut written(answer).answer else {
             unreachable!()
         };
-        *code = stampede_chaos::model::serial_code::SerialCodes::new(KEY)
+        *code = stampede_chaos_model::serial_code::SerialCodes::new(KEY)
             .code(SERIES, *number + 1)
             .into();
         Some(answer.op)
@@ -171,7 +171,7 @@ fn v3_stamp_outside_its_series() {
         };
         *number = 5;
         *code =
-            stampede_chaos::model::serial_code::SerialCodes::new(KEY).code(SERIES, *number).into();
+            stampede_chaos_model::serial_code::SerialCodes::new(KEY).code(SERIES, *number).into();
         Some(answer.op)
     });
 }

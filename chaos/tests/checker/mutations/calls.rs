@@ -1,6 +1,6 @@
 //! Mutations of the responses to calls (V8 to V12, V17, V22).
 
-use stampede_chaos::proto::{admin, v1};
+use stampede_chaos_proto::{admin, v1};
 
 use super::*;
 

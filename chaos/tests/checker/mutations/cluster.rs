@@ -1,7 +1,7 @@
 //! Mutations of the cluster's state (V13, V16, V19 to V21), and the verdict's statistics.
 
-use stampede_chaos::run::RunEnd;
-use stampede_chaos::run::outcome::check_run;
+use stampede_chaos_run::RunEnd;
+use stampede_chaos_run::outcome::check_run;
 
 use super::*;
 
@@ -160,7 +160,7 @@ fn v20_kill_all_must_hit_every_node() {
 }
 
 fn require_a_snapshot_install(run: &mut Run) {
-    let kind = stampede_chaos::scenario::Required::SNAPSHOT_INSTALLS.to_owned();
+    let kind = stampede_chaos_scenario::Required::SNAPSHOT_INSTALLS.to_owned();
     run.facts.required_faults.push(RequiredFault { kind, at_least: 1, ..RequiredFault::default() });
 }
 
@@ -383,7 +383,7 @@ fn v13_compares_scans_across_the_clusters_own_entries() {
     let scan_later = |run: &mut Run| {
         let last = run.log.iter().max_by_key(|entry| entry.log_index).unwrap().clone();
         let log_index = last.log_index + 1;
-        run.log.push(stampede_chaos::proto::admin::ExportLogResponse {
+        run.log.push(stampede_chaos_proto::admin::ExportLogResponse {
             log_index,
             commands: Vec::new(),
             ..last

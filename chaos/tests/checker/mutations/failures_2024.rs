@@ -1,9 +1,9 @@
 //! Mutations that reproduce the five failures of September 2024. Each is reported by name, and so
 //! is a failure whose situation the run never reached.
 
-use stampede_chaos::checks::failures_2024::Failure2024;
-use stampede_chaos::proto::v1;
-use stampede_chaos::scenario::FailureOf2024;
+use stampede_chaos_checks::failures_2024::Failure2024;
+use stampede_chaos_proto::v1;
+use stampede_chaos_scenario::FailureOf2024;
 
 use super::after_issue::{is_page, is_repeated_stamp, scanned_refund};
 use super::ledger::{in_scans, is_payment};

@@ -120,9 +120,9 @@ fn replica_scanned_too_early_is_inconclusive() {
         let items = run.scans.get_mut(&3).unwrap();
         items.truncate(1);
         let Some(Item::Header(header)) = &mut items[0].item else { unreachable!() };
-        let totals = Some(stampede_chaos::proto::admin::Totals::default());
+        let totals = Some(stampede_chaos_proto::admin::Totals::default());
         *header =
-            stampede_chaos::proto::admin::ScanHeader { node_id: 3, totals, ..Default::default() };
+            stampede_chaos_proto::admin::ScanHeader { node_id: 3, totals, ..Default::default() };
     });
 }
 

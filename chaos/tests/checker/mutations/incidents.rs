@@ -1,7 +1,7 @@
 //! Mutations of fees, reversals, corrections and reconciliation (V1 to V8, V11, V21, V25).
 
-use stampede_chaos::proto::admin::ledger_event::Event;
-use stampede_chaos::proto::v1;
+use stampede_chaos_proto::admin::ledger_event::Event;
+use stampede_chaos_proto::v1;
 
 use super::ledger::in_scans;
 use super::*;

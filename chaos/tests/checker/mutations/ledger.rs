@@ -1,7 +1,7 @@
 //! Mutations of the replicas' records (V1 to V7, V18).
 
-use stampede_chaos::proto::admin;
-use stampede_chaos::proto::admin::logged_command::Command as Logged;
+use stampede_chaos_proto::admin;
+use stampede_chaos_proto::admin::logged_command::Command as Logged;
 
 use super::*;
 
@@ -37,7 +37,7 @@ fn mutations_are_found_among_200_000_calls() {
     let [mut deleted, mut one, mut other] =
         [8_000, 16_000, 24_000].map(|nth| answer(&mut run, nth, is_issue).clone());
     let first = serials(&mut deleted).first_number;
-    let is_deleted = |order: &stampede_chaos::proto::v1::Order| {
+    let is_deleted = |order: &stampede_chaos_proto::v1::Order| {
         order.serials.as_ref().is_some_and(|its| its.first_number == first)
     };
     in_scans(&mut run, |items| {
@@ -166,7 +166,7 @@ fn v3_single_call_without_codes() {
 #[test]
 fn v3_serial_outside_its_series() {
     flags(&["V3"], |run| {
-        let codes = stampede_chaos::model::serial_code::SerialCodes::new(KEY);
+        let codes = stampede_chaos_model::serial_code::SerialCodes::new(KEY);
         let answer = answer(run, 77, is_issue);
         let shown = serials(answer);
         shown.first_number = 5;
@@ -215,7 +215,7 @@ pub(super) fn in_scans(run: &mut Run, alter: impl Fn(&mut Vec<admin::ScanLedgerR
     run.scans.values_mut().for_each(alter);
 }
 
-fn scanned_order(items: &mut [admin::ScanLedgerResponse]) -> &mut stampede_chaos::proto::v1::Order {
+fn scanned_order(items: &mut [admin::ScanLedgerResponse]) -> &mut stampede_chaos_proto::v1::Order {
     let orders = items.iter_mut().filter_map(|item| match &mut item.item {
         Some(Item::Order(order)) if order.paid_by.is_some() => Some(order),
         _ => None,
@@ -312,7 +312,7 @@ fn v1_record_not_in_the_log() {
             made_up.paid_by = None;
             made_up.serials = None;
             made_up.settled = None;
-            made_up.state = stampede_chaos::proto::v1::OrderState::Expired.into();
+            made_up.state = stampede_chaos_proto::v1::OrderState::Expired.into();
             items.push(admin::ScanLedgerResponse { item: Some(Item::Order(made_up)) });
         });
         None
@@ -381,7 +381,7 @@ fn v5_scanned_issued_order_with_refund_due() {
                 _ => None,
             });
             payment.unwrap().outcome =
-                stampede_chaos::proto::v1::PaymentOutcome::RefundDueAlreadyPaid.into();
+                stampede_chaos_proto::v1::PaymentOutcome::RefundDueAlreadyPaid.into();
         });
         None
     });

@@ -1,6 +1,6 @@
 //! Mutations of a live drill: its own ledger, the real totals (V26), and earlier drills (V27).
 
-use stampede_chaos::proto::admin;
+use stampede_chaos_proto::admin;
 
 use super::*;
 use crate::fixtures::live::{FIRST_INDEX, live};

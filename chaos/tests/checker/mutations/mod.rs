@@ -18,13 +18,13 @@ mod recovery;
 mod repairs;
 mod restore;
 
-use stampede_chaos::checks::consistency::linearizability_search;
-use stampede_chaos::checks::evidence::{Answered, Op};
-use stampede_chaos::checks::verdict::{Exit, FailOn, Objectives, Ruling, Verdict};
-use stampede_chaos::checks::{Finding, Violation};
-use stampede_chaos::history::*;
-use stampede_chaos::proto::admin::scan_ledger_response::Item;
-use stampede_chaos::run::recheck::recheck;
+use stampede_chaos_checks::consistency::linearizability_search;
+use stampede_chaos_checks::evidence::{Answered, Op};
+use stampede_chaos_checks::verdict::{Exit, FailOn, Objectives, Ruling, Verdict};
+use stampede_chaos_checks::{Finding, Violation};
+use stampede_chaos_history::*;
+use stampede_chaos_proto::admin::scan_ledger_response::Item;
+use stampede_chaos_run::recheck::recheck;
 
 use crate::fixtures::{KEY, Run, SERIES, Shape, clean, clean_of, clean_with, write_clean};
 

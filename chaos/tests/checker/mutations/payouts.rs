@@ -1,8 +1,8 @@
 //! Mutations of claims, disputes, failed transfers and the leader's payouts (V1 to V11, V21).
 
-use stampede_chaos::proto::admin::ledger_event::Event;
-use stampede_chaos::proto::admin::refund_command::Command as Step;
-use stampede_chaos::proto::v1;
+use stampede_chaos_proto::admin::ledger_event::Event;
+use stampede_chaos_proto::admin::refund_command::Command as Step;
+use stampede_chaos_proto::v1;
 
 use super::incidents::{assert_violates, in_payment, in_records};
 use super::*;

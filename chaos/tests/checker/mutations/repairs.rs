@@ -1,6 +1,6 @@
 //! Runs in which a node loses writes or repairs itself (V16, V19).
 
-use stampede_chaos::testing::{ListedRepair, RepairSample};
+use stampede_chaos_history::cluster::repair::{ListedRepair, RepairSample};
 
 use super::*;
 

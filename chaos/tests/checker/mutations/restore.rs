@@ -1,7 +1,7 @@
 //! Runs with a restore. V24 checks what spans the two clusters, and the other checks excuse only
 //! the announced loss.
 
-use stampede_chaos::proto::admin;
+use stampede_chaos_proto::admin;
 
 use super::*;
 use crate::fixtures::{Rehearsal, restored};

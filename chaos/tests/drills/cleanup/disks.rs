@@ -1,6 +1,6 @@
 //! Clean-up after a killed drill with disk faults: no disk stays frozen or mounted.
 
-use stampede_chaos::host::undo::scan;
+use stampede_chaos_host::undo::scan;
 
 use super::drill::Drill;
 use super::kill_delays::KillDelays;

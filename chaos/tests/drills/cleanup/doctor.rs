@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
-use stampede_chaos::host::undo::{pending, scan};
+use stampede_chaos_host::undo::{pending, scan};
 
 use crate::support::requires::has_disks;
 use crate::support::{Killed, TOOL, shared, until, until_some, watchdog_of};

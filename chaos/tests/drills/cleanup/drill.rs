@@ -7,7 +7,7 @@ use std::time::Duration;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{Id, WaitPidFlag, waitid};
 use nix::unistd::Pid;
-use stampede_chaos::host::undo::{ProcessIdentity, Undo, pending, scan};
+use stampede_chaos_host::undo::{ProcessIdentity, Undo, pending, scan};
 
 use crate::support::scenario::ScenarioBuilder;
 use crate::support::{HealedAtTheEnd, Killed, TOOL, watchdog_of};

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use stampede_chaos::host::undo::scan;
+use stampede_chaos_host::undo::scan;
 
 use super::drill::{Drill, OBEDIENT_NODE, STUBBORN_NODE};
 use super::kill_delays::KillDelays;

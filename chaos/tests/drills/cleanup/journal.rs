@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use stampede_chaos::host::undo::{
+use stampede_chaos_host::undo::{
     ConfirmedCommands, Journal, ProcessIdentity, Undo, heal, pending, scan,
 };
 

@@ -1,7 +1,7 @@
 //! Clean-up after a killed drill that uses network namespaces: no namespace, link or node remains.
 
-use stampede_chaos::host::undo::{is_alive, scan};
-use stampede_chaos::scenario::BackEnd;
+use stampede_chaos_host::undo::{is_alive, scan};
+use stampede_chaos_scenario::BackEnd;
 
 use super::drill::{Drill, OBEDIENT_NODE, STUBBORN_NODE};
 use super::kill_delays::KillDelays;

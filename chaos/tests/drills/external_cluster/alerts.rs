@@ -2,7 +2,7 @@
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 
-use stampede_chaos::checks::liveness::alerts::AlertHistory;
+use stampede_chaos_checks::liveness::alerts::AlertHistory;
 
 use super::live::{scenario, verdict_of};
 use super::*;

@@ -11,8 +11,8 @@ use std::sync::atomic::{AtomicU16, Ordering};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use stampede_chaos::history::{HistoryReader, ProcessStep, Record, RunFacts, RunFolder};
-use stampede_chaos::host::undo::{Undo, pending};
+use stampede_chaos_history::{HistoryReader, ProcessStep, Record, RunFacts, RunFolder};
+use stampede_chaos_host::undo::{Undo, pending};
 
 use crate::support::proxy::Relays;
 use crate::support::scenario::{LONG_ELECTION_TIMEOUTS, ScenarioBuilder};

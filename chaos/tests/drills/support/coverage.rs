@@ -10,10 +10,10 @@ use std::fs;
 use std::path::Path;
 
 use serde_json::Value;
-use stampede_chaos::history::{DelimitedReader, HistoryReader, Record, RunFolder};
-use stampede_chaos::proto::admin::ExportLogResponse;
-use stampede_chaos::proto::admin::logged_command::Command;
-use stampede_chaos::proto::admin::refund_command::Command as RefundStep;
+use stampede_chaos_history::{DelimitedReader, HistoryReader, Record, RunFolder};
+use stampede_chaos_proto::admin::ExportLogResponse;
+use stampede_chaos_proto::admin::logged_command::Command;
+use stampede_chaos_proto::admin::refund_command::Command as RefundStep;
 
 pub const DEFAULT_DRILL: &str = "casn2024-leader-kill";
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::process::{Child, Command};
 use std::time::Duration;
 
-use stampede_chaos::host::undo::{ConfirmedCommands, heal};
+use stampede_chaos_host::undo::{ConfirmedCommands, heal};
 
 /// A process that is killed when the guard is dropped.
 pub struct Killed(Child);

@@ -3,8 +3,9 @@
 use std::path::Path;
 use std::process::Command;
 
-use stampede_chaos::host::{disk, network, resources};
-use stampede_chaos::scenario::BackEnd;
+use stampede_chaos_host::{disk, resources};
+use stampede_chaos_network as network;
+use stampede_chaos_scenario::BackEnd;
 
 use super::TOOL;
 use super::skip::skip;

@@ -3,9 +3,9 @@
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use stampede_chaos::cluster::{Binaries, Cluster};
-use stampede_chaos::history::{HistoryWriter, RunClock, RunFolder};
-use stampede_chaos::scenario::Scenario;
+use stampede_chaos_cluster::{Binaries, Cluster};
+use stampede_chaos_history::{HistoryWriter, RunClock, RunFolder};
+use stampede_chaos_scenario::Scenario;
 
 use super::TOOL;
 

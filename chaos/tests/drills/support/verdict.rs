@@ -3,9 +3,9 @@
 
 use std::path::Path;
 
-use stampede_chaos::checks::verdict::{Exit, Ruling, VERDICT_SCHEMA, Verdict};
-use stampede_chaos::history::{RunFacts, RunFolder};
-use stampede_chaos::host::undo::scan;
+use stampede_chaos_checks::verdict::{Exit, Ruling, VERDICT_SCHEMA, Verdict};
+use stampede_chaos_history::{RunFacts, RunFolder};
+use stampede_chaos_host::undo::scan;
 
 /// The reasons why safety did not hold, and the run's leftovers; empty if all is well.
 pub fn broken(run: &Path) -> Vec<String> {

@@ -1,15 +1,15 @@
 //! Tests of the idempotence checks (V8, V17).
 
 use smallvec::SmallVec;
+use stampede_chaos_history::{CodesSeen, PaymentOutcome, Request, SerialsSeen};
 
 use super::*;
-use crate::checks::case::groups;
-use crate::checks::evidence::Answered;
-use crate::checks::fixtures::{
+use crate::case::groups;
+use crate::evidence::Answered;
+use crate::fixtures::{
     AMOUNT_IDR, ORDER, SERIES, call, name, pay, place, refused, run_check, serials, shard_with,
     unknown, written,
 };
-use crate::history::{CodesSeen, PaymentOutcome, Request, SerialsSeen};
 
 fn placed(log_index: u64) -> Outcome {
     written(log_index, WriteAnswer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 60_020 })

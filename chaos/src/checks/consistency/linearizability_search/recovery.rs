@@ -4,13 +4,13 @@
 use std::borrow::Cow;
 
 use smallvec::SmallVec;
-
-use crate::checks::evidence::{Answered, Command, Op, Shard};
-use crate::history::{
+use stampede_chaos_history::{
     Invoke, OpId, Outcome, Place, Purpose, Receipt, Request, WriteAnswer, Written,
 };
-use crate::model::Answer;
-use crate::util::hash::Set;
+use stampede_chaos_model::Answer;
+use stampede_chaos_util::hash::Set;
+
+use crate::evidence::{Answered, Command, Op, Shard};
 
 /// The op number of a call that is not in the history.
 pub(super) const HIDDEN: u64 = 0;

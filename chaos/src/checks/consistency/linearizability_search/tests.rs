@@ -1,10 +1,13 @@
 //! Tests of the linearizability search.
 
+use stampede_chaos_history::{
+    OrderSeen, ReversalEffect, ReversalKind, ReversedAmount, SerialsSeen,
+};
+
 use super::*;
-use crate::checks::fixtures::{
+use crate::fixtures::{
     FIRST_NUMBER, ORDER, call, name, order, pay, place, read, refused, serials, unknown, written,
 };
-use crate::history::{OrderSeen, ReversalEffect, ReversalKind, ReversedAmount, SerialsSeen};
 
 type Called = (Request, Outcome);
 

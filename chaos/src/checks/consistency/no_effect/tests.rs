@@ -1,15 +1,16 @@
 //! Tests of the check that refused calls have no effect (V9).
 
+use stampede_chaos_history::{
+    Consistency, OrderList, PaymentList, PaymentOutcome, ReadAnswer, WriteAnswer,
+};
+use stampede_chaos_model::{Answer, Reply};
+
 use super::*;
-use crate::checks::evidence::Evidence;
-use crate::checks::fixtures::{
+use crate::evidence::Evidence;
+use crate::fixtures::{
     AMOUNT_IDR, ORDER, at, call, name, pay, place, read, refused, run_check, shard_with, unknown,
     written,
 };
-use crate::history::{
-    Consistency, OrderList, PaymentList, PaymentOutcome, ReadAnswer, WriteAnswer,
-};
-use crate::model::{Answer, Reply};
 
 fn placed() -> Outcome {
     written(5, WriteAnswer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 60_020 })

@@ -1,16 +1,17 @@
 //! Tests of the check that unknown outcomes are resolved (V12).
 
-use super::*;
-use crate::checks::evidence::{Answered, Evidence};
-use crate::checks::fixtures::{
-    ORDER, OTHER_ORDER, at, call, name, order, pay, payment, place, refund, run_check, shard_with,
-    unknown, written,
-};
-use crate::history::{
+use stampede_chaos_history::{
     Bounds, Consistency, OrderSeen, PaymentOutcome, PaymentSeen, PolicySeen, Read, RefundReason,
     RefundSeen, RunFacts, SettlementSeen, WriteAnswer,
 };
-use crate::model::{Answer, Reply};
+use stampede_chaos_model::{Answer, Reply};
+
+use super::*;
+use crate::evidence::{Answered, Evidence};
+use crate::fixtures::{
+    ORDER, OTHER_ORDER, at, call, name, order, pay, payment, place, refund, run_check, shard_with,
+    unknown, written,
+};
 
 const HEAL_MS: u64 = 100;
 const FRESH_MS: u64 = 150;

@@ -1,8 +1,9 @@
 //! Tests of serial accounting (V4).
 
+use stampede_chaos_history::{OrderSeen, SerialsSeen};
+
 use super::*;
-use crate::checks::fixtures::{FIRST_NUMBER, QUANTITY, SERIES, order, records, serials};
-use crate::history::{OrderSeen, SerialsSeen};
+use crate::fixtures::{FIRST_NUMBER, QUANTITY, SERIES, order, records, serials};
 
 fn held(seen: &OrderSeen) -> (SerialCounts, u64) {
     let mut accounts = Accounts::default();

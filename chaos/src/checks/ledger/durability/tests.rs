@@ -1,15 +1,16 @@
 //! Tests of the durability check (V1).
 
-use super::*;
-use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, SERIES, at, call, name, order, pay, payment, place, records, refund,
-    run_check, scan, serials, shard_with, written,
-};
-use crate::history::{
+use stampede_chaos_history::{
     OrderSeen, PaymentSeen, PolicySeen, RefundReason, RefundSeen, SerialsSeen, SettlementSeen,
     StampingSeen,
 };
-use crate::proto::admin::Series;
+use stampede_chaos_proto::admin::Series;
+
+use super::*;
+use crate::fixtures::{
+    AMOUNT_IDR, ORDER, SERIES, at, call, name, order, pay, payment, place, records, refund,
+    run_check, scan, serials, shard_with, written,
+};
 
 const PLACED: WriteAnswer = WriteAnswer::Placed { amount_idr: AMOUNT_IDR, expires_at_ms: 60_020 };
 

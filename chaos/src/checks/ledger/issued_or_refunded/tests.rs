@@ -1,10 +1,11 @@
 //! Tests of the check that a payment is issued or refunded (V5).
 
+use stampede_chaos_history::{Consistency, PolicySeen, SettlementSeen};
+
 use super::*;
-use crate::checks::fixtures::{
+use crate::fixtures::{
     AMOUNT_IDR, ORDER, at, call, name, order, pay, payment, read, records, refund, scan, written,
 };
-use crate::history::{Consistency, PolicySeen, SettlementSeen};
 
 const LOOK: Request = Request::GetOrder { order: ORDER, consistency: Consistency::Linearizable };
 

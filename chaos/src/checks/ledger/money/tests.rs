@@ -1,10 +1,11 @@
 //! Tests of the money check (V6).
 
-use super::*;
-use crate::checks::fixtures::{AMOUNT_IDR, at, name, order, payment, records, refund};
-use crate::history::{
+use stampede_chaos_history::{
     OrderSeen, PaymentSeen, RefundReason, RefundSeen, SettlementSeen, StampingSeen, StatusSample,
 };
+
+use super::*;
+use crate::fixtures::{AMOUNT_IDR, at, name, order, payment, records, refund};
 
 /// Each field is a different multiple of `n`.
 fn totals(n: u32) -> LedgerTotals {

@@ -3,11 +3,11 @@
 use std::io;
 use std::path::Path;
 
-use crate::history::{DelimitedReader, PaymentName, RunFolder, wire};
-use crate::proto::admin::ledger_event::Event;
-use crate::proto::admin::refund_command::Command;
-use crate::proto::admin::{LedgerEntry, RefundCommand, WatchLedgerResponse};
-use crate::util::hash::{Map, Set};
+use stampede_chaos_history::{DelimitedReader, PaymentName, RunFolder, wire};
+use stampede_chaos_proto::admin::ledger_event::Event;
+use stampede_chaos_proto::admin::refund_command::Command;
+use stampede_chaos_proto::admin::{LedgerEntry, RefundCommand, WatchLedgerResponse};
+use stampede_chaos_util::hash::{Map, Set};
 
 /// The start of a payout link's key, which the link's number follows.
 const LINK_KEY_PREFIX: &str = "stampede-refund-";

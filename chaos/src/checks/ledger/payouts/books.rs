@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use stampede_chaos_history::{PaymentName, ProviderEvent, ProviderStep, Record, Text};
+use stampede_chaos_util::hash::Map;
+
 use super::attempts::AttemptId;
-use crate::history::{PaymentName, ProviderEvent, ProviderStep, Record, Text};
-use crate::util::hash::Map;
 
 /// A request for a refund or a payout link.
 pub(super) struct Asked {

@@ -15,13 +15,15 @@ use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 
+use stampede_chaos_history::{HistoryReader, PaymentName, Phase, RunFolder};
+use stampede_chaos_util::hash::{Map, Set};
+
 use self::attempts::{AttemptId, Attempts};
 use self::books::{Books, Transfer};
 use self::refunds::Recorded;
+use crate::{Evidence, Finding, Invariant};
+
 pub(crate) use self::results::RefundResults;
-use crate::checks::{Evidence, Finding, Invariant};
-use crate::history::{HistoryReader, PaymentName, Phase, RunFolder};
-use crate::util::hash::{Map, Set};
 
 const HOUR_MS: i64 = 60 * 60 * 1_000;
 

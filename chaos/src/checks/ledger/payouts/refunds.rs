@@ -3,11 +3,11 @@
 use std::io;
 use std::path::Path;
 
-use crate::history::{DelimitedReader, PaymentName, Text, wire};
-use crate::proto::admin::ScanLedgerResponse;
-use crate::proto::admin::scan_ledger_response::Item;
-use crate::proto::v1::{self, Payment, Refund, RefundPayer, RefundReason};
-use crate::util::hash::Map;
+use stampede_chaos_history::{DelimitedReader, PaymentName, Text, wire};
+use stampede_chaos_proto::admin::ScanLedgerResponse;
+use stampede_chaos_proto::admin::scan_ledger_response::Item;
+use stampede_chaos_proto::v1::{self, Payment, Refund, RefundPayer, RefundReason};
+use stampede_chaos_util::hash::Map;
 
 #[derive(Debug, Default)]
 pub(super) struct Recorded {

@@ -4,17 +4,17 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use stampede_chaos_util::stats::{MS, Spread, duration, float, grouped};
 
 use super::Observed;
 use super::books::Transfer;
-use crate::util::stats::{MS, Spread, duration, float, grouped};
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct RefundResults {
+pub struct RefundResults {
     /// The refunds that the nodes are to pay, and those of them that the provider's books show as
     /// paid.
-    pub(crate) due: u64,
-    pub(crate) paid: u64,
+    pub due: u64,
+    pub paid: u64,
     pub(crate) paid_idr: i64,
     /// From the start of the warm-up until the provider paid the last one. `None` unless all are
     /// paid.
@@ -22,7 +22,7 @@ pub(crate) struct RefundResults {
     /// From the time at which each fell due until the provider paid it.
     pub(crate) due_to_paid_ms: Option<Spread>,
     /// The number of each kind of refund and mishap.
-    pub(crate) counts: BTreeMap<String, u64>,
+    pub counts: BTreeMap<String, u64>,
 }
 
 impl RefundResults {
@@ -63,7 +63,7 @@ impl RefundResults {
     }
 
     /// The time until the last refund was paid, in words.
-    pub(crate) fn last_paid(&self) -> String {
+    pub fn last_paid(&self) -> String {
         self.last_paid_ms.map_or_else(|| "never".to_owned(), |ms| duration(float(ms)))
     }
 }

@@ -1,13 +1,16 @@
 //! Tests of V30: a correct run, and one violation of each rule.
 
+use stampede_chaos_history::{ProviderEvent, ProviderStep, Record};
+use stampede_chaos_proto::admin::ledger_event::Event;
+use stampede_chaos_proto::admin::refund_command::{Command, Resend, Start};
+use stampede_chaos_proto::admin::{LedgerEntry, LedgerEvent, RefundCommand, RefundPolicy};
+use stampede_chaos_proto::v1::{
+    self, Payment, Refund, RefundPayer, RefundReason, Reversal, Settlement,
+};
+use stampede_chaos_util::stats::MS;
+
 use super::*;
-use crate::checks::fixtures::ORDER;
-use crate::history::{ProviderEvent, ProviderStep, Record};
-use crate::proto::admin::ledger_event::Event;
-use crate::proto::admin::refund_command::{Command, Resend, Start};
-use crate::proto::admin::{LedgerEntry, LedgerEvent, RefundCommand, RefundPolicy};
-use crate::proto::v1::{self, Payment, Refund, RefundPayer, RefundReason, Reversal, Settlement};
-use crate::util::stats::MS;
+use crate::fixtures::ORDER;
 
 const CHARGED_IDR: i64 = 20_000;
 const OWED_IDR: i64 = 10_000;

@@ -1,14 +1,15 @@
 //! Tests of the reconciliation with the payment provider (V7).
 
-use super::*;
-use crate::checks::evidence::{Evidence, ScanRecords};
-use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, at, call, name, pay, payment, records, refund, refused, run_check, scan,
-    shard_with, unknown, written,
-};
-use crate::history::{
+use stampede_chaos_history::{
     OpId, PaymentOutcome, PaymentSeen, RefundReason, RefundSeen, Request, SettlementSeen,
     WriteAnswer,
+};
+
+use super::*;
+use crate::evidence::{Evidence, ScanRecords};
+use crate::fixtures::{
+    AMOUNT_IDR, ORDER, at, call, name, pay, payment, records, refund, refused, run_check, scan,
+    shard_with, unknown, written,
 };
 
 /// The evidence other than the provider's records: calls, and the records of one replica that has

@@ -12,16 +12,16 @@ use std::io;
 use std::ops::Range;
 
 use serde::Deserialize;
-
-use self::observed::{Observed, Stamped};
-use crate::checks::{Evidence, Finding, Invariant};
-use crate::history::{
+use stampede_chaos_history::{
     DelimitedReader, Digest, HistoryReader, OrderId, OrderState, RunFolder, Text, wire,
 };
-use crate::model::order_text;
-use crate::proto::admin::ScanLedgerResponse;
-use crate::proto::admin::scan_ledger_response::Item;
-use crate::util::hash::{Map, Set};
+use stampede_chaos_model::order_text;
+use stampede_chaos_proto::admin::ScanLedgerResponse;
+use stampede_chaos_proto::admin::scan_ledger_response::Item;
+use stampede_chaos_util::hash::{Map, Set};
+
+use self::observed::{Observed, Stamped};
+use crate::{Evidence, Finding, Invariant};
 
 /// The part of the output of `stampede recover status` that is checked.
 #[derive(Debug, Clone, Copy, Deserialize)]

@@ -2,11 +2,11 @@
 
 use std::ops::Range;
 
-use crate::history::{
+use stampede_chaos_history::{
     Digest, Invoke, OrderId, Outcome, PaymentDetails, PaymentName, PaymentOutcome, ProviderEvent,
-    ProviderStep, ReadAnswer, Record, Request, Return, Text, WriteAnswer, Written,
+    ProviderStep, ReadAnswer, Record, Request, Return, Text, WriteAnswer, Written, read_requests,
 };
-use crate::util::hash::{Map, Set};
+use stampede_chaos_util::hash::{Map, Set};
 
 /// An acknowledged write.
 pub(super) struct Write<T> {
@@ -230,7 +230,26 @@ impl Observed {
                     write.of((order, amount_idr - PaymentDetails::fee_of(details.as_deref()))),
                 );
             }
-            _ => {}
+            (
+                Request::OpenSeries { .. }
+                | Request::OpenSeriesWithFloor { .. }
+                | Request::PlaceOrder { .. }
+                | Request::RecordPayment { .. }
+                | Request::ReversePayment { .. }
+                | Request::CorrectEntry { .. }
+                | Request::VoidForSellerFault { .. }
+                | Request::CancelOrder { .. }
+                | Request::VoidOrder { .. }
+                | Request::StampDocument { .. }
+                | Request::SetPolicy { .. }
+                | Request::SetRefundPolicy(_)
+                | Request::Refund { .. }
+                | Request::RedeemReceipt { .. }
+                | Request::Document(_)
+                | Request::RotateSerialKey { .. }
+                | read_requests!(),
+                _,
+            ) => {}
         }
     }
 }

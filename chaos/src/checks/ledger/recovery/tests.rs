@@ -1,13 +1,14 @@
 //! Tests of V29: a correct recovery, and one violation of each rule.
 
-use super::*;
-use crate::checks::evidence::Op;
-use crate::checks::fixtures::{
-    AMOUNT_IDR, ORDER, OTHER_ORDER, QUANTITY, SERIES, call, name, pay, read, refused, written,
-};
-use crate::history::{
+use stampede_chaos_history::{
     Consistency, Outcome, PaymentOutcome, ProviderEvent, ProviderStep, ReadAnswer, Record, Request,
     Return, WriteAnswer,
+};
+
+use super::*;
+use crate::evidence::Op;
+use crate::fixtures::{
+    AMOUNT_IDR, ORDER, OTHER_ORDER, QUANTITY, SERIES, call, name, pay, read, refused, written,
 };
 
 const KEPT_THROUGH: u64 = 10;
@@ -73,7 +74,7 @@ fn paid_out() -> ProviderStep {
 
 /// An order is lost with one document. Its payment comes ahead of it, and it stamps another.
 fn correct_run() -> Run {
-    let place = crate::checks::fixtures::place(QUANTITY);
+    let place = crate::fixtures::place(QUANTITY);
     let calls = vec![
         stamp(10, 20, 1, "lost"),
         void(20, 21, OTHER_ORDER),

@@ -1,9 +1,9 @@
 //! The part of V24 for a third cluster with the same history, going by what it told its clients.
 
-use crate::checks::Finding;
-use crate::history::Announcement;
-use crate::history::restore::Complication;
-use crate::history::restore::{RecoveryFacts, SpareFacts};
+use stampede_chaos_history::Announcement;
+use stampede_chaos_history::restore::{Complication, RecoveryFacts, SpareFacts};
+
+use crate::Finding;
 
 pub(super) fn check(recovery: &RecoveryFacts, announced: &Announcement, finding: &mut Finding) {
     if recovery.refused_beside_old == Some(false) {
@@ -60,10 +60,13 @@ fn outdated_cluster_halts(spare: &SpareFacts, finding: &mut Finding) {
 
 #[cfg(test)]
 mod tests {
+    use stampede_chaos_history::AnnouncedGap;
+    use stampede_chaos_history::restore::Complication::{
+        EarlierRestore, OldClusterAlive, RevertedDisks,
+    };
+    use stampede_chaos_history::restore::SpareSale;
+
     use super::*;
-    use crate::history::AnnouncedGap;
-    use crate::history::restore::Complication::{EarlierRestore, OldClusterAlive, RevertedDisks};
-    use crate::history::restore::SpareSale;
 
     /// The restore's gap is from 100 to 200.
     fn checked(recovery: &RecoveryFacts) -> Finding {

@@ -1,8 +1,9 @@
 //! The part of V24 for a cluster with serial leases.
 
-use crate::checks::Finding;
-use crate::history::AnnouncedGap;
-use crate::history::restore::GapBasis;
+use stampede_chaos_history::AnnouncedGap;
+use stampede_chaos_history::restore::GapBasis;
+
+use crate::Finding;
 
 /// `ceiling` is the highest that a lost cluster's ledger showed. The target gets each ceiling
 /// before the ledger does, so the gap may end higher.

@@ -8,15 +8,16 @@
 mod complication;
 mod leases;
 
+use stampede_chaos_history::restore::{GapBasis, RecoveryFacts, RecoveryStep};
+use stampede_chaos_history::{ReconcileRun, RestoreFacts};
+use stampede_chaos_model::serial_code::SerialCodes;
+use stampede_chaos_model::{LoggedCommand, describe, order_text, series_text};
+use stampede_chaos_proto::admin::recovery_command::Command;
+
 use super::serials::{Claim, claims_do_not_overlap};
-use crate::checks::evidence::Loss;
-use crate::checks::evidence::loss::LostSerials;
-use crate::checks::{Evidence, Finding, Invariant, Replay};
-use crate::history::restore::{GapBasis, RecoveryFacts, RecoveryStep};
-use crate::history::{ReconcileRun, RestoreFacts};
-use crate::model::serial_code::SerialCodes;
-use crate::model::{LoggedCommand, describe, order_text, series_text};
-use crate::proto::admin::recovery_command::Command;
+use crate::evidence::Loss;
+use crate::evidence::loss::LostSerials;
+use crate::{Evidence, Finding, Invariant, Replay};
 
 /// The reasons with which a watcher's cursor from another history is refused.
 const CURSOR_REFUSALS: [&str; 2] = ["POSITION_GONE", "POSITION_AHEAD"];

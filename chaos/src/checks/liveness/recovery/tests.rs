@@ -1,8 +1,11 @@
 //! Boundary tests for each bound of V14.
 
+use stampede_chaos_history::{
+    FaultEvent, MachineSync, NodeRole, ProcessEvent, ProcessStep, RunFacts,
+};
+
 use super::*;
-use crate::checks::liveness::timeline::acknowledged_writes;
-use crate::history::{FaultEvent, MachineSync, NodeRole, ProcessEvent, ProcessStep, RunFacts};
+use crate::liveness::timeline::acknowledged_writes;
 
 fn written(sent_ms: u64, answered_ms: u64) -> Acknowledged {
     let invoked_ns = sent_ms * MS;
@@ -25,11 +28,11 @@ fn fast_responses_to_earlier_calls_are_no_recovery() {
 }
 
 /// A buyer's call, with times in milliseconds. An end of `u64::MAX` means no response.
-fn call(op: u64, sent_ms: u64, ended_ms: u64) -> crate::checks::evidence::Op {
-    use crate::checks::fixtures;
+fn call(op: u64, sent_ms: u64, ended_ms: u64) -> crate::evidence::Op {
+    use crate::fixtures;
     let outcome = fixtures::written(
         5,
-        crate::history::WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 },
+        stampede_chaos_history::WriteAnswer::Placed { amount_idr: 1, expires_at_ms: 1 },
     );
     let mut op = fixtures::call(
         op,
@@ -135,7 +138,7 @@ fn hang_on_a_full_disk_is_checked_past_the_last_arrival() {
     let violations = |pause_ms| {
         let mut evidence = hangs_on_a_full_disk(pause_ms);
         let behind = evidence.moments.iter_mut().filter(|call| call.invoked_ns > 1_900 * MS);
-        behind.for_each(|call| call.asked = crate::checks::evidence::RequestKind::Payment);
+        behind.for_each(|call| call.asked = crate::evidence::RequestKind::Payment);
         check(&evidence).1
     };
     assert_eq!([500, 501].map(violations), [0, 1]);
@@ -147,8 +150,8 @@ fn stall_after_the_last_arrival_lasts_while_a_client_waits() {
         let mut evidence = hangs_on_a_full_disk(0);
         evidence.moments.retain(|call| call.invoked_ns <= 1_900 * MS);
         let payment = |(sent_ms, ended_ms): &(u64, u64)| CallSummary {
-            asked: crate::checks::evidence::RequestKind::Payment,
-            ended: crate::checks::evidence::OutcomeKind::NotDone,
+            asked: crate::evidence::RequestKind::Payment,
+            ended: crate::evidence::OutcomeKind::NotDone,
             ..CallSummary::of(&call(999, *sent_ms, *ended_ms))
         };
         evidence.moments.extend(times_ms.iter().map(payment));
@@ -204,13 +207,10 @@ fn stall_counts_from_the_first_waiting_write() {
             .for_each(alter);
         check(&evidence)
     };
-    let reads = |call: &mut CallSummary| call.asked = crate::checks::evidence::RequestKind::Read;
+    let reads = |call: &mut CallSummary| call.asked = crate::evidence::RequestKind::Read;
     assert_eq!([until(4_490, reads), until(4_500, reads)], [(2, 1, 0), (2, 0, 0)]);
     assert_eq!(until(4_500, |call| call.purpose = Purpose::Forged), (2, 0, 0));
-    assert_eq!(
-        until(4_500, |call| call.asked = crate::checks::evidence::RequestKind::Payment),
-        (2, 1, 0)
-    );
+    assert_eq!(until(4_500, |call| call.asked = crate::evidence::RequestKind::Payment), (2, 1, 0));
     assert_eq!(
         until(4_500, |call| call.invoked_ns = 4_500 * MS),
         (2, 0, 1),
@@ -305,7 +305,7 @@ fn few_responses_miss_the_bound_unless_calls_were_few() {
     let repeats = |call: &mut CallSummary| call.purpose = Purpose::Retry;
     assert_eq!([others_from(1_800, repeats), others_from(1_790, repeats)], [(2, 1, 0), (1, 0, 1)]);
     assert_eq!(
-        others_from(1_790, |call| call.asked = crate::checks::evidence::RequestKind::Read),
+        others_from(1_790, |call| call.asked = crate::evidence::RequestKind::Read),
         (1, 0, 1)
     );
     assert_eq!(
@@ -358,7 +358,7 @@ fn fast_majority_does_not_hide_waiting_calls() {
         .moments
         .iter_mut()
         .filter(|call| call.node == 1)
-        .for_each(|call| call.asked = crate::checks::evidence::RequestKind::Read);
+        .for_each(|call| call.asked = crate::evidence::RequestKind::Read);
     assert_eq!(check(&evidence), (2, 0, 0), "the bound applies to writes only");
 }
 
@@ -449,7 +449,7 @@ fn period_without_writes_is_inconclusive() {
         .iter_mut()
         .filter(|call| (1_000 * MS..1_500 * MS).contains(&call.invoked_ns))
     {
-        call.asked = crate::checks::evidence::RequestKind::Read;
+        call.asked = crate::evidence::RequestKind::Read;
     }
     assert_eq!(check(&evidence), (2, 0, 1));
 }
@@ -601,6 +601,6 @@ fn capacity_probe_before_the_warm_up_is_no_baseline() {
         [vec![written(0, 400); WINDOW_WRITES_MIN], vec![written(600, 610); WINDOW_WRITES_MIN]]
             .concat();
     assert_eq!(baseline(&evidence, &writes), Some(400 * MS));
-    evidence.phases.push((500 * MS, crate::history::Phase::WarmUp));
+    evidence.phases.push((500 * MS, stampede_chaos_history::Phase::WarmUp));
     assert_eq!(baseline(&evidence, &writes), Some(10 * MS));
 }

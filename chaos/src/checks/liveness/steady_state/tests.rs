@@ -1,9 +1,10 @@
 //! Tests of the check for lasting degradation (V15).
 
+use stampede_chaos_history::{Bounds, FaultEvent, NodeRole, Outcome, RunFacts, WriteAnswer};
+
 use super::*;
-use crate::checks::evidence::Op;
-use crate::checks::fixtures::{call, pay, place, refused, unknown, written};
-use crate::history::{Bounds, FaultEvent, NodeRole, Outcome, RunFacts, WriteAnswer};
+use crate::evidence::Op;
+use crate::fixtures::{call, pay, place, refused, unknown, written};
 
 const QUICK_NS: u64 = 50 * MS;
 
@@ -129,7 +130,7 @@ fn a_run(healed_at: &[u16], took_ms: u64) -> (u64, u64, usize) {
     };
     let facts = RunFacts { nodes: vec![1, 2, 3], bounds, ..RunFacts::default() };
     let evidence = Evidence { moments: summaries(&ops), faults, facts, ..Evidence::default() };
-    let writes = crate::checks::liveness::timeline::acknowledged_writes(&evidence);
+    let writes = crate::liveness::timeline::acknowledged_writes(&evidence);
     let finding = no_lasting_degradation(&evidence, &writes);
     (finding.checked, finding.violations, finding.inconclusive.len())
 }

@@ -1,8 +1,9 @@
 //! Tests of the comparison of responses with the model.
 
+use stampede_chaos_history::{PaymentOutcome, SerialsSeen};
+
 use super::*;
-use crate::checks::fixtures::{SERIES, refused, serials, unknown, written};
-use crate::history::{PaymentOutcome, SerialsSeen};
+use crate::fixtures::{SERIES, refused, serials, unknown, written};
 
 fn is_same(expected: &Answer, outcome: &Outcome) -> bool {
     answer_difference(expected, outcome).is_none()

@@ -1,12 +1,13 @@
 //! Tests of the comparison of list pages with the model.
 
+use stampede_chaos_history::{OrderId, OrderState, PaymentOutcome, RefundSeen, Request};
+use stampede_chaos_model::LoggedCommand;
+
 use super::*;
-use crate::checks::fixtures::{
+use crate::fixtures::{
     ORDER, OTHER_ORDER, SERIES, at, ledger, name, order, payment, refunded_payment, second_payment,
     second_payment_refund, voided_order,
 };
-use crate::history::{OrderId, OrderState, PaymentOutcome, RefundSeen, Request};
-use crate::model::LoggedCommand;
 
 fn fault(shown: &[u8], size: u32, has_more: bool) -> Option<String> {
     Page::new([3, 1, 2].into_iter(), shown.to_vec(), size, has_more).mismatch(|id| format!("#{id}"))

@@ -1,12 +1,13 @@
 //! Comparison of the console's reads with the model at their read index.
 
-use super::{by_code, counts, differs, order_mismatch, page_mismatch};
-use crate::checks::replay::differences::whole_refund_difference;
-use crate::checks::replay::lists::shown_payment_difference;
-use crate::history::{
+use stampede_chaos_history::{
     OrderId, PaymentName, PaymentOutcome, PaymentSeen, Query, RefundSeen, Report, SalesSeen, Text,
 };
-use crate::model::{Ledger, Order};
+use stampede_chaos_model::{Ledger, Order};
+
+use super::{by_code, counts, differs, order_mismatch, page_mismatch};
+use crate::replay::differences::whole_refund_difference;
+use crate::replay::lists::shown_payment_difference;
 
 /// The most accounts that `Find` shows, and the most refunds in a list of `GetMoney`.
 const LISTED_MAX: usize = 20;
@@ -89,7 +90,26 @@ pub(super) fn mismatch(ledger: &Ledger, query: &Query, report: &Report) -> Optio
             };
             Report::Sales { all: Some(all) }
         }
-        _ => return Some("the response is of a different kind than the request".into()),
+        (
+            Query::GetBalance { .. }
+            | Query::GetStock { .. }
+            | Query::ListAccountOrders { .. }
+            | Query::ListAccountStamps { .. }
+            | Query::CheckStamp { .. }
+            | Query::GetStampQr { .. }
+            | Query::ListEvents { .. }
+            | Query::ListSeries
+            | Query::GetRefundPolicy
+            | Query::ListRefunds { .. }
+            | Query::ListNewestOrders { .. }
+            | Query::ListNewestPayments { .. }
+            | Query::ListNewestRefunds { .. }
+            | Query::GetAccount { .. }
+            | Query::ListUsedStamps { .. }
+            | Query::Search { .. }
+            | Query::GetMoney,
+            _,
+        ) => return Some("the response is of a different kind than the request".into()),
     };
     differs(&expected, report)
 }
@@ -164,7 +184,7 @@ fn refunds_mismatch(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::checks::replay::queries::tests::ledger;
+    use crate::replay::queries::tests::ledger;
 
     fn is_right(query: &Query, report: &Report) -> bool {
         let mut ledger = ledger();
@@ -220,7 +240,7 @@ mod tests {
             [true, false]
         );
         let is_end = |log_index| {
-            let after = Some(crate::history::Place { log_index, offset: 0 });
+            let after = Some(stampede_chaos_history::Place { log_index, offset: 0 });
             is_right(
                 &Query::ListNewestPayments { page_size, page_token: "next".into(), after },
                 &no_payments,

@@ -1,14 +1,15 @@
 //! Tests of the comparison of reads with the model.
 
+use stampede_chaos_history::{
+    Consistency, OrderList, OrderSeen, PaymentList, PaymentOutcome, PaymentSeen, PolicySeen,
+};
+use stampede_chaos_model::LoggedCommand;
+
 use super::*;
-use crate::checks::fixtures::{
+use crate::fixtures::{
     FIRST_NUMBER, KEY, ORDER, OTHER_ORDER, SERIES, at, ledger, name, order, payment,
     refunded_payment, second_payment, second_payment_refund, voided_order,
 };
-use crate::history::{
-    Consistency, OrderList, OrderSeen, PaymentList, PaymentOutcome, PaymentSeen, PolicySeen,
-};
-use crate::model::LoggedCommand;
 
 const CONSISTENCY: Consistency = Consistency::Linearizable;
 
@@ -132,7 +133,8 @@ fn serial_verification_must_match_the_model() {
     let forged =
         Request::VerifySerial { code: "forged".into(), consistency: CONSISTENCY, document: None };
     assert_eq!(mismatch_in(&ledger, &forged, issued(ORDER)), None, "V3 checks forged codes");
-    let code: crate::history::Text = SerialCodes::new(KEY).code(SERIES, FIRST_NUMBER - 1).into();
+    let code: stampede_chaos_history::Text =
+        SerialCodes::new(KEY).code(SERIES, FIRST_NUMBER - 1).into();
     let before = Request::VerifySerial { code, consistency: CONSISTENCY, document: None };
     assert_eq!(mismatch_in(&ledger, &before, ReadAnswer::SerialUnknown), None);
 }
@@ -140,7 +142,7 @@ fn serial_verification_must_match_the_model() {
 #[test]
 fn refund_page_has_the_oldest_and_signals_more() {
     let mut ledger = ledger();
-    let again = crate::checks::fixtures::pay("four");
+    let again = crate::fixtures::pay("four");
     ledger.apply(at(10), 100, &LoggedCommand::Client(again));
     let second = || RefundSeen {
         payment: name("four"),

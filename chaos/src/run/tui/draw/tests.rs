@@ -5,10 +5,10 @@ use std::time::Duration;
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 use ratatui::buffer::Buffer;
+use stampede_chaos_network::Impairment;
 
 use super::*;
-use crate::host::network::Impairment;
-use crate::run::tui::model::{Faults, NodeStatus, Traffic};
+use crate::tui::model::{Faults, NodeStatus, Traffic};
 
 const COLOURED: Theme = Theme { is_coloured: true };
 const PLAIN: Theme = Theme { is_coloured: false };

@@ -6,8 +6,8 @@ mod planted;
 use std::sync::atomic::AtomicBool;
 
 use serde_json::Value;
-use stampede_chaos::checks::verdict::Verdict;
-use stampede_chaos::history::{EarlierRun, LedgerTotals};
+use stampede_chaos_checks::verdict::Verdict;
+use stampede_chaos_history::{EarlierRun, LedgerTotals};
 
 use super::*;
 

@@ -1,6 +1,6 @@
 //! Live drills of nodes with a planted bug. `make planted-bugs` runs them.
 
-use stampede_chaos::checks::verdict::Ruling;
+use stampede_chaos_checks::verdict::Ruling;
 
 use super::*;
 

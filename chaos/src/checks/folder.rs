@@ -1,0 +1,143 @@
+//! Entry point of the checker: runs all its steps on a run's folder.
+
+use std::io;
+use std::path::Path;
+use std::time::Instant;
+
+use stampede_chaos_history::{HistoryReader, Record, RestoreFacts, RunFolder};
+use stampede_chaos_model::serial_code::SerialCodes;
+
+use crate::evidence::{Evidence, Parts, Scratch, join};
+use crate::ledger::restore::{self, OldCluster};
+use crate::ledger::{payouts, recovery};
+use crate::liveness::alerts::AlertHistory;
+use crate::liveness::fault_times::fault_times;
+use crate::liveness::timeline::{self, Acknowledged};
+use crate::replication::corruption;
+use crate::verdict::{CheckDurations, Verdict};
+use crate::{Finding, Replay, ShardResults, check_all, documents, portals};
+
+/// Writes the reports of a verdict.
+pub type WriteReports = fn(&RunFolder, &Evidence, &[Acknowledged], &Verdict) -> io::Result<()>;
+
+/// Checks a run. `write_reports` only borrows the evidence, so that its millions of values are
+/// dropped here, in optimised code.
+///
+/// # Errors
+/// A file cannot be read at all, or a report cannot be written.
+pub fn check_folder(folder: &RunFolder, write_reports: WriteReports) -> io::Result<Verdict> {
+    let lap = Lap::start();
+    let old = RestoreFacts::read(folder)?
+        .map(|restore| check_old_cluster(folder, &restore))
+        .transpose()?;
+    let scratch = Scratch::create(folder.scratch())?;
+    let Checked { evidence, replay, writes, shard_results, mut findings, durations } =
+        check(Evidence::read(folder, &scratch)?, &scratch, &folder.events(), lap)?;
+    if let (Some(old), Some(loss)) = (&old, &evidence.loss) {
+        restore::combine(&mut findings, old, loss.kept_through());
+    }
+    findings.extend(recovery::clients_lose_nothing_twice(folder, &evidence));
+    let (paid_once, refunds) = payouts::refunds_are_paid_once(folder, &evidence).unzip();
+    findings.extend(paid_once);
+    let (stamped_once, documents) =
+        documents::documents_are_stamped_once(folder, &evidence).unzip();
+    findings.extend(stamped_once);
+    let portals = portals::check_portals(folder, &evidence, &mut findings);
+    let alerts = AlertHistory::read(folder)?;
+    findings
+        .extend(alerts.as_ref().and_then(|alerts| alerts.check(&fault_times(&evidence, &writes))));
+    let mut verdict = Verdict::of(&evidence, &replay, &writes, shard_results, findings, durations);
+    verdict.refunds = refunds.flatten();
+    verdict.documents = documents.flatten();
+    verdict.portals = portals;
+    verdict.alerts = alerts.map(|alerts| alerts.spans);
+    if let Some(guard) = &evidence.facts.stopped_by {
+        let mut finding = corruption::proved_by_exits(&evidence);
+        finding.mark_inconclusive(format!(
+            "nothing else was checked because a guard stopped the run: {guard}"
+        ));
+        verdict.rest_on(finding);
+    }
+    write_reports(folder, &evidence, &writes, &verdict)?;
+    Ok(verdict)
+}
+
+/// Whether the nodes' exits alone prove a violation. An unreadable history proves none.
+#[must_use]
+pub fn exits_prove_violation(folder: &RunFolder) -> bool {
+    let Ok(history) = HistoryReader::open(&folder.history()) else { return false };
+    let mut evidence = Evidence::default();
+    for record in history.map_while(Result::ok) {
+        match record {
+            Record::Fault(event) => evidence.faults.push(event),
+            Record::Process(event) => evidence.processes.push(event),
+            _ => {}
+        }
+    }
+    corruption::proved_by_exits(&evidence).violations > 0
+}
+
+/// The results of all checks on one body of evidence.
+struct Checked {
+    evidence: Evidence,
+    replay: Replay,
+    writes: Vec<Acknowledged>,
+    shard_results: ShardResults,
+    findings: Vec<Finding>,
+    durations: CheckDurations,
+}
+
+/// `lap` has been running since the reading began.
+fn check(
+    (mut evidence, mut parts): (Evidence, Parts),
+    scratch: &Scratch,
+    events: &Path,
+    mut lap: Lap,
+) -> io::Result<Checked> {
+    let codes = SerialCodes::from_hex(&evidence.facts.serial_key).ok_or_else(|| {
+        io::Error::new(
+            io::ErrorKind::InvalidData,
+            "run.json: serial_key is not 64 hexadecimal digits",
+        )
+    })?;
+    let reading = lap.ms();
+    let (replay, watched) = Replay::run(&evidence, &mut parts, &codes, scratch, events)?;
+    let sorted = parts.into_shards(&mut evidence)?;
+    let replaying = lap.ms();
+    let (mut shard_results, summaries) = ShardResults::check(&evidence, &sorted, &codes)?;
+    evidence.moments = summaries;
+    if let Some(loss) = &evidence.loss {
+        loss.count_as_served(&mut evidence.moments);
+    }
+    let shards_ms = lap.ms();
+    let writes = timeline::acknowledged_writes(&evidence);
+    // Deleting gigabytes of scratch files takes as long as these checks.
+    let (findings, ()) = join(
+        || check_all(&evidence, &replay, watched, &writes, &mut shard_results),
+        || drop(sorted),
+    );
+    let durations = CheckDurations { reading, replaying, lots: shards_ms, whole: lap.ms() };
+    Ok(Checked { evidence, replay, writes, shard_results, findings, durations })
+}
+
+fn check_old_cluster(folder: &RunFolder, restore: &RestoreFacts) -> io::Result<OldCluster> {
+    let scratch = Scratch::create(folder.scratch())?;
+    let read = Evidence::read_old_cluster(folder, &scratch, restore)?;
+    let Checked { evidence, findings, .. } =
+        check(read, &scratch, &folder.old_events(), Lap::start())?;
+    Ok(OldCluster { findings, hole: evidence.log.hole })
+}
+
+/// A stopwatch that measures the time since its last reading.
+struct Lap(Instant);
+
+impl Lap {
+    fn start() -> Self {
+        Self(Instant::now())
+    }
+
+    fn ms(&mut self) -> u64 {
+        let since = std::mem::replace(&mut self.0, Instant::now());
+        u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX)
+    }
+}

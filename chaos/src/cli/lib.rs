@@ -1,0 +1,237 @@
+//! The command line of the drill tool: parses the `arguments`, and runs the command.
+
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
+mod arguments;
+mod generate;
+mod help;
+mod run;
+mod scenarios;
+
+use std::io::{ErrorKind, Write, stdin, stdout};
+use std::panic::{self, AssertUnwindSafe};
+use std::path::Path;
+use std::process::ExitCode;
+
+use clap::{CommandFactory, FromArgMatches};
+use stampede_chaos_checks::verdict::Exit;
+use stampede_chaos_cluster::target::Target;
+use stampede_chaos_cluster::{Binaries, ClusterFile, find_node_binary};
+use stampede_chaos_commands::external::DrilledCluster;
+use stampede_chaos_commands::runs::{self, Format, PastRun};
+use stampede_chaos_commands::shrink::{self, FailedRun};
+use stampede_chaos_commands::{doctor, heal, plan, planted, suite};
+use stampede_chaos_history::RunFolder;
+use stampede_chaos_host::undo::ConfirmedCommands;
+use stampede_chaos_host::watchdog;
+use stampede_chaos_run::interrupt::Interrupt;
+use stampede_chaos_run::outcome;
+use stampede_chaos_scenario::Scenario;
+use stampede_chaos_util::{say, say_aside};
+
+use crate::arguments::{Cli, Command, ShrinkArguments};
+
+/// Runs the tool. `--version` prints `version`, and each run records `revision`.
+#[must_use]
+pub fn main(version: &'static str, revision: &str) -> ExitCode {
+    let matches = Cli::command().version(version).try_get_matches();
+    let cli = match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
+        Ok(cli) => cli,
+        Err(error) => {
+            let is_help = !error.use_stderr();
+            // A failure to print cannot be reported anywhere.
+            let _unprinted = error.print();
+            return if is_help { ExitCode::SUCCESS } else { Exit::Usage.into() };
+        }
+    };
+    let is_run = matches!(cli.command, Command::Run(_));
+    // A panic counts as a failure of the tool. The panic hook has already printed its message.
+    let exit =
+        match panic::catch_unwind(AssertUnwindSafe(|| execute(cli.command, version, revision))) {
+            Ok(Ok(exit)) => exit,
+            Ok(Err(error)) => {
+                say_aside!("error: {error:#}");
+                Exit::ToolFailed
+            }
+            Err(_) => Exit::ToolFailed,
+        };
+    if is_run {
+        // The last line states the exit code, because make reports every non-zero code as 2.
+        say!("exit    {} ({})", exit as u8, exit.meaning());
+    }
+    exit.into()
+}
+
+fn execute(command: Command, version: &'static str, revision: &str) -> anyhow::Result<Exit> {
+    match command {
+        Command::Run(arguments) => run::run(&arguments, revision),
+        Command::Scenarios { output } => {
+            print_output(&scenarios::render(output.output)?).map(|()| Exit::Held)
+        }
+        Command::Recheck { run, gate } => {
+            outcome::recheck_failing_on(gate.fail_on, runs::find(&run)?.root())
+        }
+        Command::Show { run, output } => {
+            let folder = run.map_or_else(runs::newest, |run| runs::find(&run));
+            print_runs([folder], |[run]| runs::show::render(run, output.output))
+        }
+        Command::List { folder, output } => list(&folder, output.output),
+        Command::Diff { a, b, output } => print_runs([runs::find(&a), runs::find(&b)], |[a, b]| {
+            runs::diff::render(a, b, output.output)
+        }),
+        Command::Export { run } => runs::find(&run)
+            .map_or_else(|error| Ok(usage(&error)), |run| stampede_chaos_export::run(&run)),
+        Command::Shrink(arguments) => shrink_run(arguments, revision),
+        Command::Plan { scenario, seed } => match Scenario::load(&scenario) {
+            Ok((scenario, _)) => {
+                print_output(&plan::plan(&scenario, seed))?;
+                Ok(Exit::Held)
+            }
+            Err(error) => Ok(usage(&error)),
+        },
+        Command::PlantedBugs {
+            planted_binary,
+            node_binary,
+            only,
+            seeds,
+            clean_runs,
+            finds,
+            table,
+        } => {
+            let tool = std::env::current_exe()?;
+            let node = find_node_binary(node_binary.as_deref(), &tool)?;
+            let planted = find_node_binary(Some(&planted_binary), &tool)?;
+            let sound = Binaries::sound(node, tool);
+            let options =
+                planted::Options { planted, sound, only, seeds, clean_runs, finds, table };
+            planted::run(&options, &Interrupt::listen()?, revision)
+        }
+        Command::Suite { scenarios, seeds, first_seed, jobs, node_binary, gate } => {
+            let tool = std::env::current_exe()?;
+            let node = find_node_binary(node_binary.as_deref(), &tool)?;
+            let binaries = Binaries::sound(node, tool);
+            let jobs = jobs.unwrap_or_else(suite::default_jobs);
+            let options = suite::Options { binaries, seeds, first_seed, scenarios, jobs };
+            suite::run_failing_on(gate.fail_on, &options, &Interrupt::listen()?, revision)
+        }
+        Command::Doctor { node_binary, target } => examine(node_binary.as_deref(), &target),
+        Command::Heal { folder, cluster, force, target } => {
+            heal_runs(&folder, cluster.as_deref(), &target, force)
+        }
+        Command::Discover { target } => match target.discover(&std::env::current_exe()?, false) {
+            Ok(found) => print_output(&found.map(|found| found.text).unwrap_or_default())
+                .map(|()| Exit::Held),
+            Err(error) => Ok(usage(&error)),
+        },
+        Command::KubernetesLink(link) => link.change().map(|()| Exit::Held),
+        Command::LinkSidecar(sidecar) => sidecar.execute().map(|()| Exit::Held),
+        Command::Generate(what) => {
+            print_output(&generate::run(&what, Cli::command().version(version))?)?;
+            Ok(Exit::Held)
+        }
+        Command::Watchdog { run, cluster } => {
+            watchdog::run(
+                stdin().lock(),
+                stdout().lock(),
+                &run,
+                &load_confirmed_commands(cluster.as_deref())?,
+            )?;
+            Ok(Exit::Held)
+        }
+    }
+}
+
+/// Loads the commands that the user authorised by passing a cluster file.
+fn load_confirmed_commands(cluster: Option<&Path>) -> anyhow::Result<ConfirmedCommands> {
+    Ok(cluster.map(ClusterFile::load_confirmed).transpose()?.unwrap_or_default())
+}
+
+fn examine(node_binary: Option<&Path>, target: &Target) -> anyhow::Result<Exit> {
+    match DrilledCluster::find(None, target) {
+        Ok(Some(cluster)) => cluster.examine(),
+        Ok(None) => {
+            doctor::examine_and_print(&find_node_binary(node_binary, &std::env::current_exe()?)?)
+        }
+        Err(error) => Ok(usage(&error)),
+    }
+}
+
+fn heal_runs(
+    folder: &Path,
+    cluster: Option<&Path>,
+    target: &Target,
+    is_forced: bool,
+) -> anyhow::Result<Exit> {
+    match DrilledCluster::find(cluster, target) {
+        Ok(Some(cluster)) => cluster.heal(folder, is_forced),
+        Ok(None) => heal::heal_and_print(folder, &ConfirmedCommands::default()),
+        Err(error) => Ok(usage(&error)),
+    }
+}
+
+fn shrink_run(arguments: ShrinkArguments, revision: &str) -> anyhow::Result<Exit> {
+    let failed = match runs::find(&arguments.run)
+        .and_then(PastRun::read)
+        .and_then(|run| FailedRun::read(&run))
+    {
+        Ok(failed) => failed,
+        Err(error) => return Ok(usage(&error)),
+    };
+    let tool = std::env::current_exe()?;
+    let node = find_node_binary(arguments.node_binary.as_deref(), &tool)?;
+    let ShrinkArguments { repeat: repeats, runs_max, out, .. } = arguments;
+    let options = shrink::Options {
+        binaries: Binaries::sound(node, tool),
+        repeats,
+        runs_max,
+        time_max: arguments.time_max.get(),
+        out,
+    };
+    shrink::shrink(&failed, &options, &Interrupt::listen()?, revision)
+}
+
+/// Prints a text about earlier runs. A missing run is a usage error; a corrupt one is a tool
+/// failure.
+fn print_runs<const N: usize>(
+    folders: [anyhow::Result<RunFolder>; N],
+    text: impl FnOnce(&[PastRun; N]) -> String,
+) -> anyhow::Result<Exit> {
+    let mut found = Vec::new();
+    for folder in folders {
+        match folder {
+            Ok(folder) => found.push(PastRun::read(folder)?),
+            Err(error) => return Ok(usage(&error)),
+        }
+    }
+    let found = <[PastRun; N]>::try_from(found).expect("one run was read for each folder");
+    print_output(&text(&found))?;
+    Ok(Exit::Held)
+}
+
+fn list(folder: &Path, output: Format) -> anyhow::Result<Exit> {
+    let (runs, left_out) = match runs::list::read(folder) {
+        Ok(read) => read,
+        Err(error) => return Ok(usage(&error)),
+    };
+    print_output(&runs::list::render(&runs, output))?;
+    for why in left_out {
+        say_aside!("skipped: {why}");
+    }
+    Ok(Exit::Held)
+}
+
+/// Prints the output of a command that does nothing else, so any write error but a closed pipe
+/// fails it.
+fn print_output(text: &str) -> anyhow::Result<()> {
+    match stdout().write_all(text.as_bytes()) {
+        Err(cause) if cause.kind() != ErrorKind::BrokenPipe => {
+            anyhow::bail!("failed to write the output: {cause}")
+        }
+        _ => Ok(()),
+    }
+}
+
+fn usage(error: &anyhow::Error) -> Exit {
+    say_aside!("error: {error:#}");
+    Exit::Usage
+}

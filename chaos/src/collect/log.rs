@@ -1,0 +1,269 @@
+//! Export of the committed log into `log.bin`.
+//!
+//! During the run, entries are read from whichever node responds, before they are purged. At the
+//! end, every node exports all that it still holds. An index then appears more than once in the
+//! file, and the checker requires its entries to be equal.
+//!
+//! A live drill exports only the entries of its own time, and no node purges those.
+
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use anyhow::{Context, bail};
+use futures_util::future::BoxFuture;
+use parking_lot::Mutex;
+use stampede_chaos_client::limits::ADMIN_DEADLINE;
+use stampede_chaos_cluster::{Cluster, Node};
+use stampede_chaos_history::{DelimitedReader, DelimitedWriter, RunFolder};
+use stampede_chaos_proto::admin::{ExportLogRequest, ExportLogResponse};
+use stampede_chaos_scenario::limits::EXPORT_INTERVAL;
+use tokio::sync::watch;
+use tonic::Code;
+
+use super::{interval, stopped};
+
+/// A shared writer of `log.bin`.
+#[derive(Clone)]
+pub struct LogFile(Arc<Mutex<DelimitedWriter>>);
+
+impl LogFile {
+    /// # Errors
+    /// The file cannot be created.
+    pub fn create(folder: &RunFolder) -> std::io::Result<Self> {
+        Ok(Self(Arc::new(Mutex::new(DelimitedWriter::create(&folder.log())?))))
+    }
+
+    fn add(&self, entry: &ExportLogResponse) -> Result<(), ReadError> {
+        self.0.lock().write(entry).map_err(ReadError::File)
+    }
+
+    /// Appends every entry that the node has not purged.
+    pub(crate) async fn add_all_of(&self, node: &Node) -> Result<(), ReadError> {
+        let status = node.status_patiently().await.ok_or_else(|| no_response(node.id()))?;
+        let from_index = if status.purged_index == 0 { 0 } else { status.purged_index + 1 };
+        self.add_range_of(node, from_index..=u64::MAX).await
+    }
+
+    async fn add_range_of(
+        &self,
+        node: &Node,
+        indexes: RangeInclusive<u64>,
+    ) -> Result<(), ReadError> {
+        let mut entries = Export::open(node, *indexes.start()).await?;
+        while let Some(entry) =
+            entries.next().await?.filter(|entry| entry.log_index <= *indexes.end())
+        {
+            self.add(&entry)?;
+        }
+        Ok(())
+    }
+
+    fn finish(self) -> anyhow::Result<()> {
+        let writer = Arc::into_inner(self.0).context("the file still has other writers")?;
+        Ok(writer.into_inner().finish()?)
+    }
+}
+
+/// The exported log so far.
+pub struct LogTail {
+    file: LogFile,
+    next_index: u64,
+    /// No later entry is exported.
+    last_index: u64,
+    /// The error of the last failed read.
+    last_error: Option<String>,
+}
+
+impl LogTail {
+    #[must_use]
+    pub const fn new(file: LogFile) -> Self {
+        Self { file, next_index: 0, last_index: u64::MAX, last_error: None }
+    }
+
+    /// Skips the entries before `next_index`.
+    pub fn starting_at(self, next_index: u64) -> Self {
+        Self { next_index, ..self }
+    }
+
+    /// Starts the log of a restored cluster: the old log through `kept_through`, then the entries
+    /// that the restore wrote.
+    pub fn after_restore(
+        folder: &RunFolder,
+        kept_through: u64,
+        written: &[ExportLogResponse],
+    ) -> anyhow::Result<Self> {
+        let mut writer = DelimitedWriter::create(&folder.log())?;
+        for entry in DelimitedReader::<ExportLogResponse>::open(&folder.old_log())? {
+            let entry = entry?;
+            if entry.log_index <= kept_through {
+                writer.write(&entry)?;
+            }
+        }
+        written.iter().try_for_each(|entry| writer.write(entry))?;
+        let next_index = written.last().map_or(kept_through, |last| last.log_index) + 1;
+        Ok(Self { next_index, ..Self::new(LogFile(Arc::new(Mutex::new(writer)))) })
+    }
+
+    /// Reads what a node has committed, and closes the file while the cluster still takes writes.
+    /// Returns the last index in the file.
+    ///
+    /// # Errors
+    /// The log does not reach `index`, or the file cannot be written.
+    pub fn finish_early(mut self, node: &Node, index: u64) -> BoxFuture<'_, anyhow::Result<u64>> {
+        Box::pin(async move {
+            match self.read_from(node).await {
+                Ok(()) if self.next_index > index => {}
+                Ok(()) => bail!(
+                    "the exported log ends before index {}, but must reach {index}",
+                    self.next_index
+                ),
+                Err(ReadError::Node(error)) => bail!(error),
+                Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
+            }
+            self.file.finish().context("closing log.bin")?;
+            Ok(self.next_index - 1)
+        })
+    }
+
+    /// Reads until `stop`, from the first node that has new entries. A node without any may be
+    /// lagging.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn follow(
+        mut self,
+        cluster: Arc<Cluster>,
+        mut stop: watch::Receiver<bool>,
+    ) -> BoxFuture<'static, anyhow::Result<Self>> {
+        Box::pin(async move {
+            let mut ticks = interval(EXPORT_INTERVAL);
+            let mut turn = 0;
+            loop {
+                tokio::select! {
+                    () = stopped(&mut stop) => return Ok(self),
+                    _ = ticks.tick() => {}
+                }
+                for _ in cluster.nodes() {
+                    let node = &cluster.nodes()[turn % cluster.nodes().len()];
+                    let next_index = self.next_index;
+                    let read = tokio::select! {
+                        () = stopped(&mut stop) => return Ok(self),
+                        read = self.read_from(node) => read,
+                    };
+                    match read {
+                        Ok(()) if self.next_index > next_index => break,
+                        Ok(()) => {}
+                        // The next node may be up, or reach back further.
+                        Err(ReadError::Node(error)) => self.last_error = Some(error),
+                        Err(ReadError::File(error)) => {
+                            return Err(error).context("writing log.bin");
+                        }
+                    }
+                    turn += 1;
+                }
+            }
+        })
+    }
+
+    /// Reads up to `index` at least, then from every node what it still holds, and closes the file.
+    ///
+    /// # Errors
+    /// No node has the next entries, a node fails to export its log, or the file cannot be written.
+    pub fn finish(mut self, cluster: &Cluster, index: u64) -> BoxFuture<'_, anyhow::Result<()>> {
+        Box::pin(async move {
+            if cluster.live().is_some() {
+                // This log never ends, and the events reach only this far.
+                self.last_index = index;
+            }
+            for node in cluster.nodes() {
+                if self.next_index > index {
+                    break;
+                }
+                match self.read_from(node).await {
+                    Ok(()) => {}
+                    Err(ReadError::Node(error)) => self.last_error = Some(error),
+                    Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
+                }
+            }
+            let mut errors = Vec::new();
+            if self.next_index <= index {
+                let next = self.next_index;
+                let error = self.last_error.take().unwrap_or_default();
+                errors.push(format!(
+                    "the exported log ends before index {next}, but must reach {index}: {error}"
+                ));
+            }
+            for node in cluster.nodes() {
+                let added = match cluster.live() {
+                    Some(live) => self.file.add_range_of(node, live.first_index..=index).await,
+                    None => self.file.add_all_of(node).await,
+                };
+                match added {
+                    Ok(()) => {}
+                    Err(ReadError::Node(error)) => errors
+                        .push(format!("failed to export a node's log for comparison: {error}")),
+                    Err(ReadError::File(error)) => return Err(error).context("writing log.bin"),
+                }
+            }
+            self.file.finish().context("closing log.bin")?;
+            if errors.is_empty() { Ok(()) } else { bail!(errors.join("; ")) }
+        })
+    }
+
+    /// Resumes where the last read ended.
+    async fn read_from(&mut self, node: &Node) -> Result<(), ReadError> {
+        let mut entries = Export::open(node, self.next_index).await?;
+        while let Some(entry) =
+            entries.next().await?.filter(|entry| entry.log_index <= self.last_index)
+        {
+            // Accept only the next index: a node must not hide a gap by starting later.
+            if entry.log_index > self.next_index && self.next_index > 0 {
+                return Err(ReadError::Node(format!(
+                    "node {}: log index {} followed {}",
+                    node.id(),
+                    entry.log_index,
+                    self.next_index - 1
+                )));
+            }
+            self.next_index = entry.log_index + 1;
+            self.file.add(&entry)?;
+        }
+        Ok(())
+    }
+}
+
+/// One node's stream of log entries.
+struct Export {
+    node: u16,
+    entries: tonic::Streaming<ExportLogResponse>,
+}
+
+impl Export {
+    async fn open(node: &Node, from_index: u64) -> Result<Self, ReadError> {
+        let mut admin = node.admin_api();
+        let id = node.id();
+        let opening = admin.export_log(ExportLogRequest { from_index });
+        let opened =
+            tokio::time::timeout(ADMIN_DEADLINE, opening).await.map_err(|_| no_response(id))?;
+        Ok(Self { node: id, entries: opened.map_err(|status| refused(id, &status))?.into_inner() })
+    }
+
+    async fn next(&mut self) -> Result<Option<ExportLogResponse>, ReadError> {
+        let next = tokio::time::timeout(ADMIN_DEADLINE, self.entries.message()).await;
+        next.map_err(|_| no_response(self.node))?.map_err(|status| refused(self.node, &status))
+    }
+}
+
+fn no_response(node: u16) -> ReadError {
+    ReadError::Node(format!("node {node}: no response"))
+}
+
+fn refused(node: u16, status: &tonic::Status) -> ReadError {
+    let purged = if status.code() == Code::OutOfRange { " (purged)" } else { "" };
+    ReadError::Node(format!("node {node}: {}{purged}", status.message()))
+}
+
+pub(crate) enum ReadError {
+    Node(String),
+    File(std::io::Error),
+}

@@ -1,0 +1,61 @@
+//! Scraping of a node's count of shed payments, which clients cannot observe.
+
+use anyhow::Context;
+use http_body_util::{BodyExt, Empty, Limited};
+use hyper::body::Bytes;
+use hyper_util::client::legacy;
+use hyper_util::rt::TokioExecutor;
+use stampede_chaos_client::limits::ADMIN_DEADLINE;
+use stampede_chaos_cluster::Node;
+use stampede_chaos_network::Connector;
+use stampede_chaos_util::metrics_text::samples;
+
+use crate::limits;
+
+const SHED_COUNTER: &str = "stampede_admission_shed_total";
+/// The priority class that payments belong to.
+const PAYMENTS_CLASS: &str = "confirmation";
+
+/// Payment calls that the node has shed since its process started. Returns `None` for an external
+/// node, whose metrics address is unknown.
+///
+/// # Errors
+/// The node does not respond, or has no such metric.
+pub async fn payments_shed(node: &Node) -> anyhow::Result<Option<u64>> {
+    let Some(address) = node.metrics() else { return Ok(None) };
+    let asked = async {
+        let http = legacy::Client::builder(TokioExecutor::new())
+            .build::<_, Empty<Bytes>>(Connector(node.address().door.for_http1()));
+        let answer = http.get(format!("http://{address}/metrics").parse()?).await?;
+        let page = Limited::new(answer.into_body(), limits::METRICS_BYTES_MAX).collect().await;
+        let page = page.map_err(|error| anyhow::anyhow!("{error}"))?.to_bytes();
+        payments_shed_in(std::str::from_utf8(&page)?)
+            .with_context(|| format!("{SHED_COUNTER}{{class=\"{PAYMENTS_CLASS}\"}} is missing"))
+    };
+    let answered = tokio::time::timeout(ADMIN_DEADLINE, asked).await.context("no response")?;
+    answered.map(Some).with_context(|| format!("reading the metrics of node {}", node.id()))
+}
+
+fn payments_shed_in(page: &str) -> Option<u64> {
+    Some(
+        samples(page)
+            .find(|sample| {
+                sample.name == SHED_COUNTER && sample.label("class") == Some(PAYMENTS_CLASS)
+            })?
+            .value,
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn counter_is_found_by_name_and_labels() {
+        let page = "# TYPE stampede_admission_shed_total counter\n\
+                    stampede_admission_shed_total{class=\"new_order\"} 7\n\
+                    stampede_admission_shed_total{class=\"confirmation\"} 3\n";
+        assert_eq!(payments_shed_in(page), Some(3));
+        assert_eq!(payments_shed_in(""), None);
+    }
+}

@@ -1,0 +1,13 @@
+//! The commands other than `run` and `recheck`, one module each.
+
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
+pub mod doctor;
+pub mod external;
+pub mod heal;
+pub mod limits;
+pub mod plan;
+pub mod planted;
+pub mod runs;
+pub mod shrink;
+pub mod suite;

@@ -1,0 +1,66 @@
+//! Limits, timeouts and intervals of faults.
+
+use std::time::Duration;
+
+/// Polling interval of fault conditions. It is short compared with an election timeout.
+pub const CONDITION_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Longest life of a process in a crash loop: about its start-up time.
+pub const CRASH_LOOP_LIFE_MAX: Duration = Duration::from_millis(100);
+/// Time for which a slow disk works between two stalls: enough for a few syncs.
+pub const SLOW_DISK_WORKS_FOR: Duration = Duration::from_millis(5);
+/// Time for a node to take one step of a certificate rotation. It reloads within about a second,
+/// but an overlapping fault may pause it.
+pub const ROTATION_STEP_DEADLINE: Duration = Duration::from_secs(20);
+/// A node serves a connection of a removed CA for at most this long: two seconds of grace, counted
+/// in whole seconds, and some slack.
+pub const DISTRUSTED_WITHIN: Duration = Duration::from_millis(3_500);
+/// Pause before each probe of a rotation, which costs the node a handshake.
+pub const ROTATION_PROBE_INTERVAL: Duration = Duration::from_millis(100);
+/// Time for a drained leader to transfer leadership: enough for many attempts.
+pub const DRAINED_WITHIN: Duration = Duration::from_secs(3);
+/// Time for a damaged node to rejoin. It may need an election, and then a snapshot.
+pub(crate) const REPAIRED_WITHIN: Duration = Duration::from_secs(60);
+/// Polling interval of a node that is rejoining. Each status goes into the history.
+pub(crate) const REPAIR_POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// Time for followers to write what a paused leader has sent. It is below an election timeout.
+pub(crate) const APPENDS_DRAIN_WITHIN: Duration = Duration::from_millis(50);
+/// Span of the writes that a lost tail or an old copy lacks. Many are acknowledged in that time.
+pub const BACKUP_AGE: Duration = Duration::from_millis(500);
+/// A strobing clock alternates between wrong and right at this interval.
+pub const STROBE_INTERVAL: Duration = Duration::from_millis(200);
+/// Idle connections that exhaust a node's descriptors: the number opened in each round while it has
+/// any left, and the total.
+pub const IDLE_CONNECTIONS_PER_ROUND: usize = 16;
+pub const IDLE_CONNECTIONS_MAX: usize = 1_024;
+/// A flapping link alternates between cut and connected at this interval.
+pub const FLAP_INTERVAL: Duration = Duration::from_millis(250);
+/// Free space that a low-disk fault leaves.
+pub const LOW_DISK_BYTES: u64 = 128 << 20;
+/// Time for a node with a low disk to transfer leadership or to reject new orders.
+pub const LOW_DISK_REACTION_TIMEOUT: Duration = Duration::from_secs(5);
+/// Time for a node to exit after its disk fails. It writes constantly, so it notices soon.
+pub const DISK_FAILURE_EXIT_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time for which a fault waits for the state that it needs, such as a leader.
+pub const TARGET_WAIT_MAX: Duration = Duration::from_secs(5);
+/// Time for a node to react after it was made to read all its data, if it found corruption.
+pub const CORRUPTION_EXIT_TIMEOUT: Duration = Duration::from_secs(2);
+/// Time for a leader to begin a requested leadership transfer. It first waits for a follower to
+/// catch up.
+pub const HANDOVER_START_TIMEOUT: Duration = Duration::from_secs(1);
+/// Time for a process to reach its crash point. For a crash during an install, the snapshot must be
+/// sent first.
+pub const CRASH_POINT_TIMEOUT: Duration = Duration::from_secs(15);
+/// Time for the logs to be purged past the position of a node that is down. The tool requests
+/// snapshots until then.
+pub const PURGED_WITHIN: Duration = Duration::from_secs(10);
+/// Time for a member with a wiped disk to be contacted by its peers and to log why it does not take
+/// part.
+pub const REFUSAL_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time for a node with a join token to become a learner.
+pub const JOINED_WITHIN: Duration = Duration::from_secs(20);
+/// Time for a promoted member to learn that it is a voter.
+pub const VOTE_KNOWN_WITHIN: Duration = Duration::from_secs(5);
+
+/// Time for an upload to notice that its sealer has been killed.
+pub(crate) const BROKEN_UPLOAD_WAIT: Duration = Duration::from_secs(1);

@@ -1,0 +1,213 @@
+//! TLS for the tool's connections: a client certificate for each role, and the connector that
+//! presents it.
+//!
+//! The certificates can be replaced during a run. A connection keeps those that it was opened with,
+//! so its owner opens a new one ([`Renewal`]).
+
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::task::{Context, Poll};
+
+use anyhow::Context as _;
+use futures_util::future::BoxFuture;
+use hyper::Uri;
+use hyper_util::client::legacy::connect::{Connected, Connection};
+use hyper_util::rt::TokioIo;
+use rustls::client::Resumption;
+use rustls::pki_types::pem::PemObject;
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use rustls::{AlertDescription, ClientConfig, RootCertStore};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
+use tokio::sync::watch;
+use tokio_rustls::TlsConnector;
+use tower_service::Service;
+
+use super::Dialer;
+use super::dialer::authority;
+
+/// The ALPN name of HTTP/1.1.
+const HTTP1: &[u8] = b"http/1.1";
+
+/// The roles in which the tool calls.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Role {
+    Portal,
+    Clerk,
+    /// A clerk under another name, who approves the first one's large entries.
+    SecondClerk,
+    Admin,
+}
+
+impl Role {
+    pub const ALL: [Self; 4] = [Self::Portal, Self::Clerk, Self::SecondClerk, Self::Admin];
+
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Portal => "portal",
+            Self::Clerk | Self::SecondClerk => "clerk",
+            Self::Admin => "admin",
+        }
+    }
+}
+
+/// The TLS configuration of each role, in the order of [`Role::ALL`].
+pub type Configs = [Arc<ClientConfig>; Role::ALL.len()];
+
+/// Trusts the CAs in the PEM text `authorities`, and presents `tls.crt` and `tls.key` of `folder`,
+/// if there is one.
+pub fn client_config(
+    authorities: &str,
+    folder: Option<&Path>,
+) -> anyhow::Result<Arc<ClientConfig>> {
+    let mut roots = RootCertStore::empty();
+    // The parser skips a CA that does not start a line, as after `cat` or a byte order mark.
+    let authorities = authorities.replace("-----BEGIN", "\n-----BEGIN");
+    for authority in CertificateDer::pem_slice_iter(authorities.as_bytes()) {
+        roots.add(authority?)?;
+    }
+    anyhow::ensure!(!roots.is_empty(), "ca.crt holds no certificate");
+    let provider = Arc::new(crypto_provider());
+    let builder = ClientConfig::builder_with_provider(provider)
+        .with_safe_default_protocol_versions()?
+        .with_root_certificates(roots);
+    let mut config = match folder {
+        Some(folder) => {
+            let chain =
+                CertificateDer::pem_file_iter(folder.join("tls.crt")).and_then(Iterator::collect);
+            let chain = chain.context("reading tls.crt")?;
+            let key = PrivateKeyDer::from_pem_file(folder.join("tls.key"));
+            builder
+                .with_client_auth_cert(chain, key.context("reading tls.key")?)
+                .context("using tls.crt with tls.key")?
+        }
+        None => builder.with_no_client_auth(),
+    };
+    config.alpn_protocols = vec![b"h2".to_vec(), HTTP1.to_vec()];
+    // A resumed session would skip the certificates that a drill is meant to test.
+    config.resumption = Resumption::disabled();
+    Ok(Arc::new(config))
+}
+
+/// A role, and the tool's current certificates.
+#[derive(Debug, Clone)]
+pub struct Identity {
+    pub(crate) role: Role,
+    pub(crate) configs: watch::Receiver<Configs>,
+    /// The name that the server's certificate must have. `None`: the host of the dialled address.
+    pub(crate) server_name: Option<ServerName<'static>>,
+}
+
+impl Identity {
+    /// For local nodes, whose certificates name the loopback address in every namespace.
+    pub fn local_admin(configs: watch::Receiver<Configs>) -> Self {
+        Self { role: Role::Admin, configs, server_name: Some(std::net::Ipv4Addr::LOCALHOST.into()) }
+    }
+
+    /// Whether the second clerk has a certificate of its own.
+    pub(crate) fn has_second_clerk(&self) -> bool {
+        let [_, clerk, second_clerk, _] = &*self.configs.borrow();
+        !Arc::ptr_eq(clerk, second_clerk)
+    }
+
+    /// One certificate for every kind of call. It is never renewed.
+    pub fn fixed(config: &Arc<ClientConfig>, server_name: Option<ServerName<'static>>) -> Self {
+        Self {
+            role: Role::Admin,
+            configs: watch::channel(Role::ALL.map(|_| Arc::clone(config))).1,
+            server_name,
+        }
+    }
+}
+
+/// Signal that the tool's certificates were replaced. Without TLS, it never comes.
+pub struct Renewal(Option<watch::Receiver<Configs>>);
+
+impl Renewal {
+    pub fn of(dialer: &Dialer) -> Self {
+        let mut renewal = Self(dialer.identity.as_ref().map(|identity| identity.configs.clone()));
+        renewal.take();
+        renewal
+    }
+
+    /// Consumes the signal, and returns whether it had come.
+    pub fn take(&mut self) -> bool {
+        self.0.as_mut().is_some_and(|configs| configs.borrow_and_update().has_changed())
+    }
+
+    /// Waits for the signal, and consumes it.
+    pub async fn wait(&mut self) {
+        if let Some(configs) = &mut self.0
+            && configs.changed().await.is_ok()
+        {
+            return;
+        }
+        std::future::pending().await
+    }
+}
+
+/// A connection with or without TLS.
+pub trait Socket: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Socket for T {}
+
+impl Connection for Box<dyn Socket> {
+    fn connected(&self) -> Connected {
+        Connected::new()
+    }
+}
+
+/// Opens the connections of a gRPC or HTTP client, with TLS if the dialer has an identity.
+#[derive(Clone)]
+pub struct Connector(pub Dialer);
+
+impl Connector {
+    /// Connects to `host:port`, and verifies the server's certificate.
+    pub async fn open(&self, address: &str) -> io::Result<Box<dyn Socket>> {
+        let tcp = self.0.dial(address).await?;
+        let Some(Identity { role, configs, server_name }) = &self.0.identity else {
+            return Ok(Box::new(tcp));
+        };
+        let host =
+            address.rsplit_once(':').map_or(address, |(host, _)| host).trim_matches(['[', ']']);
+        let name = server_name
+            .clone()
+            .map_or_else(|| ServerName::try_from(host.to_owned()), Ok)
+            .map_err(io::Error::other)?;
+        let config = Arc::clone(&configs.borrow()[*role as usize]);
+        // A port that speaks both prefers HTTP/2.
+        let protocols =
+            if self.0.speaks_http1 { vec![HTTP1.to_vec()] } else { config.alpn_protocols.clone() };
+        Ok(Box::new(TlsConnector::from(config).with_alpn(protocols).connect(name, tcp).await?))
+    }
+
+    /// Whether the server says that it does not trust the CA of the client's certificate. With TLS
+    /// 1.3, it does so only after the handshake.
+    pub async fn is_distrusted_by(&self, address: &str) -> bool {
+        let Err(error) = async { self.open(address).await?.read_u8().await }.await else {
+            return false;
+        };
+        let cause = error.get_ref().and_then(|cause| cause.downcast_ref());
+        matches!(cause, Some(rustls::Error::AlertReceived(AlertDescription::UnknownCA)))
+    }
+}
+
+#[expect(deprecated, reason = "ring has no post-quantum key exchange, which a drill does not need")]
+pub fn crypto_provider() -> rustls::crypto::CryptoProvider {
+    rustls::crypto::ring::default_provider()
+}
+
+impl Service<Uri> for Connector {
+    type Response = TokioIo<Box<dyn Socket>>;
+    type Error = io::Error;
+    type Future = BoxFuture<'static, io::Result<Self::Response>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, uri: Uri) -> Self::Future {
+        let connector = self.clone();
+        Box::pin(async move { connector.open(authority(&uri)?).await.map(TokioIo::new) })
+    }
+}

@@ -1,0 +1,14 @@
+//! Reports of a verdict: an HTML page and a JUnit file.
+
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
+mod alerts;
+mod faults;
+mod findings;
+pub mod junit;
+mod lanes;
+mod over_time;
+pub mod page;
+mod plot;
+mod proof;
+mod summary;

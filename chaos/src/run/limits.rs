@@ -1,0 +1,43 @@
+//! Limits, timeouts and intervals of a run.
+
+use std::time::Duration;
+
+/// Open files of a run with REST: the connections to `NODES_MAX` nodes, and the run's own files.
+pub const OPEN_FILES_WANTED: u64 = 10_000;
+
+/// Interval of the fsync probe on the machine's disk.
+pub const MACHINE_SYNC_INTERVAL: Duration = Duration::from_millis(200);
+/// Time for the tool to receive a signal to its process group, even if it first noticed another
+/// process die of that signal.
+pub const INTERRUPT_WAIT: Duration = Duration::from_secs(2);
+/// Time for buyers and notifications to finish, beyond the longest stay that the scenario allows.
+pub const FINISH_DEADLINE: Duration = Duration::from_secs(60);
+/// Time for all replicas to reach the same applied index in the drain phase.
+pub const CONVERGE_DEADLINE: Duration = Duration::from_secs(60);
+/// Interval at which the disk guard measures the run's folder.
+pub const GUARD_INTERVAL: Duration = Duration::from_secs(2);
+/// Concurrent scrapes of the tool's own metrics.
+pub const CONCURRENT_SCRAPES_MAX: usize = 8;
+/// Time for a scraper to send its request headers.
+pub const SCRAPE_DEADLINE: Duration = Duration::from_secs(10);
+
+/// Time from the end of the old cluster until the new one may start. The checker tells their
+/// responses apart by time, so all responses of the old one must have been recorded by then.
+pub const RESTORE_QUIET: Duration = Duration::from_secs(1);
+/// Sales after which the third cluster of a disaster has shown where its serials begin.
+pub(crate) const SPARE_SALES: usize = 10;
+/// Time for that cluster to make these sales, or to halt. A sound one needs a second or two.
+pub(crate) const SPARE_DEADLINE: Duration = Duration::from_secs(30);
+/// Time in which an old cluster that returns may sell, before it reaches its backup target again.
+pub(crate) const SPARE_CUT_OFF: Duration = Duration::from_secs(3);
+/// Pause between its orders. With [`SPARE_DEADLINE`], it bounds their number.
+pub(crate) const SPARE_ORDER_INTERVAL: Duration = Duration::from_millis(20);
+/// Open orders of the old cluster whose payments it is sent.
+pub(crate) const SPARE_OPEN_ORDERS_MAX: u32 = 20;
+
+/// Deadline of a call to Prometheus or a Pushgateway.
+pub const MONITORING_DEADLINE: Duration = Duration::from_secs(5);
+/// Size of their responses. The rules of a large Prometheus take a few megabytes.
+pub const MONITORING_BYTES_MAX: usize = 64 << 20;
+/// How often Prometheus is asked for its alerts.
+pub const ALERT_POLL_INTERVAL: Duration = Duration::from_secs(1);

@@ -1,0 +1,434 @@
+//! Scenarios: the cluster, traffic, faults and bounds of a drill. `docs/drills/scenarios.md` lists
+//! the keys.
+//!
+//! A scenario is one TOML file. Every value carries its unit ([`units`]), an unknown key is an
+//! error, and `check` names the key of any value that is out of range. All random choices come from
+//! the run's seed: `faults::plan` plans the faults, and `traffic::plan` each
+//! buyer. The scenario itself decides nothing at run time.
+
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
+mod alerts;
+pub mod arrivals;
+mod check;
+mod crash_point;
+mod deprecated;
+mod disaster;
+mod documents;
+mod effect;
+mod failure;
+mod faults;
+mod guards;
+mod kinds;
+mod limit;
+pub mod limits;
+mod network;
+mod parameters;
+mod refunds;
+mod traffic;
+pub mod units;
+mod when;
+
+use std::collections::BTreeSet;
+use std::ops::Not;
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use serde::{Deserialize, Serialize};
+use stampede_chaos_history::{Bounds, RequiredFault};
+
+pub use alerts::Alerts;
+pub use arrivals::Arrivals;
+pub use crash_point::CrashPoint;
+pub use disaster::{Disaster, DisasterKind};
+pub use documents::{Documents, UseCase};
+pub use effect::{ExclusionGroup, FaultEffect};
+pub use failure::FailureOf2024;
+pub use faults::{FaultAt, Faults, RandomFaults, Required};
+pub use guards::{Guards, MoneyAtRisk, RealTraffic};
+pub use kinds::FaultKind;
+pub use limit::Limit;
+pub use network::{BackEnd, Network, Packets};
+pub use parameters::Parameters;
+pub use refunds::{Mishap, Refunds};
+pub(crate) use traffic::calls::Calls;
+pub use traffic::merge;
+pub use traffic::portals::{Flood, Portals, Webhooks};
+pub use traffic::{Bulk, Clients, Policy, Series, Shares, Traffic};
+pub use units::{Rate, Share, Size, Span};
+pub use when::{FaultWhen, FaultsWhen, Measure, State, Threshold};
+
+/// The name in the tool's client certificates.
+pub const CALLER_NAME: &str = "drill";
+
+/// The name and text of each built-in scenario.
+pub const BUILT_IN: [(&str, &str); 55] = [
+    ("bit-flips", include_str!("../../scenarios/bit-flips.toml")),
+    ("bridge", include_str!("../../scenarios/bridge.toml")),
+    ("casn2024-full", include_str!("../../scenarios/casn2024-full.toml")),
+    ("casn2024-leader-kill", include_str!("../../scenarios/casn2024-leader-kill.toml")),
+    ("certificate-rotation", include_str!("../../scenarios/certificate-rotation.toml")),
+    ("clean", include_str!("../../scenarios/clean.toml")),
+    ("clock-jump", include_str!("../../scenarios/clock-jump.toml")),
+    ("crash-points", include_str!("../../scenarios/crash-points.toml")),
+    ("disk-failure", include_str!("../../scenarios/disk-failure.toml")),
+    ("disk-floor", include_str!("../../scenarios/disk-floor.toml")),
+    ("disk-full", include_str!("../../scenarios/disk-full.toml")),
+    ("five-nodes", include_str!("../../scenarios/five-nodes.toml")),
+    ("flapping-node", include_str!("../../scenarios/flapping-node.toml")),
+    ("install-interrupted", include_str!("../../scenarios/install-interrupted.toml")),
+    ("isolate-leader", include_str!("../../scenarios/isolate-leader.toml")),
+    ("isolate-leader-one-way", include_str!("../../scenarios/isolate-leader-one-way.toml")),
+    ("isolate-leader-switch", include_str!("../../scenarios/isolate-leader-switch.toml")),
+    ("kill-handover", include_str!("../../scenarios/kill-handover.toml")),
+    ("leader-kill", include_str!("../../scenarios/leader-kill.toml")),
+    ("limit-cpu", include_str!("../../scenarios/limit-cpu.toml")),
+    ("limit-descriptors", include_str!("../../scenarios/limit-descriptors.toml")),
+    ("limit-memory", include_str!("../../scenarios/limit-memory.toml")),
+    ("lose-majority", include_str!("../../scenarios/lose-majority.toml")),
+    ("lossy-links", include_str!("../../scenarios/lossy-links.toml")),
+    ("lost-disk", include_str!("../../scenarios/lost-disk.toml")),
+    ("lost-notices", include_str!("../../scenarios/lost-notices.toml")),
+    ("lost-tail", include_str!("../../scenarios/lost-tail.toml")),
+    ("maintenance", include_str!("../../scenarios/maintenance.toml")),
+    ("majorities-ring", include_str!("../../scenarios/majorities-ring.toml")),
+    ("noisy-portal", include_str!("../../scenarios/noisy-portal.toml")),
+    ("old-data", include_str!("../../scenarios/old-data.toml")),
+    ("old-disk", include_str!("../../scenarios/old-disk.toml")),
+    ("overload-3x", include_str!("../../scenarios/overload-3x.toml")),
+    ("paid-and-paused", include_str!("../../scenarios/paid-and-paused.toml")),
+    ("pause-leader", include_str!("../../scenarios/pause-leader.toml")),
+    ("payments-storm", include_str!("../../scenarios/payments-storm.toml")),
+    ("portal-webhooks", include_str!("../../scenarios/portal-webhooks.toml")),
+    ("power-cut", include_str!("../../scenarios/power-cut.toml")),
+    ("refund-restore", include_str!("../../scenarios/refund-restore.toml")),
+    ("refund-rush", include_str!("../../scenarios/refund-rush.toml")),
+    ("restart-all", include_str!("../../scenarios/restart-all.toml")),
+    ("restore-beside-old", include_str!("../../scenarios/restore-beside-old.toml")),
+    ("restore-from-backup", include_str!("../../scenarios/restore-from-backup.toml")),
+    ("restore-twice", include_str!("../../scenarios/restore-twice.toml")),
+    ("revert-all-disks", include_str!("../../scenarios/revert-all-disks.toml")),
+    ("rolling-restart", include_str!("../../scenarios/rolling-restart.toml")),
+    ("rolling-upgrade", include_str!("../../scenarios/rolling-upgrade.toml")),
+    ("slow-client-deadlines", include_str!("../../scenarios/slow-client-deadlines.toml")),
+    ("slow-link", include_str!("../../scenarios/slow-link.toml")),
+    ("smoke", include_str!("../../scenarios/smoke.toml")),
+    ("snapshot-churn", include_str!("../../scenarios/snapshot-churn.toml")),
+    ("stall-disk-leader", include_str!("../../scenarios/stall-disk-leader.toml")),
+    ("stamp-documents", include_str!("../../scenarios/stamp-documents.toml")),
+    ("swarm", include_str!("../../scenarios/swarm.toml")),
+    ("weekly", include_str!("../../scenarios/weekly.toml")),
+];
+
+#[derive(Debug, Clone, PartialEq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Scenario {
+    /// `a-z 0-9 -`; part of the folder's name.
+    pub name: String,
+    /// What the run is expected to show.
+    pub hypothesis: String,
+    /// The scenario needs the whole machine, so `suite` runs nothing else concurrently.
+    #[serde(default)]
+    pub alone: bool,
+    /// Failures of 2024 whose situation the faults must bring about, in addition to those that the
+    /// traffic provokes ([`Self::provoked`]).
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub provokes: BTreeSet<FailureOf2024>,
+    pub cluster: Cluster,
+    pub phases: Phases,
+    #[serde(deserialize_with = "traffic::with_preset")]
+    pub traffic: Traffic,
+    #[serde(default)]
+    pub clients: Clients,
+    #[serde(default)]
+    pub network: Network,
+    #[serde(default)]
+    pub faults: Faults,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disaster: Option<Disaster>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refunds: Option<Refunds>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub documents: Option<Documents>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub portals: Option<Portals>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub calls: Option<Calls>,
+    #[serde(default)]
+    pub required: Required,
+    #[serde(default)]
+    pub bounds: TimeBounds,
+    #[serde(default)]
+    pub guards: Guards,
+    #[serde(default, skip_serializing_if = "Alerts::is_empty")]
+    pub alerts: Alerts,
+}
+
+#[derive(Debug, Clone, PartialEq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Cluster {
+    pub nodes: u16,
+    /// Share of one core that each node may use.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cpu: Option<Share>,
+    /// TLS is required on every port, and roles are enforced.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub tls: bool,
+    /// Merged over what the drill writes into each node's configuration file.
+    #[serde(default)]
+    pub config: toml::Table,
+}
+
+impl Cluster {
+    pub fn distrusts_restarts(&self) -> bool {
+        self.config
+            .get("repair")
+            .and_then(|repair| repair.get("distrust_restarts")?.as_bool())
+            .unwrap_or_default()
+    }
+
+    pub fn has_serial_leases(&self) -> bool {
+        self.config
+            .get("backup")
+            .and_then(|backup| backup.get("serial_leases")?.as_bool())
+            .unwrap_or_default()
+    }
+
+    /// The start of every account id. With roles, a portal orders only under its own name.
+    #[inline]
+    pub fn account_prefix(&self) -> String {
+        if self.tls { format!("{CALLER_NAME}.account-") } else { "account-".to_owned() }
+    }
+}
+
+/// The phases of a run. Traffic runs through all three.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields)]
+pub struct Phases {
+    /// Before the first fault; its latency is the baseline.
+    pub warm_up: Span,
+    /// With a bulk load, an upper limit.
+    pub faults: Span,
+    /// After the last fault is healed.
+    pub settle: Span,
+}
+
+/// Bounds for V12, V14, V15, V22 and V23; see `docs/drills/invariants.md`.
+#[derive(Debug, Clone, Copy, PartialEq, Deserialize, Serialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct TimeBounds {
+    /// From a healthy majority to the first acknowledged write.
+    pub first_success: Span,
+    /// From a healthy majority until the 99th percentile is back at the baseline.
+    pub p99_back: Span,
+    /// A p99 up to this multiple of the warm-up's counts as back at the baseline.
+    pub p99_factor: f64,
+    /// A p99 up to this always counts as back at the baseline.
+    pub p99_floor: Span,
+    /// Time after the heal to resolve every unknown outcome, and for each node to accept a fresh
+    /// order. For a request whose sender gave up, it counts from the tool's look-up.
+    pub known: Span,
+    /// Time after the last fault until buyers are served as before the first.
+    pub whole_again: Span,
+    /// Minimum goodput during a surge, as a fraction of the run's peak.
+    pub goodput_share: Option<f64>,
+    /// Maximum growth of memory, descriptors and disk use from the middle third of the fault phase
+    /// to the last.
+    pub growth: Option<Share>,
+    /// Maximum resident memory of a node.
+    pub memory: Option<Size>,
+    /// Maximum number of calls that fail after the warm-up, even if their retries succeed.
+    pub failed_calls: Option<u64>,
+}
+
+impl TimeBounds {
+    /// Whether the nodes' resource use must be sampled.
+    #[must_use]
+    pub fn need_footprints(&self) -> bool {
+        self.growth.is_some() || self.memory.is_some()
+    }
+}
+
+impl Default for TimeBounds {
+    fn default() -> Self {
+        Self {
+            first_success: Span::from_millis(5_000),
+            p99_back: Span::from_millis(10_000),
+            p99_factor: 3.0,
+            p99_floor: Span::from_millis(250),
+            known: Span::from_millis(30_000),
+            whole_again: Span::from_millis(3_000),
+            goodput_share: None,
+            growth: None,
+            memory: None,
+            failed_calls: None,
+        }
+    }
+}
+
+impl Scenario {
+    /// Loads a file or a built-in scenario, and returns it with its text.
+    ///
+    /// # Errors
+    /// The file cannot be read, or has an unknown key, a value without its unit or a value out of
+    /// range.
+    pub fn load(path_or_name: &str) -> anyhow::Result<(Self, String)> {
+        let path = Path::new(path_or_name);
+        let text = match BUILT_IN.iter().find(|(name, _)| *name == path_or_name) {
+            _ if path.is_file() => {
+                std::fs::read_to_string(path).with_context(|| format!("reading {path_or_name}"))?
+            }
+            Some((_, text)) => (*text).to_owned(),
+            None => bail!(
+                "{path_or_name} is neither a file nor a built-in scenario; the built-in scenarios \
+                 are {}",
+                BUILT_IN.map(|(name, _)| name).join(", ")
+            ),
+        };
+        let scenario = Self::parse(&text).with_context(|| format!("scenario {path_or_name}"))?;
+        Ok((scenario, text))
+    }
+
+    /// # Errors
+    /// As [`Self::load`].
+    pub fn parse(text: &str) -> anyhow::Result<Self> {
+        let scenario: Self = toml::from_str(text)?;
+        check::check(&scenario)?;
+        Ok(scenario)
+    }
+
+    /// Sets `cluster.tls` in a scenario's text, and returns the result as [`Self::load`] does.
+    ///
+    /// # Errors
+    /// The scenario is invalid, or cannot run with TLS.
+    pub fn with_tls(text: &str) -> anyhow::Result<(Self, String)> {
+        let mut file: toml::Table = toml::from_str(text)?;
+        merge(&mut file, &toml::toml! { cluster.tls = true });
+        let text = toml::to_string(&file)?;
+        Ok((Self::parse(&text).context("--tls")?, text))
+    }
+
+    /// Whether the tool must carry the traffic between the nodes.
+    #[must_use]
+    pub fn needs_network(&self) -> bool {
+        self.faults.need_network() || self.network.back_end != BackEnd::default()
+    }
+
+    /// Whether each node needs its own control group.
+    #[must_use]
+    pub fn needs_groups(&self) -> bool {
+        self.cluster.cpu.is_some() || self.faults.need_groups()
+    }
+
+    /// How long buyers arrive.
+    #[must_use]
+    pub fn traffic_length(&self) -> Duration {
+        self.phases.warm_up.get() + self.phases.faults.get() + self.phases.settle.get()
+    }
+
+    /// Scales the arrival rate to a measured capacity of `per_s` orders a second.
+    #[must_use]
+    pub fn where_served(&self, per_s: u32) -> Self {
+        let mut paced = self.clone();
+        if let Some(times) = self.traffic.times_served {
+            let mean = Rate::new(arrivals::mean_of_surge(per_s.saturating_mul(times)));
+            paced.traffic.orders = mean.min(self.traffic.orders);
+        }
+        if let Some(share) = self.traffic.capacity_share {
+            let mean = u64::from(per_s) * u64::from(share.ppm()) / u64::from(Share::WHOLE);
+            paced.traffic.orders =
+                Rate::new(u32::try_from(mean).unwrap_or(per_s).max(1)).min(self.traffic.orders);
+        }
+        paced
+    }
+
+    /// The total number of buyers.
+    #[must_use]
+    pub fn buyers(&self) -> u32 {
+        let buyers = self.traffic_length().as_millis()
+            * u128::from(self.traffic.orders.per_second())
+            / 1_000;
+        u32::try_from(buyers).expect("checked: rate and length are bounded")
+    }
+
+    /// The longest time that a buyer and its payment notifications take, not counting waits for
+    /// responses.
+    #[must_use]
+    pub fn stay_max(&self) -> Duration {
+        let traffic = &self.traffic;
+        let is_ever_late = traffic.shares.pay_late > Share::default();
+        let late = if is_ever_late {
+            traffic.payment_window.get() + limits::LATE_PAYMENT_MAX
+        } else {
+            Duration::ZERO
+        };
+        traffic.think_time_max.get()
+            + late
+            + traffic.notice_delay_max.get()
+            + traffic.repeat_delay_max.get().max(traffic.void_delay_max.get())
+    }
+
+    #[must_use]
+    pub fn checker_bounds(&self) -> Bounds {
+        let bounds = &self.bounds;
+        Bounds {
+            first_success_ms: bounds.first_success.ms(),
+            p99_recovery_ms: bounds.p99_back.ms(),
+            p99_factor: bounds.p99_factor,
+            p99_floor_ms: bounds.p99_floor.ms(),
+            known_within_ms: bounds.known.ms(),
+            whole_again_ms: Some(bounds.whole_again.ms()),
+            goodput_share: bounds.goodput_share,
+            memory_bytes: bounds.memory.map(Size::bytes),
+            growth_share: bounds
+                .growth
+                .map(|share| f64::from(share.ppm()) / f64::from(Share::WHOLE)),
+        }
+    }
+
+    /// The failures of 2024 whose situation the run must bring about to be conclusive about them.
+    #[must_use]
+    pub fn provoked(&self) -> BTreeSet<FailureOf2024> {
+        let shares = &self.traffic.shares;
+        let mut provoked = self.provokes.clone();
+        provoked.insert(FailureOf2024::PaidButNoQuota);
+        // A bulk load may end the run before most buyers have arrived.
+        let buyers = if self.traffic.bulk.is_some() { 0 } else { self.buyers() };
+        let double_payments =
+            u64::from(buyers) * u64::from(shares.double_payment.ppm()) / u64::from(Share::WHOLE);
+        if double_payments >= limits::DOUBLE_PAYMENTS_EXPECTED_MIN {
+            provoked.insert(FailureOf2024::PaidTwice);
+        }
+        // The clerk lists the refunds due throughout the run.
+        if shares.settle_refund > Share::default() {
+            provoked.insert(FailureOf2024::Unknown);
+        }
+        provoked
+    }
+
+    /// The required count of each fault kind. The plan adds the requirements of conditions.
+    #[must_use]
+    pub fn required_faults(&self) -> Vec<RequiredFault> {
+        let required = |kind: &str, at_least, role: &str| RequiredFault {
+            kind: kind.into(),
+            at_least,
+            role: role.into(),
+            ..RequiredFault::default()
+        };
+        let faults = self
+            .required
+            .faults
+            .iter()
+            .map(|(kind, count)| required(kind.name(), *count, kind.role()));
+        let installs = self.required.snapshot_installs;
+        let disaster = self.disaster.as_ref().map(|disaster| required(disaster.kind.name(), 1, ""));
+        faults
+            .chain(disaster)
+            .chain((installs > 0).then(|| required(Required::SNAPSHOT_INSTALLS, installs, "")))
+            .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,123 @@
+//! Bounds on the values of a scenario, and limits that the traffic and the checker share.
+
+use std::time::Duration;
+
+use stampede_chaos_util::share::Share;
+
+/// Node processes on one machine.
+pub const NODES_MAX: u16 = 7;
+/// Length of a scenario's name, which becomes part of a folder name.
+pub const NAME_CHARS_MAX: usize = 40;
+/// Length of one phase. A longer drill belongs on dedicated machines.
+pub const PHASE_MAX: Duration = Duration::from_secs(60 * 60);
+/// Length of a whole run.
+pub const WALL_TIME_MAX: Duration = Duration::from_secs(4 * 60 * 60);
+/// Arrival rate of the open-loop schedule.
+pub const ORDERS_PER_S_MAX: u32 = 100_000;
+/// Size of a surge, as a multiple of the cluster's capacity.
+pub const SURGE_FACTOR_MAX: u32 = 10;
+/// Length of the capacity probe.
+pub const CAPACITY_PROBE_LENGTH: Duration = Duration::from_secs(10);
+/// Initial part of the probe that is not counted, while connections and caches warm up.
+pub const CAPACITY_PROBE_WARM_UP: Duration = Duration::from_secs(2);
+/// Set by the protocol.
+pub const STAMPS_PER_ORDER_MAX: u32 = 10_000;
+pub const ACCOUNTS_MAX: u32 = 10_000_000;
+/// Set by the protocol: 31 days.
+pub const PAYMENT_WINDOW_MAX: Duration = Duration::from_secs(31 * 24 * 60 * 60);
+/// Set by the protocol: 366 days.
+pub const VOID_WINDOW_MAX: Duration = Duration::from_secs(366 * 24 * 60 * 60);
+/// Any pause, delay or deadline in a scenario.
+pub const DELAY_MAX: Duration = Duration::from_secs(10 * 60);
+/// A late payment arrives within this time after its order expired.
+pub const LATE_PAYMENT_MAX: Duration = Duration::from_secs(1);
+pub const SERIES_MAX: usize = 16;
+/// Stamps in one series, far more than a drill can sell.
+pub const SERIES_STAMPS_MAX: u64 = 1_000_000_000;
+/// Attempts of one request.
+pub const ATTEMPTS_MAX: u32 = 10_000;
+/// Concurrent buyers. Each costs a task and a few hundred bytes.
+pub const BUYERS_IN_FLIGHT_MAX: u32 = 1_000_000;
+/// Concurrent calls on one connection. It equals a node's limit, so no call queues in HTTP/2.
+pub const CONNECTION_CALLS_MAX: u32 = 1_024;
+/// Faults of one kind.
+pub const FAULTS_MAX: u32 = 10_000;
+
+/// Number of times that a condition may fire its faults.
+pub const WHEN_TIMES_MAX: u32 = 1_000;
+/// Length of a fault that may overlap another. One fault can wait for a node that the other still
+/// holds, so this is below every such wait (`DISK_FAILURE_EXIT_TIMEOUT`, `STOP_DEADLINE`,
+/// `READY_DEADLINE`).
+pub const OVERLAPPING_FAULT_MAX: Duration = Duration::from_secs(8);
+
+/// Allowed drift between two clocks of one machine during a drill. The nodes use the wall clock,
+/// which can be stepped and slewed; the tool uses the monotonic clock.
+pub const CLOCK_SLACK_MS: u64 = 1_000;
+
+/// If a run expects this many double payments, the chance that it has none is below one in a
+/// hundred million.
+pub const DOUBLE_PAYMENTS_EXPECTED_MIN: u64 = 20;
+/// The fees that the provider adds. Without Midtrans' status API, a node accepts none above the
+/// last.
+pub const FEES_IDR: [i64; 3] = [1_500, 4_440, FEE_IDR_MAX];
+pub const FEE_IDR_MAX: i64 = 7_500;
+
+/// Polling interval of the log's tail.
+pub const EXPORT_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Delay that can be added to a link. A cluster cannot work with more than its longest election
+/// timeout.
+pub const LINK_DELAY_MAX: Duration = Duration::from_secs(1);
+/// Offset that can be applied to a clock.
+pub const CLOCK_OFFSET_MAX: Duration = Duration::from_secs(24 * 60 * 60);
+/// Share of a link's packets that any one impairment may affect. Above it TCP makes no progress,
+/// which is a partition.
+pub const PACKETS_AFFECTED_MAX: Share = Share::from_percent(50);
+/// Range of a link's bandwidth limit. Below it an election exceeds its timeout; above it the limit
+/// has no effect.
+pub const LINK_BYTES_PER_S_MIN: u64 = 16 << 10;
+pub const LINK_BYTES_PER_S_MAX: u64 = 1 << 30;
+/// Smallest CPU limit, as a share of one core. Any less is equivalent to a pause.
+pub const CPU_SHARE_MIN: Share = Share::from_percent(1);
+/// Range of a node's memory limit. The kernel's overhead for a process already exceeds the minimum,
+/// and a limit above the maximum has no effect.
+pub const MEMORY_BYTES_MIN: u64 = 1 << 20;
+pub const MEMORY_BYTES_MAX: u64 = 1 << 40;
+/// Spare file descriptors that a limit may leave a node. Clients would not use up more quickly
+/// enough for the limit to matter.
+pub const DESCRIPTORS_SPARE_MAX: u32 = 256;
+
+/// Orders with which a scenario can fill the ledger.
+pub const PREFILL_ORDERS_MAX: u32 = 10_000_000;
+
+/// Orders of a bulk load. The checker keeps a few hundred bytes of each in memory.
+pub const BULK_ORDERS_MAX: u32 = 20_000_000;
+/// An order's stampings are concurrent, and the search for a linearization grows exponentially.
+pub(crate) const BULK_STAMPINGS_PER_ORDER_MAX: u32 = 4;
+/// Set by the protocol.
+pub const BATCH_COMMANDS_MAX: u32 = 1_000;
+/// Concurrent batches of a bulk load. A node sheds batches once ten full ones are queued.
+pub const BULK_SENDERS_MAX: u32 = 10;
+
+/// Refunds of a run. The provider keeps each charge in memory.
+pub(crate) const REFUNDS_MAX: u32 = 1_000_000;
+/// The nodes' default `refunds.request_timeout`.
+pub(crate) const REFUND_REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// Sealers of a run. Their ports come from a block that is made for nodes.
+pub(crate) const SEALERS_MAX: u16 = NODES_MAX;
+/// Buyers with documents in a run. Each adds about 20 KB to `uploads.bin`.
+pub(crate) const DOCUMENT_BUYERS_MAX: u32 = 100_000;
+
+/// Each account buyer makes about fifty calls.
+pub(crate) const ACCOUNT_BUYERS_PER_S_MAX: u32 = 200;
+
+/// Portals of a run. Each has a connection to every node, and a listener for its webhooks.
+pub(crate) const PORTALS_MAX: u32 = 32;
+
+/// A flood's multiple of the capacity. Above it, the nodes would do nothing but shed.
+pub(crate) const FLOOD_MULTIPLE_MAX: u32 = 100;
+/// Orders a second of a flood. Each takes about 100 bytes of the history.
+pub(crate) const FLOOD_ORDERS_PER_S_MAX: u32 = 1_000_000;
+/// Its concurrent calls: what one connection to each of three nodes carries.
+pub(crate) const FLOOD_SENDERS_MAX: u32 = 768;

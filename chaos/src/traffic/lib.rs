@@ -1,0 +1,289 @@
+//! The load generator: buyers, the payment provider, the refund clerk, the auditor and the
+//! operator.
+//!
+//! The load is open-loop: buyers arrive on schedule whatever the cluster does, and latency counts
+//! from the intended time. The only bound is `clients.buyers_in_flight_max`. The tool sheds
+//! arrivals above it, and counts each one. A scenario can add a closed-loop `bulk` load.
+
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
+pub mod auditor;
+pub mod bulk;
+pub mod buyer;
+pub mod capacity_probe;
+pub mod charge;
+pub mod clerk;
+mod deprecated;
+pub mod documents;
+pub mod gauges;
+pub mod incidents;
+pub mod limits;
+mod method;
+pub mod operator;
+pub mod plan;
+pub mod portals;
+pub mod prefill;
+pub mod provider;
+pub mod refunds;
+pub mod restore;
+pub mod retry;
+pub mod settle;
+mod statement;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use futures_util::future::BoxFuture;
+use stampede_chaos_client::Client;
+use stampede_chaos_history::{HistoryClosed, Request};
+use stampede_chaos_model::serial_code::SerialCodes;
+use stampede_chaos_scenario::arrivals::arrived_by;
+use stampede_chaos_scenario::{Clients, Scenario};
+use stampede_chaos_util::task_group::TaskGroup;
+
+use prefill::OldRequests;
+use provider::Provider;
+use restore::ClientRecords;
+use retry::RetryBudget;
+
+pub use gauges::Gauges;
+
+/// The state that buyers and the provider share, including the client.
+pub struct Workload {
+    pub client: Client,
+    pub provider: Provider,
+    pub codes: SerialCodes,
+    pub(crate) gauges: Arc<Gauges>,
+    pub clients: Clients,
+    /// Requests that were abandoned while their outcome was unknown.
+    pub left_unknown: parking_lot::Mutex<Vec<Request>>,
+    /// Kept only in a scenario with a disaster.
+    pub records: Option<ClientRecords>,
+    /// Kept only in a scenario with a prefill.
+    old_requests: Option<OldRequests>,
+    retry_budget: RetryBudget,
+    buyers: TaskGroup,
+    history_closed: AtomicBool,
+}
+
+impl Workload {
+    #[must_use]
+    pub fn new(
+        client: Client,
+        scenario: &Scenario,
+        gauges: Arc<Gauges>,
+        codes: SerialCodes,
+    ) -> Arc<Self> {
+        if scenario.disaster.is_some() {
+            client.receipts.start_keeping();
+        }
+        Arc::new(Self {
+            client,
+            provider: Provider::of(scenario),
+            codes,
+            gauges,
+            clients: scenario.clients,
+            left_unknown: parking_lot::Mutex::default(),
+            records: scenario.disaster.as_ref().map(|_| ClientRecords::default()),
+            old_requests: (scenario.traffic.prefill > 0).then(OldRequests::default),
+            retry_budget: RetryBudget::default(),
+            buyers: TaskGroup::new(scenario.clients.buyers_in_flight_max),
+            history_closed: AtomicBool::new(false),
+        })
+    }
+
+    /// Whether the history can no longer be written, so that the run must end.
+    #[must_use]
+    pub fn history_is_closed(&self) -> bool {
+        self.history_closed.load(Ordering::Relaxed)
+    }
+
+    fn is_after_disaster(&self) -> bool {
+        self.records.as_ref().is_some_and(|records| !records.is_before_disaster())
+    }
+
+    pub(crate) fn note_closed(&self, result: Result<(), HistoryClosed>) {
+        if result.is_err() {
+            self.history_closed.store(true, Ordering::Relaxed);
+        }
+    }
+
+    /// Waits until all buyers have left and the provider has delivered every notification. Returns
+    /// false if that takes longer than `wait`.
+    pub async fn wait_finished(&self, wait: Duration) -> bool {
+        let finished = async {
+            self.buyers.wait_empty().await;
+            self.provider.wait_delivered().await;
+        };
+        tokio::time::timeout(wait, finished).await.is_ok()
+    }
+
+    /// Cancels all remaining buyers and deliveries, so that nothing more is written. Their calls in
+    /// flight become unknown.
+    pub async fn close(&self) {
+        self.buyers.send_away().await;
+        self.provider.give_up().await;
+    }
+}
+
+/// Starts the scenario's buyers on schedule, from now. `epoch_ms` is the Unix time of the start.
+pub fn run_arrivals<'a>(
+    market: &'a Arc<Workload>,
+    scenario: &'a Scenario,
+    seed: u64,
+    epoch_ms: u64,
+) -> BoxFuture<'a, ()> {
+    Box::pin(async move {
+        let buyers = scenario.buyers();
+        let length = scenario.traffic_length();
+        let length_ms = u64::try_from(length.as_millis()).expect("bounded by the scenario's check");
+        let start = Instant::now();
+        let scenario = Arc::new(scenario.clone());
+        let mut ticks = tokio::time::interval(limits::ARRIVAL_TICK);
+        let mut arrived = 0;
+        let mut looked = Duration::ZERO;
+        while arrived < buyers && !market.history_is_closed() {
+            ticks.tick().await;
+            let now = start.elapsed();
+            let due = arrived_by(
+                scenario.traffic.arrivals,
+                buyers,
+                u64::try_from(now.as_millis()).unwrap_or(u64::MAX),
+                length_ms,
+            );
+            let count = due - arrived;
+            for nth in 1..=count {
+                // Spread evenly between the previous tick and this one.
+                let intended = start + looked + (now - looked) * nth / count;
+                let intended_ms =
+                    epoch_ms + u64::try_from((intended - start).as_millis()).unwrap_or_default();
+                spawn_buyer(market, &scenario, seed, arrived + nth, intended, intended_ms);
+            }
+            if count > 0 {
+                arrived = due;
+                looked = now;
+            }
+        }
+    })
+}
+
+fn spawn_buyer(
+    market: &Arc<Workload>,
+    scenario: &Arc<Scenario>,
+    seed: u64,
+    number: u32,
+    intended: Instant,
+    intended_ms: u64,
+) {
+    let its_market = Arc::clone(market);
+    let scenario = Arc::clone(scenario);
+    let is_admitted = market.buyers.admit(async move {
+        let plan =
+            its_market.with_current_series(plan::buyer(&scenario, seed, number, intended_ms));
+        let intended_ns = its_market.client.recorder().clock().ns_of(intended);
+        let bought = buyer::buy(&its_market, plan, intended_ns).await;
+        its_market.note_closed(bought);
+    });
+    if !is_admitted {
+        market.gauges.shed.fetch_add(1, Ordering::Relaxed);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use stampede_chaos_client::{GatewaySecrets, NodeAddress};
+    use stampede_chaos_history::{
+        HistoryReader, HistoryWriter, Invoke, Outcome, ProviderEvent, Record, RunClock,
+    };
+    use stampede_chaos_network::Dialer;
+
+    use super::*;
+
+    /// The history of a test's traffic, to be read once the traffic has been dropped.
+    pub(crate) struct TestHistory {
+        folder: tempfile::TempDir,
+        writer: HistoryWriter,
+    }
+
+    #[derive(Default)]
+    pub(crate) struct Recorded {
+        pub(crate) invokes: Vec<Invoke>,
+        pub(crate) outcomes: Vec<Outcome>,
+        pub(crate) provider: Vec<ProviderEvent>,
+    }
+
+    /// Traffic state for the smoke scenario, with nodes at these local ports.
+    pub(crate) fn test_workload(
+        ports: &[u16],
+        change: impl FnOnce(&mut Clients),
+    ) -> (Arc<Workload>, TestHistory) {
+        let folder = tempfile::tempdir().unwrap();
+        let (writer, recorder) =
+            HistoryWriter::create(&folder.path().join("history.bin"), RunClock::start()).unwrap();
+        let (mut scenario, _) = Scenario::load("smoke").unwrap();
+        change(&mut scenario.clients);
+        let address = |(port, node): (&u16, u16)| {
+            let address = || format!("127.0.0.1:{port}");
+            NodeAddress {
+                node,
+                client: address(),
+                admin: address(),
+                webhook: address(),
+                door: Dialer::default(),
+            }
+        };
+        let addresses: Vec<_> = ports.iter().zip(1..).map(address).collect();
+        let client =
+            Client::new(&addresses, &GatewaySecrets::default(), &recorder, &scenario.clients);
+        let market = Workload::new(client, &scenario, Arc::default(), SerialCodes::new([0; 32]));
+        (market, TestHistory { folder, writer })
+    }
+
+    /// Nothing listens on this port, and no test is assigned it by chance.
+    pub(crate) const UNUSED_PORT: u16 = 1;
+
+    impl TestHistory {
+        /// Takes the last reference, because the history is complete only when all writers are
+        /// gone.
+        pub(crate) async fn read(self, market: Arc<Workload>) -> Recorded {
+            drop(Arc::into_inner(market).expect("this is the last reference"));
+            let Self { folder, writer } = self;
+            tokio::task::spawn_blocking(|| writer.finish()).await.unwrap().unwrap();
+            let mut recorded = Recorded::default();
+            for record in HistoryReader::open(&folder.path().join("history.bin")).unwrap() {
+                match record.unwrap() {
+                    Record::Invoke(invoke) => recorded.invokes.push(invoke),
+                    Record::Return(answer) => recorded.outcomes.push(answer.outcome),
+                    Record::Provider(event) => recorded.provider.push(event),
+                    _ => {}
+                }
+            }
+            recorded
+        }
+    }
+
+    #[tokio::test]
+    async fn close_cancels_waiting_buyers_and_leaves_requests_unknown() {
+        // Accepts connections and never responds.
+        let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let (market, recorded) = test_workload(&[silent.local_addr().unwrap().port()], |_| {});
+        let (scenario, _) = Scenario::load("smoke").unwrap();
+        let scenario = Arc::new(scenario);
+        let is_unary = |number: &u32| !plan::buyer(&scenario, 1, *number, 0).through_stream;
+        for number in (1..).filter(is_unary).take(3) {
+            spawn_buyer(&market, &scenario, 1, number, Instant::now(), 0);
+        }
+        while market.client.recorder().ops_so_far() < 3 {
+            tokio::task::yield_now().await;
+        }
+        assert!(!market.wait_finished(Duration::ZERO).await);
+        market.close().await;
+        assert!(market.wait_finished(Duration::ZERO).await, "all have left");
+        assert_eq!(market.left_unknown.lock().len(), 3);
+        drop(silent);
+        let Recorded { invokes, outcomes, .. } = recorded.read(market).await;
+        assert_eq!(invokes.len(), outcomes.len(), "each call has an outcome");
+        assert!(outcomes.iter().all(|outcome| matches!(outcome, Outcome::Unknown { .. })));
+    }
+}

@@ -1,0 +1,122 @@
+//! Limits, timeouts and intervals of the load.
+
+use std::time::Duration;
+
+/// Concurrent buyers of the capacity probe before a surge. At 2,000 orders a second each order
+/// takes half a second. Many more would overload the cluster and measure too low a capacity.
+pub const SURGE_PROBE_BUYERS: u32 = 1_000;
+/// Concurrent buyers of a capacity probe without think time: enough to saturate a fast cluster, and
+/// few enough that a cluster at 300 orders a second still answers each call within a typical
+/// deadline.
+pub const CAPACITY_PROBE_BUYERS: u32 = 200;
+
+/// Interval at which the refund clerk lists the refunds due.
+pub const REFUND_INTERVAL: Duration = Duration::from_millis(500);
+/// Refunds per page. It is small so that a run reads many pages.
+pub const REFUND_PAGE: u32 = 50;
+/// Refunds that the clerk settles concurrently.
+pub const SETTLEMENTS_IN_FLIGHT_MAX: usize = 16;
+
+/// Tick of the arrival schedule. Arrivals within one tick start together, and each keeps its
+/// intended time.
+pub const ARRIVAL_TICK: Duration = Duration::from_millis(2);
+
+/// Records per page, and pages per list, that the auditor reads.
+pub const AUDIT_PAGE_MAX: u32 = 100;
+pub const AUDIT_PAGES_MAX: u32 = 20;
+
+/// Orders that are placed after the heal.
+pub const FRESH_ORDERS: u32 = 20;
+/// Set by the protocol: a node's default deadline for a call, and the longest that it allows.
+pub const SERVER_DEADLINE: Duration = Duration::from_secs(5);
+pub const SERVER_DEADLINE_MAX: Duration = Duration::from_secs(60);
+/// Concurrent lookups of unknown outcomes.
+pub const LOOKUPS_IN_FLIGHT_MAX: usize = 64;
+/// Delay after a failure to accept a scraper's connection.
+pub const SCRAPE_ACCEPT_PAUSE: Duration = Duration::from_millis(100);
+
+/// Concurrent buyers of the prefill, as in the capacity probe.
+pub const PREFILL_BUYERS: usize = 200;
+/// Interval at which a prefilled order and its payment are sent again.
+pub const PREFILL_RETRY_INTERVAL: Duration = Duration::from_millis(50);
+
+/// Lost issues whose serials are verified after a restore.
+pub const LOST_ISSUES_VERIFIED_MAX: usize = 20;
+/// Lost orders that the portals bring up to date concurrently. More would slow down the buyers.
+pub(crate) const LOST_ORDERS_IN_FLIGHT_MAX: usize = 16;
+/// Time for the leader to issue the orders whose payments came first. It needs about 100 ms.
+pub(crate) const REAPPLY_DEADLINE: Duration = Duration::from_secs(10);
+/// In a scenario with a disaster, the longest pause before a buyer stamps a document. It is a large
+/// part of the lag, so that a restore keeps some sales and loses their stampings.
+pub(crate) const STAMPING_PAUSE_MAX: Duration = Duration::from_secs(1);
+
+/// The provider's connections, transfers and notifications. No scenario comes near this limit.
+pub(crate) const REFUND_TASKS_MAX: u32 = 1 << 24;
+/// Concurrent notifications of refunds: half of what one node takes from the gateways.
+pub(crate) const REFUND_NOTICES_IN_FLIGHT_MAX: usize = 64;
+/// The first and the longest pause before such a notification is sent again.
+pub(crate) const REFUND_NOTICE_PAUSE_MIN: Duration = Duration::from_millis(50);
+pub(crate) const REFUND_NOTICE_PAUSE_MAX: Duration = Duration::from_secs(1);
+/// Set by the protocol.
+pub(crate) const UNPAID_REFUNDS_PAGE: u32 = 1_000;
+/// Concurrent requests for payout links.
+pub(crate) const LINK_REQUESTS_IN_FLIGHT_MAX: usize = 128;
+/// How long the daily cap holds refunds back before the operator lifts it.
+pub(crate) const CAP_LIFTED_AFTER: Duration = Duration::from_secs(1);
+/// A daily cap that no drill reaches.
+pub(crate) const LIFTED_CAP_IDR: i64 = 1_000_000_000_000;
+
+/// Longest time from a payment to the first upload. Without it, hardly any upload would begin while
+/// the cluster has no leader, because no buyer could pay.
+pub(crate) const UPLOAD_PAUSE_MAX: Duration = Duration::from_secs(2);
+/// Concurrent checks of stamped files after the drain. Nodes shed these calls first.
+pub(crate) const AUDITS_IN_FLIGHT_MAX: usize = 8;
+/// Pages of one account's stamps. A buyer has four stamps in two orders.
+pub(crate) const STAMP_PAGES_MAX: u32 = 16;
+
+/// Concurrent retries of payments whose outcome is unknown, and as many of other calls. A healthy
+/// cluster serves them in milliseconds, and an overloaded one gets only so many in each deadline.
+pub(crate) const RETRIES_IN_FLIGHT_MAX: usize = 128;
+/// Pages of an account's list. It has at most four items, and a page may be empty.
+pub(crate) const ACCOUNT_PAGES_MAX: usize = 16;
+/// A buyer's calls for one report of the console: its pages, or attempts while a node counts its
+/// sales.
+pub(crate) const CONSOLE_READS_MAX: usize = 4;
+pub(crate) const SALES_COUNT_PAUSE: Duration = Duration::from_millis(250);
+/// Events in the page that an account buyer reads.
+pub(crate) const FEED_PAGE: u32 = 20;
+/// Buyers of a prefill who behave as those of the traffic do: enough for a share of 1 % to occur.
+pub(crate) const OLD_BUYERS_MAX: u32 = 1_000;
+/// Account buyers of a prefill.
+pub(crate) const OLD_ACCOUNT_BUYERS: u32 = 20;
+/// Old requests of one kind that are kept, to be sent again.
+pub(crate) const OLD_REQUESTS_OF_A_KIND_MAX: usize = 100;
+/// Old requests that are sent again in each interval.
+pub(crate) const OLD_REQUESTS_AT_ONCE: usize = 5;
+/// Concurrent old requests: as many as the lists that one node keeps open.
+pub(crate) const OLD_REQUESTS_IN_FLIGHT_MAX: usize = 16;
+
+/// How often the operator lists the quotas.
+pub(crate) const QUOTA_LIST_INTERVAL: Duration = Duration::from_millis(500);
+/// Time for an operator's call about portals to get its response, across elections and overload.
+pub(crate) const PORTAL_CALL_DEADLINE: Duration = Duration::from_secs(60);
+/// Pause before such a call goes to the next node.
+pub(crate) const PORTAL_RETRY_PAUSE: Duration = Duration::from_millis(100);
+
+/// A flood may send one more batch in each such time, so that it goes on while nothing is decided.
+pub(crate) const FLOOD_FLOOR_INTERVAL: Duration = Duration::from_millis(50);
+/// How often the flood looks whether it may send.
+pub(crate) const FLOOD_TICK: Duration = Duration::from_millis(2);
+
+/// Events in a page of the feed. It is small, so that pages end within log entries.
+pub(crate) const FEED_PAGE_EVENTS: u32 = 7;
+/// How long a node may wait for the next event of a feed.
+pub(crate) const FEED_WAIT_MS: u32 = 200;
+/// Connections to the portals' endpoints. A leader opens 16 to each.
+pub(crate) const ENDPOINT_CONNECTIONS_MAX: u32 = 4_096;
+/// How long the old secret signs too. A drill of half a minute sees the end of it.
+pub(crate) const SECRET_OVERLAP_MS: u32 = 10_000;
+/// Time after the drain for the endpoints to get their events: twice a node's longest backoff.
+pub(crate) const DELIVERY_DEADLINE: Duration = Duration::from_secs(120);
+/// How often the endpoints are listed meanwhile. A leader records its progress as often.
+pub(crate) const DELIVERY_POLL_INTERVAL: Duration = Duration::from_secs(1);
