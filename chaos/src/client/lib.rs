@@ -350,7 +350,7 @@ impl Client {
         Ok(result)
     }
 
-    /// Like the next two, this is not `async`, so that the transport is compiled once, in this crate.
+    /// Like the next two, this is not `async`, so that the transport is compiled only here.
     fn call_grpc(
         &self,
         node: &NodeClient,

@@ -232,7 +232,7 @@ pub enum Request {
     },
 }
 
-/// A pattern for every read. Unlike `_`, it leaves a new write unmatched, so the compiler reports it.
+/// A pattern for every read. Unlike `_`, it lets the compiler report a forgotten write.
 #[macro_export]
 macro_rules! read_requests {
     () => {
@@ -247,7 +247,7 @@ macro_rules! read_requests {
     };
 }
 
-/// A pattern for every write. Unlike `_`, it leaves a new read unmatched, so the compiler reports it.
+/// A pattern for every write. Unlike `_`, it lets the compiler report a forgotten read.
 #[macro_export]
 macro_rules! write_requests {
     () => {

@@ -214,7 +214,7 @@ mod tests {
     fn panic_restores_the_terminal_before_printing() {
         let folder = tempfile::tempdir().unwrap();
         let test = "stty rows 24 cols 80; stty -a > before; $TEST --exact \
-                    run::tui::screen::tests::in_a_terminal --ignored --nocapture; echo code $?; \
+                    tui::screen::tests::in_a_terminal --ignored --nocapture; echo code $?; \
                     stty -a > after";
         let mut script = std::process::Command::new("script");
         script
